@@ -8,16 +8,16 @@
 //! end the next transaction (KAFKA-17754). Version 2 bumps the epoch with every transaction (KIP-890), which fences it.
 
 use fencepost_search::{Checks, Options, Outcome, run_bfs};
-use fencepost_spec::extended::{Action, ExtendedWorld, NAMES, State};
 use fencepost_spec::scenario::{self, RuleSet};
+use fencepost_spec::system::{Action, NAMES, State, System};
 
 fn check(rules: RuleSet) -> Outcome<State, Action> {
     let retry = scenario::find("retry").expect("it is in the catalogue");
-    let world = ExtendedWorld::new(retry, rules);
+    let world = System::of(retry, rules);
     let checks = Checks::new(
         NAMES.iter().copied(),
-        |world: &ExtendedWorld, state| u64::from(world.violated(state)),
-        |world: &ExtendedWorld, state| u64::from(world.violated_terminally(state)),
+        |world: &System, state| u64::from(world.violated(state)),
+        |world: &System, state| u64::from(world.violated_terminally(state)),
     );
     let checks = checks.expect("there are at most 64 properties");
 

@@ -3,16 +3,16 @@
 //!
 //! # Check a property of your own
 //!
-//! [`ExtendedWorld`](extended::ExtendedWorld) is a [`stateright::Model`]. To add a property, wrap it. This one is about epoch
+//! [`System`](system::System) is a [`stateright::Model`]. To add a property, wrap it. This one is about epoch
 //! overflow: a log entry has a NextProducerId only at epoch 32767.
 //!
 //! ```
-//! use fencepost_spec::extended::{Action, ExtendedWorld, State};
 //! use fencepost_spec::scenario::{self, RuleSet};
+//! use fencepost_spec::system::{Action, State, System};
 //! use fencepost_spec::types::ProducerEpoch;
 //! use stateright::{Checker, Model, Property};
 //!
-//! struct Overflow(ExtendedWorld);
+//! struct Overflow(System);
 //!
 //! impl Model for Overflow {
 //!     type State = State;
@@ -46,44 +46,29 @@
 //! }
 //!
 //! let rotation = scenario::find("rotation").expect("a built-in scenario");
-//! let model = Overflow(ExtendedWorld::new(rotation, RuleSet::Tv2));
+//! let model = Overflow(System::of(rotation, RuleSet::Tv2));
 //! model.checker().spawn_bfs().join().assert_properties();
 //! ```
 //!
-//! # The protocol model
+//! # The modules
 //!
-//! | Modules | Contents |
+//! | Module | Contents |
 //! |---|---|
-//! | [`types`], [`error_code`], [`message`], [`step`] | The values that actors exchange |
-//! | [`coordinator`], [`partition`], [`group`], [`client`] | The actors, as pure step functions |
-//! | [`rules`], [`precedence`], [`mutants`] | Kafka's behaviour as a value, and edits of it that inject bugs |
-//! | [`scenario`], [`fault`] | The actors and fault budgets of a run |
+//! | [`actors`] | The producer, coordinator, transaction log, partition, group and consumer, as pure step functions |
+//! | [`system`] | The actors, the network and the fault budgets as one compact state: the model that is searched by default |
+//! | [`actor_model`] | The same actors in stateright's `ActorModel`, without reductions |
 //! | [`properties`], [`coverage`] | What a search checks and counts |
-//! | [`world`] | A scenario under rules as one compact state: the model that is searched by default |
-//! | [`extended`] | `World` with the faults, rules and properties that its released types cannot hold |
-//! | [`actor_model`] | The same step functions as stateright actors, without reductions |
+//! | [`rules`], [`mutants`] | Kafka's behaviour as a value, and edits of it that inject bugs |
+//! | [`scenario`] | The actors and fault budgets of a run |
+//! | [`types`], [`error_code`], [`message`] | The values that actors exchange |
+//! | [`trace`], [`query`], [`spelling`] | A path as text, a description of the states to search for, and corrections of names |
+//! | [`models`] | Seven other models, such as those of Fencepost's journal and of Kafka's replication |
 //!
-//! # The other models
-//!
-//! Each is one module, with its own state, rules, scenarios and mutants.
-//!
-//! | Module | Subject |
-//! |---|---|
-//! | [`journal`] | The protocol's actors on one broker whose journal can lose unflushed records |
-//! | [`cluster`] | That journal, replicated by one Raft group |
-//! | [`shards`] | Transactions across two such groups |
-//! | [`replicas`] | The protocol's actors with Kafka's followers: the ISR, elections and compaction |
-//! | [`offsets`] | One group's committed offsets, in more detail than [`group`] |
-//! | [`consumer_group`] | KIP-848 member epochs, which fence transactional offset commits |
-//!
-//! # Text
-//!
-//! A [`trace`] records a path, a [`query`] describes the states to search for, and [`spelling`] suggests corrections.
+//! Every other module is a path of an earlier release.
 
 pub mod actor_model;
 pub mod actors;
 mod compat;
-pub mod extended;
 pub mod models;
 pub mod mutants;
 pub mod properties;
@@ -96,13 +81,13 @@ mod syntax;
 pub mod system;
 pub mod trace;
 
-pub use protocol::{coverage, error_code, fault, message, types};
+pub use protocol::{coverage, error_code, message, types};
 
-// The released names.
+// The released paths.
 pub use actors::{coordinator, group, partition};
-pub use compat::{client, step};
-#[doc(hidden)]
-pub use models::connections;
-pub use models::{cluster, consumer_group, journal, offsets, replicas, shards};
+pub use compat::models::{cluster, journal, replicas, shards};
+pub use compat::paths::{client, fault, step};
+pub use compat::{extended, world};
+pub use models::{consumer_group, offsets};
 pub use rules::precedence;
-pub use {query as ask, spelling as words, system as world};
+pub use {query as ask, spelling as words};

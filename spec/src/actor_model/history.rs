@@ -1,15 +1,15 @@
 //! The model's auxiliary variable, which no actor reads.
 
-use crate::extended::{ExtendedWorld, Id, State};
-use crate::protocol::fault::AllBudgets;
+use crate::protocol::fault::Budgets;
 use crate::protocol::types::ProducerIndex;
+use crate::system::{Id, State, System};
 use std::fmt;
 
 /// The remaining fault budgets, and what the properties need to know about the path to a state.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct History {
-    pub(super) budgets: AllBudgets,
-    /// [`State::ghost_newest`](crate::system::State::ghost_newest).
+    pub(super) budgets: Budgets,
+    /// [`Actors::ghost_newest`](crate::system::Actors::ghost_newest).
     pub(super) newest_instance: [Option<ProducerIndex>; 2],
     /// The properties that a step has violated.
     pub(super) violated_by_steps: u32,
@@ -21,7 +21,7 @@ pub struct History {
 
 impl History {
     /// Evaluates the properties of a state that no synchronous message is about to change.
-    pub(super) fn evaluate(&mut self, model: &ExtendedWorld, state: &State) {
+    pub(super) fn evaluate(&mut self, model: &System, state: &State) {
         self.violated = model.violated(state);
         self.violated_if_terminal = model.violated_terminally(state);
     }

@@ -1,11 +1,13 @@
 //! The one [`Actor`] type that stateright requires for all actors of a model.
 
-use super::actors::*;
-use super::address::{Address, Topology};
+use super::nodes::*;
 use super::packet::{Packet, Timer};
-use crate::actors::Step;
-use crate::extended::Action;
-use crate::system::{Manager, Part};
+use super::topology::Topology;
+use crate::actors::manager::Manager;
+use crate::actors::transaction_log::tail::TimedOut;
+use crate::actors::{Address, Input, Outbox, Step};
+use crate::protocol::action::Action;
+use crate::system::{BaseAction, Part};
 use crate::trace::{FactList, Wording};
 use stateright::actor::{Actor, Id, Out, model_timeout};
 use std::borrow::Cow;
@@ -26,14 +28,14 @@ pub struct NodeState(pub(super) Kind);
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) enum Kind {
-    Producer(ProducerActor),
-    Coordinator(CoordinatorActor),
-    Log(LogActor),
-    Partition(Box<PartitionLeader>),
-    Consumer(Consumer),
-    Manager(ManagerActor),
-    Controller(Controller),
-    ArbitraryClient(ArbitraryClient),
+    Producer(ProducerNode),
+    Coordinator(CoordinatorNode),
+    Log(LogNode),
+    Partition(Box<PartitionNode>),
+    Consumer(ConsumerNode),
+    Manager(ManagerNode),
+    Controller(ControllerNode),
+    ArbitraryClient(ArbitraryClientNode),
 }
 
 /// Evaluates `$body` with `$actor` bound to the state of whichever kind.
@@ -73,46 +75,46 @@ impl Kind {
 
 impl Node {
     fn initial(&self) -> Kind {
-        let world = &self.topology.model.world;
-        let start = world.initial();
+        let system = &self.topology.model;
+        let start = system.initial_actors();
         let version = start.version;
         match self.address {
-            Address::Producer(p) => Kind::Producer(ProducerActor {
+            Address::Producer(p) => Kind::Producer(ProducerNode {
                 producer: start.producers[usize::from(p.0)].clone(),
                 version,
                 manager: Manager::default(),
             }),
-            Address::Coordinator(b) => Kind::Coordinator(CoordinatorActor {
+            Address::Coordinator(b) => Kind::Coordinator(CoordinatorNode {
                 coordinator: start.coordinators[usize::from(b.0)].clone(),
                 paused: Vec::new(),
                 stale_at: None,
                 ghost_has_thrown: false,
                 version,
             }),
-            Address::Log => Kind::Log(LogActor {
+            Address::Log => Kind::Log(LogNode {
                 log: start.log,
-                timed_out: 0,
+                timed_out: TimedOut::NONE,
             }),
-            Address::Partition(p) => Kind::Partition(Box::new(PartitionLeader {
+            Address::Partition(p) => Kind::Partition(Box::new(PartitionNode {
                 partition: start.partitions[usize::from(p.0)].clone(),
-                group: start.group.filter(|_| world.is_offsets(p)),
+                group: start.group.filter(|_| system.is_offsets(p)),
                 deposed_group: None,
                 fetches: BTreeMap::new(),
                 version,
             })),
-            Address::Consumer(index) => Kind::Consumer(Consumer {
+            Address::Consumer(index) => Kind::Consumer(ConsumerNode {
                 index,
                 reader: start.readers[usize::from(index)].clone(),
             }),
-            Address::Manager => Kind::Manager(ManagerActor(start.manager)),
-            Address::Controller => Kind::Controller(Controller { version }),
-            Address::ArbitraryClient => Kind::ArbitraryClient(ArbitraryClient),
+            Address::Manager => Kind::Manager(ManagerNode(start.manager)),
+            Address::Controller => Kind::Controller(ControllerNode { version }),
+            Address::ArbitraryClient => Kind::ArbitraryClient(ArbitraryClientNode),
         }
     }
 
     fn timers(&self, state: &Kind) -> Vec<Action> {
         let mut timers = Vec::new();
-        with_actor!(state, actor => actor.timers(&self.topology, &mut timers));
+        with_actor!(state, actor => actor.timers(&self.topology.model, &mut timers));
         let mut timers = Vec::from_iter(timers.into_iter().map(Action::Step));
         if let Kind::Coordinator(actor) = state {
             timers.extend(
@@ -125,16 +127,15 @@ impl Node {
     }
 
     /// Runs a handler on a copy of the state, and keeps its effects only if it is enabled.
-    fn step(
-        &self,
-        state: &mut Cow<'_, NodeState>,
-        o: &mut Out<Self>,
-        handler: impl FnOnce(&mut Kind, &mut Outbox) -> Step,
-    ) -> Step {
-        let (mut next, mut outbox) = (state.0.clone(), Outbox::default());
-        if handler(&mut next, &mut outbox) == Step::NotEnabled {
+    fn step(&self, state: &mut Cow<'_, NodeState>, input: &Input, o: &mut Out<Self>) -> Step {
+        let mut next = state.0.clone();
+        let mut outbox = Outbox::default();
+        let step =
+            with_actor!(&mut next, actor => actor.step(&self.topology.model, input, &mut outbox));
+        if step == Step::NotEnabled {
             return Step::NotEnabled;
         }
+        self.broadcast(input, &next, o);
         for timer in self.timers(&state.0) {
             o.cancel_timer(Timer(timer));
         }
@@ -143,12 +144,37 @@ impl Node {
         Step::Handled
     }
 
+    /// Sends every actor its copy of a value that the compact system shares, after the step that changes it.
+    fn broadcast(&self, input: &Input, state: &Kind, o: &mut Out<Self>) {
+        let signal = match (input, state) {
+            (Input::Base(BaseAction::ManagerDecides(_)), Kind::Manager(manager)) => {
+                Input::Decision(manager.0)
+            }
+            (Input::Base(BaseAction::Upgrade), Kind::Controller(controller)) => {
+                Input::FinalizedVersion(controller.version)
+            }
+            (_, _) => return,
+        };
+        for address in &self.topology.addresses {
+            let has_copy = match address {
+                Address::Producer(_) => true,
+                Address::Coordinator(_) | Address::Partition(_) => {
+                    matches!(signal, Input::FinalizedVersion(_))
+                }
+                _ => false,
+            };
+            if has_copy {
+                o.send(self.topology.id(*address), Packet(signal.clone()));
+            }
+        }
+    }
+
     /// Sends the outbox and arms the timers of the new state.
     fn enter(&self, mut state: Kind, outbox: Outbox, o: &mut Out<Self>) -> NodeState {
         let topology = &self.topology;
-        let protocol = outbox.protocol.messages.into_iter();
+        let protocol = outbox.out.messages.into_iter();
         let deliveries = protocol.flat_map(|it| topology.deliveries(it));
-        for (to, content) in deliveries.chain(outbox.addressed) {
+        for (to, content) in deliveries.chain(outbox.signal) {
             o.send(topology.id(to), Packet(content));
         }
         for timer in self.timers(&state) {
@@ -186,17 +212,11 @@ impl Actor for Node {
         packet: Packet,
         o: &mut Out<Self>,
     ) {
-        self.step(state, o, |kind, outbox| with_actor!(kind, actor => actor.on_message(&self.topology, &packet.0, outbox)));
+        self.step(state, &packet.0, o);
     }
 
     fn on_timeout(&self, _: Id, state: &mut Cow<'_, NodeState>, timer: &Timer, o: &mut Out<Self>) {
-        let step = self.step(state, o, |kind, outbox| match timer.0 {
-            Action::Step(timer) => {
-                with_actor!(kind, actor => actor.on_timer(&self.topology, timer, outbox))
-            }
-            fault => with_actor!(kind, actor => actor.on_fault(&self.topology, fault, outbox)),
-        });
-        if step == Step::NotEnabled {
+        if self.step(state, &Input::from(timer.0), o) == Step::NotEnabled {
             // stateright ignores a timeout only if it does nothing but renew its timer.
             o.set_timer(*timer, model_timeout());
         }

@@ -1,17 +1,17 @@
 //! A search by stateright's breadth-first checker, and its results in the terms of this crate.
 
 use super::system::{ActorSystem, SystemAction, SystemState};
-use crate::extended;
 use crate::properties::Id;
+use crate::protocol::base_action::BaseAction;
 use crate::protocol::message::Message;
 use crate::scenario::Granularity;
-use crate::system::Action;
+use crate::system::{self, Action};
 use stateright::{Checker, Model, Path};
 
 /// The result of [`ActorSystem::search`].
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Report<I = Id, A = Action> {
+pub struct Report<I = Id, A = BaseAction> {
     /// The number of distinct states.
     pub distinct: u64,
     /// The number of states generated, including duplicates.
@@ -28,12 +28,12 @@ pub struct Report<I = Id, A = Action> {
 /// that it finds.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Counterexample<I = Id, A = Action> {
+pub struct Counterexample<I = Id, A = BaseAction> {
     /// The violated property.
     pub property: I,
     /// Each delivery or timeout as a line of text.
     pub steps: Vec<String>,
-    /// The same path in [`ActorSystem::model`], for traces and replay.
+    /// The same path in [`ActorSystem::system`], for traces and replay.
     pub actions: Vec<A>,
     /// The URL fragment that opens the path in stateright's Explorer: `#/steps/0/2/1`.
     pub explorer_fragment: String,
@@ -53,14 +53,14 @@ impl ActorSystem {
         &self,
         threads: usize,
         max_generated: Option<usize>,
-    ) -> Report<extended::Id, extended::Action> {
+    ) -> Report<system::Id, Action> {
         let mut builder = self.clone().checker().threads(threads.max(1));
         if let Some(limit) = max_generated {
             builder = builder.target_state_count(limit.max(1));
         }
         let checker = builder.spawn_bfs().join();
         let discoveries = checker.discoveries().into_iter().map(|(name, path)| {
-            let property = extended::Id::parse(name).expect("a property is named by its ID");
+            let property = system::Id::parse(name).expect("a property is named by its ID");
             self.counterexample(property, path)
         });
         let mut counterexamples: Vec<_> = discoveries.collect();
@@ -74,30 +74,6 @@ impl ActorSystem {
         }
     }
 
-    /// [`search`](Self::search) in the terms of [`world`](Self::world), for a system built by [`new`](Self::new).
-    pub fn check(&self, threads: usize, max_generated: Option<usize>) -> Report {
-        let report = self.search(threads, max_generated);
-        let released = report.counterexamples.into_iter().filter_map(|found| {
-            Some(Counterexample {
-                property: found.property.released()?,
-                steps: found.steps,
-                actions: found
-                    .actions
-                    .iter()
-                    .filter_map(|action| action.base().copied())
-                    .collect(),
-                explorer_fragment: found.explorer_fragment,
-            })
-        });
-        Report {
-            distinct: report.distinct,
-            generated: report.generated,
-            depth: report.depth,
-            is_complete: report.is_complete,
-            counterexamples: released.collect(),
-        }
-    }
-
     /// The actors' path through a counterexample of the model with reductions, as the index of each action among those of its state.
     /// `None` if a message that the reductions drop changes the result.
     #[doc(hidden)]
@@ -105,10 +81,10 @@ impl ActorSystem {
         &self,
         lines: &[String],
         granularity: Granularity,
-        property: extended::Id,
+        property: system::Id,
     ) -> Option<Vec<usize>> {
         let (mut state, mut choices) = (self.init_states().pop()?, Vec::new());
-        let mut take = |is_wanted: &dyn Fn(Option<extended::Action>) -> bool| {
+        let mut take = |is_wanted: &dyn Fn(Option<Action>) -> bool| {
             let mut actions = Vec::new();
             self.actions(&state, &mut actions);
             let mut wanted = actions
@@ -139,13 +115,13 @@ impl ActorSystem {
     }
 
     /// A path of the actors as one of the model, which numbers paused threads across brokers.
-    fn model_actions(&self, path: &[SystemAction]) -> Vec<extended::Action> {
+    fn model_actions(&self, path: &[SystemAction]) -> Vec<Action> {
         let mut actions = Vec::from_iter(path.iter().filter_map(Self::model_action));
-        let mut state = self.model().initial();
+        let mut state = self.system().initial();
         for action in &mut actions {
-            if let extended::Action::Resume(broker, at) = action {
+            if let Action::Resume(broker, at) = action {
                 let mut own = (0..)
-                    .zip(&state.paused)
+                    .zip(&state.effects.paused)
                     .filter(|(_, thread)| thread.broker == *broker);
                 *at = own
                     .nth(usize::from(*at))
@@ -153,7 +129,7 @@ impl ActorSystem {
                     .0;
             }
             state = self
-                .model()
+                .system()
                 .take(&state, action)
                 .expect("the model has every step of the actors");
         }
@@ -162,9 +138,9 @@ impl ActorSystem {
 
     fn counterexample(
         &self,
-        property: extended::Id,
+        property: system::Id,
         path: Path<SystemState, SystemAction>,
-    ) -> Counterexample<extended::Id, extended::Action> {
+    ) -> Counterexample<system::Id, Action> {
         let path = path.into_vec();
         let start = path[0].0.clone();
         let before_violation = path
@@ -183,13 +159,13 @@ impl ActorSystem {
 }
 
 /// `None` is the delivery of a synchronous message, which is never a step of the model.
-fn is_merged(action: Option<extended::Action>, granularity: Granularity) -> bool {
+fn is_merged(action: Option<Action>, granularity: Granularity) -> bool {
     match action {
         None => true,
         Some(_) if granularity == Granularity::E0 => false,
-        Some(extended::Action::Step(Action::Deliver { message, .. })) => {
+        Some(Action::Step(BaseAction::Deliver { message, .. })) => {
             message.is_answer_to_producer() || matches!(message, Message::WriteTxnMarkersAnswer(_))
         }
-        Some(action) => matches!(action, extended::Action::Step(Action::SendMarker(..))),
+        Some(action) => matches!(action, Action::Step(BaseAction::SendMarker(..))),
     }
 }

@@ -2,10 +2,13 @@
 
 use super::history::History;
 use super::node::{Kind, Node, NodeState};
-use super::packet::{Content, Packet};
-use crate::extended::{self, ExtendedWorld};
+use super::packet::Packet;
+use crate::actors::Input;
+use crate::actors::manager::Manager;
+use crate::protocol::base_action::BaseAction;
 use crate::protocol::types::{BrokerId, List};
-use crate::system::{Action, Manager, State};
+use crate::system::State;
+use crate::system::{Actors, System};
 use stateright::actor::{ActorModelState, Envelope, Network};
 use std::sync::Arc;
 
@@ -22,34 +25,30 @@ pub(super) fn in_flight(
 }
 
 /// No actor knows in which order the threads of different brokers have paused, so they are listed by broker.
-pub(super) fn snapshot(
-    model: &ExtendedWorld,
-    system: &ActorModelState<Node, History>,
-) -> extended::State {
-    let mut state = model.around(world_state(model, system));
-    state.budgets = system.history.budgets.extended;
+pub(super) fn snapshot(model: &System, system: &ActorModelState<Node, History>) -> State {
+    let mut state = model.state_of(world_state(model, system));
     for actor in &system.actor_states {
         match &actor.0 {
             Kind::Coordinator(actor) => {
-                state.paused.extend_from_slice(&actor.paused);
-                state.has_stale_cache |= actor.stale_at == Some(state.world.log.epoch);
-                state.ghost_has_thrown |= actor.ghost_has_thrown;
+                state.effects.paused.extend_from_slice(&actor.paused);
+                state.effects.has_stale_cache |= actor.stale_at == Some(state.world.log.epoch);
+                state.effects.ghost_has_thrown |= actor.ghost_has_thrown;
             }
-            Kind::Log(actor) => state.timed_out = actor.timed_out,
-            Kind::Partition(actor) => state.deposed_group.clone_from(&actor.deposed_group),
+            Kind::Log(actor) => state.effects.timed_out = actor.timed_out,
+            Kind::Partition(actor) => state.effects.deposed_group.clone_from(&actor.deposed_group),
             _ => {}
         }
     }
     state
 }
 
-fn world_state(model: &ExtendedWorld, system: &ActorModelState<Node, History>) -> State {
+fn world_state(model: &System, system: &ActorModelState<Node, History>) -> Actors {
     let actors = || system.actor_states.iter().map(|it| &it.0);
     let log = actors().find_map(|it| match it {
         Kind::Log(actor) => Some(actor.log.clone()),
         _ => None,
     });
-    let mut state = State {
+    let mut state = Actors {
         producers: List::new(),
         coordinators: List::new(),
         log: log.expect("every scenario has a transaction log"),
@@ -58,8 +57,8 @@ fn world_state(model: &ExtendedWorld, system: &ActorModelState<Node, History>) -
         readers: List::new(),
         manager: Manager::default(),
         network: List::new(),
-        version: model.world.rules.transaction_version,
-        budgets: system.history.budgets.base,
+        version: model.rules.transaction_version,
+        budgets: system.history.budgets,
         ghost_newest: system.history.newest_instance,
         ghost_broken: system.history.violated_by_steps,
     };
@@ -85,7 +84,7 @@ fn world_state(model: &ExtendedWorld, system: &ActorModelState<Node, History>) -
     }
     for (envelope, copies) in in_flight(&system.network) {
         // Exactly one of a message's alternative deliveries has this form.
-        if let Content::Delivery(Action::Deliver {
+        if let Input::Base(BaseAction::Deliver {
             message,
             broker: None | Some(BrokerId(0)),
         }) = envelope.msg.0
@@ -98,7 +97,7 @@ fn world_state(model: &ExtendedWorld, system: &ActorModelState<Node, History>) -
 }
 
 /// Gives each producer and partition leader the coordinator epoch that it knows in `state`.
-pub(super) fn copy_known_coordinators(state: &State, actors: &mut [Arc<NodeState>]) {
+pub(super) fn copy_known_coordinators(state: &Actors, actors: &mut [Arc<NodeState>]) {
     for actor in actors {
         let (known, epoch) = match &actor.0 {
             Kind::Producer(it) => (

@@ -1,12 +1,21 @@
 //! The actors of the protocol.
+//!
+//! Each folder has the actor's state in `mod.rs` and one file for each request or event. Its `actor.rs` lists the timers that the
+//! actor arms, and has the one `match` that sends each message and timer to a handler. The compact [`System`](crate::system::System)
+//! and the [stateright actors](crate::actor_model) both call that `match`.
+//!
+//! A handler is pure: it reads a [`Context`], changes its own actor and adds messages to an [`Out`].
 
 pub mod consumer;
 mod context;
+pub(crate) mod controller;
 pub mod coordinator;
 pub mod group;
+mod input;
+pub mod manager;
 pub mod partition;
 pub mod producer;
 pub mod transaction_log;
 
-pub(crate) use context::RequestContext;
 pub use context::{Context, Out, Step};
+pub(crate) use input::{Address, Input, Outbox};

@@ -1,12 +1,16 @@
 //! A bare [`ActorModel`] for scenarios whose faults are local to one actor, with no properties. Its state counts equal
-//! those of [`World`], which makes it the baseline of `fencepost bench`.
+//! those of [`World`].
 
+use super::fault::{Budgets, Fault};
+use super::world::World;
+use crate::actors::group::actor::GroupActor;
+use crate::actors::partition::actor::PartitionActor;
+use crate::actors::{Input, Outbox};
 use crate::actors::{Out, Step};
 use crate::actors::{coordinator, group, partition, producer as client};
-use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
-use crate::system::World;
+use crate::system::{BaseAction, System};
 use stateright::actor::{Actor, ActorModel, Id, Network, Out as ActorOut, model_timeout};
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -65,7 +69,10 @@ const FAULTS: [Fault; 3] = [Fault::ResendRequest, Fault::ResendMarker, Fault::Ti
 /// [`ActorSystem`](crate::actor_model::ActorSystem) supports.
 pub fn actor_model(world: &World) -> Option<ActorModel<Role>> {
     let scenario = &world.scenario;
-    let known = scenario.budgets.iter().all(|(f, _)| FAULTS.contains(&f));
+    let known = scenario
+        .budgets
+        .iter()
+        .all(|(fault, _)| FAULTS.contains(&fault));
     let e0 = scenario.granularity == crate::scenario::Granularity::E0;
     if !known || !e0 || scenario.prune || scenario.brokers != 1 || !scenario.readers.is_empty() {
         return None;
@@ -134,7 +141,10 @@ impl Role {
             Self::Log(world) => RoleState::Log((*world.initial().log).clone()),
             Self::Partition(world, p) => {
                 let state = world.initial();
-                let group = state.group.as_deref().filter(|_| world.is_offsets(*p));
+                let group = state
+                    .group
+                    .as_deref()
+                    .filter(|_| p.0 == world.scenario.partitions);
                 let partition = (*state.partitions[usize::from(p.0)]).clone();
                 RoleState::Partition(Box::new(partition), group.cloned())
             }
@@ -151,30 +161,49 @@ impl Role {
         }
     }
 
-    fn receive(&self, state: &mut RoleState, message: &Message, out: &mut Out) -> Step {
-        match (self, state) {
-            (Self::Producer(world, p), RoleState::Producer(producer, _)) => {
-                let start = world.initial();
-                producer.handle(&world.client_context(&start, *p), message, out)
+    fn receive(
+        &self,
+        system: &System,
+        state: &mut RoleState,
+        message: Message,
+        outbox: &mut Outbox,
+    ) -> Step {
+        let ctx = system.context(system.rules.transaction_version);
+        let out = &mut outbox.out;
+        match state {
+            RoleState::Producer(producer, _) => {
+                let ctx = system.client_context(&system.initial_actors(), producer.index);
+                producer.on_response(&ctx, &message, out)
             }
-            (Self::Coordinator(world), RoleState::Coordinator(coordinator, _)) => coordinator
-                .receive(
-                    &world.context(world.rules.transaction_version),
-                    message,
-                    out,
-                ),
-            (Self::Log(_), RoleState::Log(log)) => match message {
-                Message::AppendTxnRecord(m) => {
-                    log.append(m, false, out);
+            RoleState::Coordinator(coordinator, _) => coordinator.receive(&ctx, &message, out),
+            RoleState::Log(log) => match &message {
+                Message::AppendTxnRecord(record) => {
+                    log.append(record, false, out);
                     Step::Handled
                 }
                 _ => Step::NotEnabled,
             },
-            (Self::Partition(world, _), RoleState::Partition(partition, group)) => {
-                let ctx = world.context(world.rules.transaction_version);
-                world.partition_receives(&ctx, (partition, group.as_mut()), message, out)
+            RoleState::Partition(partition, group) => {
+                let input = Input::Base(BaseAction::Deliver {
+                    message,
+                    broker: None,
+                });
+                let mut leader = PartitionActor {
+                    ctx,
+                    has_stale_routing: system.scenario.stale_routing,
+                    partition,
+                };
+                let deposed = &mut None;
+                match group {
+                    Some(group) => GroupActor {
+                        leader,
+                        group,
+                        deposed,
+                    }
+                    .step(&input, outbox),
+                    None => leader.step(&input, outbox),
+                }
             }
-            (_, _) => Step::NotEnabled,
         }
     }
 
@@ -202,26 +231,26 @@ impl Role {
         }
     }
 
-    fn tick(&self, state: &mut RoleState, tick: Tick, out: &mut Out) -> Step {
+    fn tick(&self, system: &System, state: &mut RoleState, tick: Tick, out: &mut Out) -> Step {
         match (self, state, tick) {
-            (Self::Producer(world, p), RoleState::Producer(producer, budgets), tick) => {
-                let start = world.initial();
-                let ctx = world.client_context(&start, *p);
+            (Self::Producer(_, p), RoleState::Producer(producer, budgets), tick) => {
+                let start = system.initial_actors();
+                let ctx = system.client_context(&start, *p);
                 match tick {
-                    Tick::Start => producer.start(&ctx, out),
-                    Tick::End(result) => producer.end(&ctx, result, out),
+                    Tick::Start => producer.on_start(&ctx, out),
+                    Tick::End(result) => producer.end_transaction(&ctx, result, out),
                     Tick::ResendRequest => {
-                        let may = producer.request.is_some_and(|k| world.scenario.resends(k));
+                        let may = producer.request.is_some_and(|k| system.scenario.resends(k));
                         if !may || !producer.is_started() || !budgets.spend(Fault::ResendRequest) {
                             return Step::NotEnabled;
                         }
-                        producer.resend_request(&ctx, out)
+                        producer.retry_request(&ctx, out)
                     }
                     _ => Step::NotEnabled,
                 }
             }
-            (Self::Coordinator(world), RoleState::Coordinator(coordinator, budgets), tick) => {
-                let ctx = world.context(world.rules.transaction_version);
+            (Self::Coordinator(_), RoleState::Coordinator(coordinator, budgets), tick) => {
+                let ctx = system.context(system.rules.transaction_version);
                 match tick {
                     Tick::SendMarker(id, p) => coordinator.send_marker(id, p, out),
                     Tick::ResendMarker(id, p) => {
@@ -234,19 +263,19 @@ impl Role {
                         if !budgets.spend(Fault::Timer) {
                             return Step::NotEnabled;
                         }
-                        coordinator.timeout(&ctx, id, out)
+                        coordinator.time_out(&ctx, id, out)
                     }
                     _ => Step::NotEnabled,
                 }
             }
             (Self::Log(_), RoleState::Log(log), Tick::CommitRecord) => log.commit(out),
             (
-                Self::Partition(world, _),
+                Self::Partition(..),
                 RoleState::Partition(partition, Some(group)),
                 Tick::Materialise,
             ) => group.apply_marker(
                 partition,
-                &world.context(world.rules.transaction_version),
+                &system.context(system.rules.transaction_version),
                 out,
             ),
             (_, _, _) => Step::NotEnabled,
@@ -254,13 +283,14 @@ impl Role {
     }
 
     /// Sends what a step has sent, and keeps the timers equal to the ticks that are enabled.
-    fn finish(&self, state: &RoleState, sent: Out, o: &mut ActorOut<Self>) {
+    fn finish(&self, system: &System, state: &RoleState, sent: Out, o: &mut ActorOut<Self>) {
         let world = self.world();
         for message in sent.messages {
             o.send(destination(world, &message), message);
         }
         for tick in self.ticks(state) {
-            let enabled = self.tick(&mut state.clone(), tick, &mut Out::default()) == Step::Handled;
+            let enabled =
+                self.tick(system, &mut state.clone(), tick, &mut Out::default()) == Step::Handled;
             if enabled {
                 o.set_timer(tick, model_timeout());
             } else {
@@ -278,9 +308,10 @@ impl Actor for Role {
     type Random = ();
 
     fn on_start(&self, _id: Id, _storage: &Option<()>, o: &mut ActorOut<Self>) -> RoleState {
+        let system = System::from(self.world());
         let state = self.start();
         for tick in self.ticks(&state) {
-            if self.tick(&mut state.clone(), tick, &mut Out::default()) == Step::Handled {
+            if self.tick(&system, &mut state.clone(), tick, &mut Out::default()) == Step::Handled {
                 o.set_timer(tick, model_timeout());
             }
         }
@@ -295,10 +326,11 @@ impl Actor for Role {
         message: Message,
         o: &mut ActorOut<Self>,
     ) {
+        let system = System::from(self.world());
         let mut next = state.as_ref().clone();
-        let mut sent = Out::default();
-        if self.receive(&mut next, &message, &mut sent) == Step::Handled {
-            self.finish(&next, sent, o);
+        let mut outbox = Outbox::default();
+        if self.receive(&system, &mut next, message, &mut outbox) == Step::Handled {
+            self.finish(&system, &next, outbox.out, o);
             // Write the state even if it is unchanged, so that the message counts as consumed.
             *state.to_mut() = next;
         }
@@ -311,10 +343,11 @@ impl Actor for Role {
         tick: &Tick,
         o: &mut ActorOut<Self>,
     ) {
+        let system = System::from(self.world());
         let mut next = state.as_ref().clone();
         let mut sent = Out::default();
-        if self.tick(&mut next, *tick, &mut sent) == Step::Handled {
-            self.finish(&next, sent, o);
+        if self.tick(&system, &mut next, *tick, &mut sent) == Step::Handled {
+            self.finish(&system, &next, sent, o);
             *state.to_mut() = next;
         }
     }

@@ -1,4 +1,14 @@
 //! The other models. Each has its own state, rules, scenarios and mutants.
+//!
+//! | Module | Subject |
+//! |---|---|
+//! | [`journal`] | The protocol's actors on one broker whose journal can lose unflushed records |
+//! | [`cluster`] | That journal, replicated by one Raft group |
+//! | [`shards`] | Transactions across two such groups |
+//! | `connections` | The connection fence, which stops late requests under TV1 |
+//! | [`replicas`] | The protocol's actors with Kafka's followers: the ISR, elections and compaction |
+//! | [`offsets`] | One group's committed offsets, in more detail than [`group`](crate::actors::group) |
+//! | [`consumer_group`] | KIP-848 member epochs, which fence transactional offset commits |
 
 pub mod cluster;
 #[doc(hidden)]

@@ -9,7 +9,7 @@ use crate::scenario::RuleSet;
 /// A guard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Guard {
-    /// Its key in [`crate::rules::Rules`].
+    /// Its key in [`crate::rules::ProtocolRules`].
     pub rule: &'static str,
     /// The mutant that violates a safety property.
     pub safety: Side,

@@ -1,7 +1,7 @@
 //! Mutants: named edits of the rules, one for each bug found in a real broker or client. [`MUTANTS`] lists them all.
 //! Code that runs the rules never tests which mutant is active.
 
-use crate::rules::Rules;
+use crate::rules::ProtocolRules;
 
 mod catalogue;
 mod guards;
@@ -16,19 +16,18 @@ pub use liveness::{FAIR_PLANS, FairPlan};
 pub use plan::{Expect, Plan};
 pub use survivors::{SURVIVORS, Survivor};
 
-/// An edit of the correct rules.
-#[derive(Clone, Copy, Debug)]
-pub struct Mutant {
-    /// Its id in the mutation plan: `M01a`.
-    pub id: &'static str,
-    /// The public bug that it reproduces: `B01`.
-    pub bug: &'static str,
-    /// The bug, in one sentence.
-    pub says: &'static str,
-    /// The edit.
-    pub edit: fn(&mut Rules),
-    /// The checks to run, with their expected results.
-    pub plans: &'static [Plan],
+pub use crate::compat::mutants::Mutant;
+
+impl Mutant {
+    /// Injects the bug.
+    pub fn apply(&self, rules: &mut ProtocolRules) {
+        let mut definitions = catalogue::DEFINITIONS.iter();
+        match definitions.find(|known| known.id == self.id && known.says == self.says) {
+            Some(definition) => (definition.edit)(rules),
+            // A program has built this mutant itself.
+            None => rules.edit_released(self.edit),
+        }
+    }
 }
 
 /// The mutant of this id.

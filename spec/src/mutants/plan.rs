@@ -1,7 +1,7 @@
 //! The scenarios in which a mutant is checked, and the expected results.
 
+use crate::compat::rules::Rules;
 use crate::properties::Id;
-use crate::rules::Rules;
 use crate::scenario::RuleSet;
 
 /// One check of a mutant.

@@ -390,13 +390,13 @@ pub const SURVIVORS: &[Survivor] = &[
 mod tests {
     use super::*;
     use crate::protocol::types::TransactionVersion::Tv2;
-    use crate::rules::Rules;
+    use crate::rules::ProtocolRules;
     use crate::rules::precedence::Precedence;
 
     #[test]
     fn every_survivor_matches_a_rule_value_or_guard_swap() {
-        let right = Rules::with_kip_939(Tv2);
-        let others = Rules::all().flat_map(|rule| rule.others(&right));
+        let right = ProtocolRules::with_kip_939(Tv2);
+        let others = crate::rules::Rule::all().flat_map(|rule| right.mutations(rule));
         let others: Vec<_> = others.map(|it| it.to_string()).collect();
         let swaps = Precedence::swaps();
         for survivor in SURVIVORS {

@@ -7,14 +7,14 @@ use super::outcome::{commit_requested, outcome};
 use crate::actors::partition::{Record, RecordKind};
 use crate::actors::producer::Outcome;
 use crate::protocol::types::*;
-use crate::system::{State, World};
+use crate::system::{Actors, System};
 
 /// A record's partition and offset.
 pub type Place = (PartitionIndex, Offset);
 
 /// The records of `state` that violate `id`: decided by another transaction's marker (S4), committed without a commit
 /// request (S2), aborted after an acknowledged commit (S1), or part of a transaction with both outcomes (S3).
-pub fn blamed(world: &World, state: &State, id: Id) -> Vec<Place> {
+pub fn evidence(world: &System, state: &Actors, id: Id) -> Vec<Place> {
     let mut decided = Vec::new();
     for partition in &state.partitions {
         for record in partition.log.iter().filter(|r| r.kind == RecordKind::Data) {
@@ -50,8 +50,9 @@ pub fn blamed(world: &World, state: &State, id: Id) -> Vec<Place> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::properties::{safety, violated};
+    use crate::properties::safety;
     use crate::scenario::{RuleSet, find};
+    use crate::system::State;
     use fencepost_search::{Checks, Options, run_bfs};
 
     /// In the first state that violates each of these properties, a record demonstrates the violation.
@@ -59,10 +60,10 @@ mod tests {
     fn violations_of_s1_to_s4_identify_an_affected_record() {
         let entry = find("retry").expect("a scenario of the catalogue");
         let rules = RuleSet::Tv1;
-        let world = World::new(entry.scenario(rules), entry.rules(rules));
+        let world = System::of(entry, rules);
         let checks = Checks::new(
             crate::properties::NAMES.iter().copied(),
-            |world: &World, state: &State| u64::from(violated(world, state)),
+            |world: &System, state: &State| u64::from(world.violated(state)),
             |_, _| 0,
         )
         .expect("there are fewer than 64 properties");
@@ -72,10 +73,11 @@ mod tests {
                 .violation(id.name())
                 .expect("TV1 violates the property");
             let (last, before) = (hit.trace.states.last(), hit.trace.states.first());
-            let shown = |state: Option<&State>| blamed(&world, state.expect("a state"), id);
+            let shown =
+                |state: Option<&State>| evidence(&world, &state.expect("a state").world, id);
             assert!(!shown(last).is_empty(), "{}", id.name());
             assert!(shown(before).is_empty(), "{}", id.name());
         }
-        assert_eq!(safety::violated(&world, &world.initial()), 0);
+        assert_eq!(safety::violated(&world, &world.initial_actors()), 0);
     }
 }

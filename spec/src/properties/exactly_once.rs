@@ -3,12 +3,13 @@
 use crate::actors::partition::{Record, RecordKind, decided};
 use crate::actors::producer::{Item, Workload};
 use crate::protocol::types::*;
-use crate::system::{Seed, State, World};
+use crate::scenario::seed::Seed;
+use crate::system::{Actors, System};
 
 /// Whether a partition's committed records are repeated or out of order: within a transaction, within a producer without
 /// transactions, or among all those that stand for input records.
 pub(super) fn out_of_order(
-    world: &World,
+    world: &System,
     partition: PartitionIndex,
     committed: &[&Record],
 ) -> bool {
@@ -33,14 +34,14 @@ fn is_same_sender(one: &Record, other: &Record) -> bool {
 }
 
 /// The script that wrote the record, if the record stands for an input record.
-fn processor<'a>(world: &'a World, record: &Record) -> Option<&'a Workload> {
+fn processor<'a>(world: &'a System, record: &Record) -> Option<&'a Workload> {
     let (producer, _) = record.ghost.ghost_reveal(world.scenario.ghost_key)?;
     let is_seeded = producer.0 == 0 && matches!(world.scenario.seed, Seed::TakenOver { .. });
     Some(world.workload(producer)).filter(|it| it.processes_input() && !is_seeded)
 }
 
 /// Whether the committed offset is past an input whose output record is missing or aborted, so it will never be processed.
-pub(super) fn input_is_lost(world: &World, state: &State) -> bool {
+pub(super) fn input_is_lost(world: &System, state: &Actors) -> bool {
     let Some(group) = &state.group else {
         return false;
     };

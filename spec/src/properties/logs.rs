@@ -2,7 +2,7 @@
 
 use crate::actors::partition::{Partition, Record, RecordKind, decided, read_committed_view};
 use crate::protocol::types::*;
-use crate::system::{State, World};
+use crate::system::{Actors, System};
 
 /// A record of a data partition, or an offset of the offsets partition.
 pub(super) struct DataRecord<'a> {
@@ -30,7 +30,7 @@ pub(super) struct Logs<'a>(List<DataRecord<'a>, 8>);
 
 impl<'a> Logs<'a> {
     #[inline]
-    pub(super) fn of(world: &World, state: &'a State) -> Self {
+    pub(super) fn of(world: &System, state: &'a Actors) -> Self {
         let mut records = List::new();
         for partition in &state.partitions {
             let stable = partition.last_stable_offset();

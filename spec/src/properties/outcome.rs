@@ -3,10 +3,10 @@
 use crate::actors::partition::RecordKind;
 use crate::actors::producer::{Outcome, Producer};
 use crate::protocol::types::ProducerIndex;
-use crate::system::{State, World};
+use crate::system::{Actors, System};
 
 /// The outcome of transaction `txn` of `producer`, as known to its application or to the instances that took it over.
-pub fn outcome(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> Outcome {
+pub fn outcome(world: &System, state: &Actors, producer: ProducerIndex, txn: u8) -> Outcome {
     let own = own_outcome(state, producer, txn);
     let takers = state.producers.iter();
     let takers = takers.filter(|it| taken_over(world, state, it) == Some((producer, txn)));
@@ -26,12 +26,12 @@ pub fn outcome(world: &World, state: &State, producer: ProducerIndex, txn: u8) -
 }
 
 /// Whether an instance entitled to commit the transaction has requested it.
-pub fn commit_requested(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> bool {
+pub fn commit_requested(world: &System, state: &Actors, producer: ProducerIndex, txn: u8) -> bool {
     is_of_commit(own_outcome(state, producer, txn))
         || is_of_commit(outcome(world, state, producer, txn))
 }
 
-fn own_outcome(state: &State, producer: ProducerIndex, txn: u8) -> Outcome {
+fn own_outcome(state: &Actors, producer: ProducerIndex, txn: u8) -> Outcome {
     state.producers[usize::from(producer.0)].outcome[usize::from(txn)]
 }
 
@@ -43,7 +43,7 @@ fn is_of_commit(outcome: Outcome) -> bool {
 }
 
 /// The transaction that `taker` has taken over, if any. It commits only the one that the manager recorded.
-fn taken_over(world: &World, state: &State, taker: &Producer) -> Option<(ProducerIndex, u8)> {
+fn taken_over(world: &System, state: &Actors, taker: &Producer) -> Option<(ProducerIndex, u8)> {
     if taker.takeover == Outcome::Open {
         return None;
     }

@@ -11,11 +11,12 @@ use crate::actors::partition::{Partition, Record, RecordKind, decided, read_comm
 use crate::actors::producer::{Held, Item, Outcome, Producer};
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
+use crate::scenario::seed::Seed;
 use crate::system::exemptions::is_rejected_without_cause;
-use crate::system::{Seed, State, World};
+use crate::system::{Actors, System};
 
 /// The safety properties that `state` violates, excluding violations recorded during a step.
-pub(super) fn violated(world: &World, state: &State) -> u32 {
+pub(super) fn violated(world: &System, state: &Actors) -> u32 {
     let logs = &Logs::of(world, state);
     let check = |id: Id, holds: bool| if holds { 0 } else { id.bit() };
     check(Id::S1, no_lost_commit(world, state, logs))
@@ -32,7 +33,7 @@ pub(super) fn violated(world: &World, state: &State) -> u32 {
 
 /// S1: consumers receive every committed record below the last stable offset, and whatever was acknowledged is in the log and
 /// not aborted.
-fn no_lost_commit(world: &World, state: &State, logs: &Logs<'_>) -> bool {
+fn no_lost_commit(world: &System, state: &Actors, logs: &Logs<'_>) -> bool {
     let is_hidden =
         |data: &DataRecord<'_>| data.is_committed() && data.is_stable && !data.is_visible;
     let is_lost = |(producer, txn)| {
@@ -51,7 +52,7 @@ fn no_lost_commit(world: &World, state: &State, logs: &Logs<'_>) -> bool {
 }
 
 /// S2: consumers receive only committed records, and a record or offset is committed only at its application's request.
-fn no_aborted_read(world: &World, state: &State, logs: &Logs<'_>) -> bool {
+fn no_aborted_read(world: &System, state: &Actors, logs: &Logs<'_>) -> bool {
     let is_requested = |(producer, txn)| commit_requested(world, state, producer, txn);
     let is_legitimate = |data: &DataRecord<'_>| match data.is_committed() {
         true => data.transaction.is_none_or(is_requested),
@@ -84,7 +85,7 @@ fn markers_end_their_own_transaction(logs: &Logs<'_>) -> bool {
 }
 
 /// S6: each data partition has its committed records once and in order, and the committed offset skips no input.
-fn exactly_once_and_in_order(world: &World, state: &State, logs: &Logs<'_>) -> bool {
+fn exactly_once_and_in_order(world: &System, state: &Actors, logs: &Logs<'_>) -> bool {
     let is_in_order = |partition: PartitionIndex| {
         let own = logs
             .records()
@@ -100,7 +101,7 @@ fn exactly_once_and_in_order(world: &World, state: &State, logs: &Logs<'_>) -> b
 }
 
 /// S7: nothing is committed after a definite error, and every rejection has a cause.
-fn accurate_responses(world: &World, state: &State, logs: &Logs<'_>) -> bool {
+fn accurate_responses(world: &System, state: &Actors, logs: &Logs<'_>) -> bool {
     let mut failed = transactions_with(world, state, Outcome::ErrorTold);
     let mut producers = state.producers.iter();
     !failed.any(|transaction| logs.has_committed(transaction))
@@ -108,7 +109,7 @@ fn accurate_responses(world: &World, state: &State, logs: &Logs<'_>) -> bool {
 }
 
 /// S8: no epoch decreases or overflows, and no two instances hold, have held or are about to receive the same one.
-fn unique_producer_epochs(state: &State) -> bool {
+fn unique_producer_epochs(state: &Actors) -> bool {
     let slots = state
         .coordinators
         .iter()
@@ -132,7 +133,7 @@ fn unique_producer_epochs(state: &State) -> bool {
 }
 
 /// S9: unless a transition is under way, the current coordinator's cache equals the log.
-pub(crate) fn state_matches_the_log(world: &World, state: &State) -> bool {
+pub(crate) fn state_matches_the_log(world: &System, state: &Actors) -> bool {
     // Kafka 4.4.0 does not log the previous epoch. S7 shows the consequence.
     let logs_last_epoch = world.rules.log.log_last_epoch;
     let comparable = |metadata: TransactionMetadata| TransactionMetadata {
@@ -149,7 +150,7 @@ pub(crate) fn state_matches_the_log(world: &World, state: &State) -> bool {
 }
 
 /// S11: the last stable offset is at most the high watermark, and every record below it has a replicated outcome.
-fn bounded_last_stable_offset(state: &State, logs: &Logs<'_>) -> bool {
+fn bounded_last_stable_offset(state: &Actors, logs: &Logs<'_>) -> bool {
     let mut serving = state
         .partitions
         .iter()
@@ -166,7 +167,7 @@ fn bounded_last_stable_offset(state: &State, logs: &Logs<'_>) -> bool {
 }
 
 /// S14: no client holds epoch 32767.
-fn last_epoch_is_reserved(state: &State) -> bool {
+fn last_epoch_is_reserved(state: &Actors) -> bool {
     let mut held = state
         .producers
         .iter()
@@ -176,8 +177,8 @@ fn last_epoch_is_reserved(state: &State) -> bool {
 
 /// The transactions that have this outcome, as far as the applications know.
 fn transactions_with(
-    world: &World,
-    state: &State,
+    world: &System,
+    state: &Actors,
     wanted: Outcome,
 ) -> impl Iterator<Item = (ProducerIndex, u8)> {
     let producers = state.producers.iter().map(|producer| producer.index);
@@ -187,12 +188,12 @@ fn transactions_with(
 }
 
 /// Whether a read_committed fetch passes the last stable offset and returns an uncommitted record, which takes a changed rule.
-fn exposes_uncommitted(world: &World, partition: &Partition) -> bool {
+fn exposes_uncommitted(world: &System, partition: &Partition) -> bool {
     let stable = partition.last_stable_offset();
     if stable >= partition.log_end && !partition.recovering || world.is_offsets(partition.index) {
         return false;
     }
-    let bound = partition.fetch_bound(&world.rules.fetch, IsolationLevel::ReadCommitted);
+    let bound = partition.upper_bound(&world.rules.fetch, IsolationLevel::ReadCommitted);
     let Some(bound) = bound.filter(|it| it.upper > stable || partition.recovering) else {
         return false;
     };
@@ -204,7 +205,7 @@ fn exposes_uncommitted(world: &World, partition: &Partition) -> bool {
 }
 
 /// Whether a record or offset that the application sent in the transaction is missing.
-fn something_is_missing(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> bool {
+fn something_is_missing(world: &System, state: &Actors, producer: ProducerIndex, txn: u8) -> bool {
     let workload = world.workload(producer);
     let ghost = Ghost::of(producer, txn, world.scenario.ghost_key);
     // The transaction of the initial state has one record, whatever the script.
@@ -232,7 +233,7 @@ fn something_is_missing(world: &World, state: &State, producer: ProducerIndex, t
 }
 
 /// Whether a committed transaction's offset is in the log, and visible once its marker is applied.
-fn is_published(state: &State, partition: &Partition, ghost: Ghost) -> bool {
+fn is_published(state: &Actors, partition: &Partition, ghost: Ghost) -> bool {
     let Some(group) = &state.group else {
         return true;
     };
@@ -254,7 +255,7 @@ fn is_published(state: &State, partition: &Partition, ghost: Ghost) -> bool {
     !applied || group.ghost_published.contains(&ghost)
 }
 
-fn acked_is_missing(world: &World, state: &State, producer: &Producer) -> bool {
+fn acked_is_missing(world: &System, state: &Actors, producer: &Producer) -> bool {
     let items = &world.workload(producer.index).items;
     items.iter().enumerate().any(|(i, item)| match item {
         Item::Send(p) => {
@@ -281,7 +282,7 @@ fn all_held(producer: &Producer) -> impl Iterator<Item = Held> {
 }
 
 /// Whether a response that `producer` awaits carries a producer ID and epoch that another instance has held.
-fn receives_foreign_producer_epoch(state: &State, producer: &Producer) -> bool {
+fn receives_foreign_producer_epoch(state: &Actors, producer: &Producer) -> bool {
     let given = state.network.iter().filter_map(|message| match message {
         Message::CoordinatorAnswer(m) if m.correlation.producer == producer.index => {
             m.identity.filter(|_| producer.awaits(message))

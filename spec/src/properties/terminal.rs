@@ -7,10 +7,10 @@ use crate::actors::partition::{Partition, Record, RecordKind, decided};
 use crate::actors::producer::{Item, Outcome, Phase, Producer};
 use crate::protocol::message::RequestKind;
 use crate::protocol::types::*;
-use crate::system::{State, World};
+use crate::system::{Actors, System};
 
 /// The properties that a terminal state violates.
-pub(super) fn violated(world: &World, state: &State) -> u32 {
+pub(super) fn violated(world: &System, state: &Actors) -> u32 {
     let mut broken = 0;
     if state.partitions.iter().any(|p| hangs(state, p)) || stays_ongoing(world, state) {
         broken |= Id::L1.bit();
@@ -33,7 +33,7 @@ pub(super) fn violated(world: &World, state: &State) -> u32 {
 }
 
 /// An undecided record whose transaction the coordinator does not have.
-fn hangs(state: &State, partition: &Partition) -> bool {
+fn hangs(state: &Actors, partition: &Partition) -> bool {
     let undecided = |r: &&Record| {
         r.kind == RecordKind::Data && r.transactional && decided(&partition.log, r).is_none()
     };
@@ -46,7 +46,7 @@ fn hangs(state: &State, partition: &Partition) -> bool {
 }
 
 /// Whether the log has an open transaction of this producer id with this partition.
-fn is_ongoing(state: &State, partition: PartitionIndex, producer_id: ProducerId) -> bool {
+fn is_ongoing(state: &Actors, partition: PartitionIndex, producer_id: ProducerId) -> bool {
     state.log.committed.iter().flatten().any(|m| {
         m.state == TransactionState::Ongoing
             && m.producer_id == producer_id
@@ -56,12 +56,12 @@ fn is_ongoing(state: &State, partition: PartitionIndex, producer_id: ProducerId)
 
 /// Whether a transaction remains Ongoing although it has a timeout. That of a crashed producer must have been aborted. Any
 /// other, such as one that a delayed request opened, may have run out of timer budget, but its timer must be running.
-fn stays_ongoing(world: &World, state: &State) -> bool {
+fn stays_ongoing(world: &System, state: &Actors) -> bool {
     // L2 covers a missing coordinator and a pending transition.
     let has_no_timer = |id: TransactionalId| {
         state.leader().is_some_and(|leader| {
             leader.slots[usize::from(id.0)].pending.is_none()
-                && leader.may_time_out(&world.rules, id).is_none()
+                && leader.can_time_out(&world.rules, id).is_none()
         })
     };
     let mut logged = (0..).map(TransactionalId).zip(&state.log.committed);
@@ -71,7 +71,7 @@ fn stays_ongoing(world: &World, state: &State) -> bool {
     })
 }
 
-fn decision_is_stuck(state: &State) -> bool {
+fn decision_is_stuck(state: &Actors) -> bool {
     let Some(leader) = state.leader() else {
         return true;
     };
@@ -80,7 +80,7 @@ fn decision_is_stuck(state: &State) -> bool {
     })
 }
 
-fn offsets_are_stuck(state: &State) -> bool {
+fn offsets_are_stuck(state: &Actors) -> bool {
     let (Some(group), Some(partition)) = (&state.group, state.offsets_partition()) else {
         return false;
     };
@@ -93,7 +93,7 @@ fn offsets_are_stuck(state: &State) -> bool {
 
 /// Whether a producer may stay idle: it has finished, waits for a predecessor to crash before starting, or is a group
 /// member without input.
-fn may_rest(world: &World, state: &State, producer: &Producer) -> bool {
+fn may_rest(world: &System, state: &Actors, producer: &Producer) -> bool {
     let waits_for_crash = producer.phase == Phase::Unstarted
         && world
             .workload(producer.index)
@@ -109,7 +109,7 @@ fn may_rest(world: &World, state: &State, producer: &Producer) -> bool {
 
 /// S1 in a terminal state: an acknowledged commit must be decided and below the last stable offset, unless an older
 /// transaction is still open before it.
-fn acknowledged_commit_is_invisible(world: &World, state: &State, producer: &Producer) -> bool {
+fn acknowledged_commit_is_invisible(world: &System, state: &Actors, producer: &Producer) -> bool {
     (0..world.workload(producer.index).transactions).any(|txn| {
         let is_acknowledged = outcome(world, state, producer.index, txn) == Outcome::CommitTold;
         let ghost = Ghost::of(producer.index, txn, world.scenario.ghost_key);

@@ -1,6 +1,8 @@
 //! Reachability: for each property, a state in which its precondition holds, and a scenario in which the search finds
 //! one. A property without a witness could hold vacuously.
 
+pub use crate::compat::properties::reached;
+
 use super::Id;
 use crate::actors::coordinator::{Role, TransactionState};
 use crate::actors::partition::{Partition, Record, RecordKind, decided, read_committed_view};
@@ -9,7 +11,7 @@ use crate::protocol::fault::Fault;
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
 use crate::scenario::RuleSet;
-use crate::system::{State, World};
+use crate::system::{Actors, System};
 
 /// The witness of one property.
 #[derive(Clone, Copy, Debug)]
@@ -22,7 +24,7 @@ pub struct Witness {
     pub scenario: &'static str,
     /// The rule set to search under.
     pub rules: RuleSet,
-    reached: fn(&World, &State) -> bool,
+    reached: fn(&System, &Actors) -> bool,
 }
 
 macro_rules! witnesses {
@@ -78,7 +80,7 @@ witnesses! {
 }
 
 /// The properties that `state` is a witness of, as a mask of bits.
-pub fn reached(world: &World, state: &State) -> u32 {
+pub fn witnessed(world: &System, state: &Actors) -> u32 {
     WITNESSES
         .iter()
         .filter(|w| (w.reached)(world, state))
@@ -100,7 +102,7 @@ fn verdicts(partition: &Partition) -> impl Iterator<Item = (&Record, Option<Tran
         .map(|r| (r, decided(&partition.log, r)))
 }
 
-fn commit_is_acknowledged_and_read(world: &World, state: &State) -> bool {
+fn commit_is_acknowledged_and_read(world: &System, state: &Actors) -> bool {
     state.producers.iter().any(|p| {
         (0..).zip(p.outcome).any(|(txn, outcome)| {
             let ghost = Ghost::of(p.index, txn, world.scenario.ghost_key);
@@ -113,14 +115,14 @@ fn commit_is_acknowledged_and_read(world: &World, state: &State) -> bool {
     })
 }
 
-fn aborted_record_is_passed(_: &World, state: &State) -> bool {
+fn aborted_record_is_passed(_: &System, state: &Actors) -> bool {
     state.partitions.iter().any(|p| {
         let stable = p.last_stable_offset();
         verdicts(p).any(|(r, v)| v == Some(TransactionResult::Abort) && r.offset < stable)
     })
 }
 
-fn one_transaction_is_decided_twice(_: &World, state: &State) -> bool {
+fn one_transaction_is_decided_twice(_: &System, state: &Actors) -> bool {
     let decided_in =
         |p: &Partition, ghost: Ghost| verdicts(p).any(|(r, v)| v.is_some() && r.ghost == ghost);
     state.partitions.iter().enumerate().any(|(i, p)| {
@@ -130,7 +132,7 @@ fn one_transaction_is_decided_twice(_: &World, state: &State) -> bool {
     })
 }
 
-fn second_transaction_is_decided(_: &World, state: &State) -> bool {
+fn second_transaction_is_decided(_: &System, state: &Actors) -> bool {
     state.partitions.iter().any(|p| {
         verdicts(p).any(|(a, va)| {
             verdicts(p).any(|(b, vb)| {
@@ -141,7 +143,7 @@ fn second_transaction_is_decided(_: &World, state: &State) -> bool {
     })
 }
 
-fn older_instance_still_sends(world: &World, state: &State) -> bool {
+fn older_instance_still_sends(world: &System, state: &Actors) -> bool {
     state.network.iter().any(|message| match message {
         Message::Produce(m) => m
             .ghost
@@ -154,7 +156,7 @@ fn older_instance_still_sends(world: &World, state: &State) -> bool {
     })
 }
 
-fn copy_of_a_written_batch(_: &World, state: &State) -> bool {
+fn copy_of_a_written_batch(_: &System, state: &Actors) -> bool {
     state.network.iter().any(|message| match message {
         Message::Produce(m) => state.partitions[usize::from(m.partition.0)]
             .log
@@ -166,14 +168,14 @@ fn copy_of_a_written_batch(_: &World, state: &State) -> bool {
     })
 }
 
-fn definite_error(_: &World, state: &State) -> bool {
+fn definite_error(_: &System, state: &Actors) -> bool {
     state
         .producers
         .iter()
         .any(|p| p.phase == Phase::Fatal || p.outcome.contains(&Outcome::ErrorTold))
 }
 
-fn two_instances_have_identities(world: &World, state: &State) -> bool {
+fn two_instances_have_identities(world: &System, state: &Actors) -> bool {
     state.producers.iter().enumerate().any(|(i, p)| {
         state.producers[..i].iter().any(|q| {
             let id = world.workload(p.index).transactional_id;
@@ -185,28 +187,28 @@ fn two_instances_have_identities(world: &World, state: &State) -> bool {
     })
 }
 
-fn log_was_replayed(_: &World, state: &State) -> bool {
+fn log_was_replayed(_: &System, state: &Actors) -> bool {
     state.coordinators.iter().any(|c| {
         let current = c.role == Role::Leader && c.epoch == state.log.epoch;
         current && c.epoch > CoordinatorEpoch(0) && c.slots.iter().any(|s| s.metadata.is_some())
     })
 }
 
-fn reader_has_passed(_: &World, state: &State) -> bool {
+fn reader_has_passed(_: &System, state: &Actors) -> bool {
     state.readers.iter().any(|r| {
         let partition = &state.partitions[usize::from(r.partition.0)];
         r.position > Offset(0) && r.position == partition.last_stable_offset()
     })
 }
 
-fn stable_below_high_watermark(_: &World, state: &State) -> bool {
+fn stable_below_high_watermark(_: &System, state: &Actors) -> bool {
     state
         .partitions
         .iter()
         .any(|p| p.last_stable_offset() < p.high_watermark && verdicts(p).any(|(_, v)| v.is_none()))
 }
 
-fn decision_is_durable(_: &World, state: &State) -> bool {
+fn decision_is_durable(_: &System, state: &Actors) -> bool {
     state
         .log
         .committed
@@ -215,7 +217,7 @@ fn decision_is_durable(_: &World, state: &State) -> bool {
         .any(|m| m.state.prepared().is_some())
 }
 
-fn two_phase_may_time_out(_: &World, state: &State) -> bool {
+fn two_phase_may_time_out(_: &System, state: &Actors) -> bool {
     let open = state
         .log
         .committed
@@ -225,7 +227,7 @@ fn two_phase_may_time_out(_: &World, state: &State) -> bool {
     open && state.budgets.left(Fault::Timer) > 0
 }
 
-fn next_epoch_is_decided_at_the_end(_: &World, state: &State) -> bool {
+fn next_epoch_is_decided_at_the_end(_: &System, state: &Actors) -> bool {
     state
         .coordinators
         .iter()
@@ -238,7 +240,7 @@ fn next_epoch_is_decided_at_the_end(_: &World, state: &State) -> bool {
         })
 }
 
-fn given_up_and_open(_: &World, state: &State) -> bool {
+fn given_up_and_open(_: &System, state: &Actors) -> bool {
     let open = state
         .partitions
         .iter()
@@ -246,11 +248,11 @@ fn given_up_and_open(_: &World, state: &State) -> bool {
     open && state.producers.iter().any(|p| p.ghost_gave_up)
 }
 
-fn offset_is_staged(_: &World, state: &State) -> bool {
+fn offset_is_staged(_: &System, state: &Actors) -> bool {
     state.group.as_ref().is_some_and(|g| !g.staged.is_empty())
 }
 
-fn second_transaction_begins(_: &World, state: &State) -> bool {
+fn second_transaction_begins(_: &System, state: &Actors) -> bool {
     state
         .producers
         .iter()
@@ -276,7 +278,7 @@ mod tests {
         for witness in WITNESSES {
             let world = world(witness);
             assert!(
-                !(witness.reached)(&world, &world.initial()),
+                !(witness.reached)(&world, &world.initial_actors()),
                 "{}",
                 witness.id.name()
             );
@@ -289,7 +291,9 @@ mod tests {
             let bit = u64::from(witness.id.bit());
             let checks = Checks::new(
                 crate::properties::NAMES.iter().copied(),
-                move |world: &World, state: &State| u64::from(reached(world, state)) & bit,
+                move |world: &System, state: &crate::system::State| {
+                    u64::from(witnessed(world, &state.world)) & bit
+                },
                 |_, _| 0,
             );
             let options = Options {
@@ -303,9 +307,9 @@ mod tests {
         }
     }
 
-    fn world(witness: &Witness) -> World {
+    fn world(witness: &Witness) -> System {
         let entry = scenario::find(witness.scenario)
             .unwrap_or_else(|| panic!("no scenario {}", witness.scenario));
-        World::new(entry.scenario(witness.rules), entry.rules(witness.rules))
+        System::of(entry, witness.rules)
     }
 }

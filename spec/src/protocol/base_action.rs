@@ -1,12 +1,12 @@
-//! The model's actions.
+//! The steps of the actors. An [`Action`](super::action::Action) is one of them, as it is or changed by a fault.
 
 use crate::protocol::fault::Fault;
 use crate::protocol::message::{AppendTxnRecord, MarkerAnswer, Message, WriteTxnMarkers};
 use crate::protocol::types::*;
 
-/// One step of the world.
+/// A delivery, a timer, or a fault that is a step of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Action {
+pub enum BaseAction {
     /// A message reaches its actor; a request to the coordinator role reaches one broker.
     Deliver {
         /// Which message.
@@ -120,8 +120,23 @@ pub enum Action {
     OperatorMarker(PartitionIndex),
 }
 
-impl Action {
+impl BaseAction {
+    /// The message that it takes out of the network, if any.
+    #[inline]
+    pub fn carried(&self) -> Option<Message> {
+        match *self {
+            Self::Deliver { message, .. } | Self::FailVerification(message) => Some(message),
+            Self::FailAppend(record) => Some(Message::AppendTxnRecord(record)),
+            Self::LoseMarker(marker)
+            | Self::LoseMarkerAnswer(marker)
+            | Self::FindNoLeader(marker) => Some(Message::WriteTxnMarkers(marker)),
+            Self::SkipTest(response) => Some(Message::WriteTxnMarkersAnswer(response)),
+            _ => None,
+        }
+    }
+
     /// The fault whose budget it spends, if any.
+    #[inline]
     pub(crate) fn fault(&self) -> Option<Fault> {
         Some(match self {
             Self::FailAppend(..) => Fault::FailedAppend,

@@ -4,136 +4,121 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 
 macro_rules! faults {
-    ($(#[$about:meta])+ pub enum $kind:ident; $($(#[$doc:meta])* $name:ident $text:literal),+ $(,)?) => {
-        $(#[$about])+
+    ($($(#[doc = $doc:literal])+ $name:ident $text:literal needs $precondition:literal,)+) => {
+        /// A fault. Each use spends one of its budget.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        pub enum $kind { $($(#[$doc])* $name),+ }
+        #[non_exhaustive]
+        pub enum Fault { $($(#[doc = $doc])+ $name),+ }
 
-        impl $kind {
+        impl Fault {
             /// Every fault.
             pub const ALL: &'static [Self] = &[$(Self::$name),+];
 
-            /// Its name in bounds and reports.
+            /// Its name in scenario files and reports.
             pub fn name(self) -> &'static str {
                 match self { $(Self::$name => $text),+ }
+            }
+
+            /// What a run must have for the fault to occur.
+            pub(crate) fn precondition(self) -> &'static str {
+                match self { $(Self::$name => $precondition),+ }
             }
         }
     };
 }
 
+// Append a new fault: digests and checkpoints depend on the order.
 faults! {
-    /// A fault. Each use spends one of its budget.
-    pub enum Fault;
-
     /// A client sends a request again although the first copy may still arrive.
-    ResendRequest "resent-request",
+    ResendRequest "resent-request" needs "a request of the kind that `resend` allows",
     /// A client sends a batch again although the first copy may still arrive.
-    ResendBatch "resent-batch",
+    ResendBatch "resent-batch" needs "a write in flight",
     /// A coordinator sends a marker again although the first copy may still arrive.
-    ResendMarker "resent-marker",
+    ResendMarker "resent-marker" needs "a transaction that ends with a marker",
     /// A marker is lost with its connection.
-    LoseMarker "lost-marker",
+    LoseMarker "lost-marker" needs "a transaction that ends with a marker",
     /// A marker is written and its response is lost.
-    LoseMarkerAnswer "lost-marker-answer",
+    LoseMarkerAnswer "lost-marker-answer" needs "a transaction with a record",
     /// A partition has no leader when a marker is to be sent to it.
-    Leaderless "leaderless-partition",
+    Leaderless "leaderless-partition" needs "a transaction that ends with a marker",
     /// A transaction times out.
-    Timer "timer",
+    Timer "timer" needs "an open transaction that is not two-phase",
     /// A client gives up on a batch without knowing whether it was written.
-    GiveUp "given-up-produce",
+    GiveUp "given-up-produce" needs "a write in flight",
     /// The transaction-state partition gets a new leader; the old one does not know.
-    Election "election",
+    Election "election" needs "a second broker",
     /// The coordinator's broker restarts.
-    CoordinatorCrash "coordinator-crash",
+    CoordinatorCrash "coordinator-crash" needs "a longer search",
     /// A producer crashes and never restarts.
-    ProducerCrash "producer-crash",
+    ProducerCrash "producer-crash" needs "a running producer",
     /// An append to the transaction-state log fails.
-    FailedAppend "failed-append",
+    FailedAppend "failed-append" needs "a producer with a transactional ID",
     /// A verification request times out at the partition leader.
-    FailedVerification "failed-verification",
+    FailedVerification "failed-verification" needs "a transactional write that the leader verifies",
     /// A partition evicts the state of an idle producer.
-    Eviction "producer-eviction",
+    Eviction "producer-eviction" needs "a producer that has written and has no open transaction",
     /// A partition writes a snapshot of its producer state.
-    Snapshot "snapshot",
+    Snapshot "snapshot" needs "a record in a data partition",
     /// A partition's broker restarts.
-    Restart "broker-restart",
+    Restart "broker-restart" needs "a longer search",
     /// A partition gets a new leader and loses its unreplicated records.
-    FailOver "partition-fail-over",
+    FailOver "partition-fail-over" needs "a longer search",
     /// A replica that was out of sync becomes the leader.
-    Promotion "promoted-replica",
+    Promotion "promoted-replica" needs "`follower: yes`",
     /// The cleaner runs.
-    Compaction "compaction",
+    Compaction "compaction" needs "an aborted record",
     /// A topic is deleted while a decision is pending.
-    TopicDeletion "topic-deletion",
+    TopicDeletion "topic-deletion" needs "a transaction with a record",
     /// The coordinator's clock steps back.
-    ClockBack "clock-back",
+    ClockBack "clock-back" needs "a longer search",
     /// A transactional id expires.
-    IdExpiry "id-expiry",
+    IdExpiry "id-expiry" needs "a producer with a transactional ID",
     /// A group's offsets expire.
-    OffsetExpiry "offset-expiry",
+    OffsetExpiry "offset-expiry" needs "a committed offset",
     /// The group rebalances.
-    Rebalance "rebalance",
+    Rebalance "rebalance" needs "a group",
     /// The session of the member that owns the input ends.
-    MemberExpiry "member-expiry",
+    MemberExpiry "member-expiry" needs "a group",
     /// A member takes over the group.instance.id of the one that owns the input (KIP-345).
-    StaticReplacement "static-replacement",
+    StaticReplacement "static-replacement" needs "a group and a second producer",
     /// The finalized transaction.version is raised.
-    Upgrade "upgrade",
+    Upgrade "upgrade" needs "a longer search",
     /// An operator aborts a transaction on one partition.
-    OperatorMarker "operator-marker",
+    OperatorMarker "operator-marker" needs "a transaction with a record",
     /// An arbitrary client sends any request with any producer ID and epoch.
-    Stranger "stranger",
+    Stranger "stranger" needs "a transactional ID",
     /// A completion test is skipped (only where a mutant allows it).
-    SkippedTest "skipped-test",
-}
-
-faults! {
-    /// A fault that the released [`Fault`] cannot hold. [`crate::extended`] injects it.
-    #[non_exhaustive]
-    pub enum ExtendedFault;
-
+    SkippedTest "skipped-test" needs "`rule: markers.test_after_every_ack=off`",
     /// An election keeps records above the high watermark, and a later one may truncate them.
-    UnreplicatedTail "unreplicated-tail",
+    UnreplicatedTail "unreplicated-tail" needs "an election or restart during an append",
     /// A coordinator thread stops where Kafka releases a lock, and other steps run before it resumes.
-    PausedHandler "paused-handler",
+    PausedHandler "paused-handler" needs "a transaction that ends",
     /// An append or load callback runs after its coordinator epoch has ended.
-    LateCallback "late-callback",
+    LateCallback "late-callback" needs "an election",
     /// The group coordinator moves, and the deposed one may still run.
-    OffsetsFailOver "offsets-fail-over",
+    OffsetsFailOver "offsets-fail-over" needs "a group",
     /// An append, a marker or a load fails with any error that Kafka can get there.
-    UnexpectedError "unexpected-error",
+    UnexpectedError "unexpected-error" needs "an append, a marker or a load",
 }
 
-/// The remaining budget of each [`ExtendedFault`].
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
-pub struct ExtendedBudgets([u8; ExtendedFault::ALL.len()]);
+/// The number of faults whose steps are all [`BaseAction`](super::base_action::BaseAction)s.
+const BASE: usize = Fault::UnreplicatedTail as usize;
 
-impl ExtendedBudgets {
-    /// Whether any of `fault` is left.
-    pub fn has(&self, fault: ExtendedFault) -> bool {
-        self.0[fault as usize] > 0
+impl Fault {
+    /// Parses a fault's name, ignoring case.
+    pub fn parse(name: &str) -> Option<Self> {
+        let mut faults = Self::ALL.iter().copied();
+        faults.find(|fault| fault.name().eq_ignore_ascii_case(name))
     }
 
-    pub(crate) fn left(&self, fault: ExtendedFault) -> u8 {
-        self.0[fault as usize]
+    /// Whether it changes an ordinary step, as a [`Variation`](super::action::Variation), instead of having a step of its own.
+    pub fn is_variation(self) -> bool {
+        self as usize >= BASE
     }
 
-    pub(crate) fn set(&mut self, fault: ExtendedFault, count: u8) {
-        self.0[fault as usize] = count;
-    }
-
-    /// Spends one; false where nothing is left.
-    pub(crate) fn spend(&mut self, fault: ExtendedFault) -> bool {
-        let left = &mut self.0[fault as usize];
-        left.checked_sub(1).map(|rest| *left = rest).is_some()
-    }
-
-    /// The faults with a budget.
-    pub fn iter(&self) -> impl Iterator<Item = (ExtendedFault, u8)> {
-        let all = ExtendedFault::ALL.iter().copied().zip(self.0);
-        all.filter(|(_, count)| *count > 0)
+    /// The faults that are [variations](Self::is_variation).
+    pub fn variations() -> impl DoubleEndedIterator<Item = Self> + Clone {
+        Self::ALL[BASE..].iter().copied()
     }
 }
 
@@ -141,12 +126,40 @@ impl ExtendedBudgets {
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
-pub struct Budgets([u8; 30]);
+pub struct Budgets {
+    // State digests cover the two parts separately.
+    pub(crate) base: [u8; BASE],
+    pub(crate) variations: [u8; Fault::ALL.len() - BASE],
+}
 
 impl Budgets {
     /// How much of `fault` is left.
-    pub fn left(&self, fault: Fault) -> u8 {
-        self.0[fault as usize]
+    #[inline]
+    pub fn left(&self, fault: impl Into<Fault>) -> u8 {
+        match fault.into() as usize {
+            at @ ..BASE => self.base[at],
+            at => self.variations[at - BASE],
+        }
+    }
+
+    #[inline]
+    fn slot(&mut self, fault: Fault) -> &mut u8 {
+        match fault as usize {
+            at @ ..BASE => &mut self.base[at],
+            at => &mut self.variations[at - BASE],
+        }
+    }
+
+    /// Whether any of `fault` is left.
+    #[inline]
+    pub fn has(&self, fault: Fault) -> bool {
+        self.left(fault) > 0
+    }
+
+    /// Whether any fault that is a [variation](Fault::is_variation) is left.
+    #[inline]
+    pub fn has_variations(&self) -> bool {
+        self.variations.iter().any(|count| *count > 0)
     }
 
     /// Whether the step `LoseMarker` is no fault, but a coordinator that discards a marker that it has not yet sent.
@@ -154,18 +167,19 @@ impl Budgets {
     /// While the fault has a budget, the step spends it and can lose any marker, which includes the unsent ones.
     #[doc(hidden)]
     pub fn loses_only_unsent_markers(&self) -> bool {
-        self.left(Fault::LoseMarker) == 0
+        !self.has(Fault::LoseMarker)
     }
 
     /// These budgets with that of `fault` set to `n`.
-    pub fn with(mut self, fault: Fault, n: u8) -> Self {
-        self.0[fault as usize] = n;
+    pub fn with(mut self, fault: impl Into<Fault>, n: u8) -> Self {
+        *self.slot(fault.into()) = n;
         self
     }
 
     /// Spends one; false where nothing is left.
-    pub fn spend(&mut self, fault: Fault) -> bool {
-        let left = &mut self.0[fault as usize];
+    #[inline]
+    pub fn spend(&mut self, fault: impl Into<Fault>) -> bool {
+        let left = self.slot(fault.into());
         if *left == 0 {
             return false;
         }
@@ -174,135 +188,35 @@ impl Budgets {
     }
 
     /// The faults with a budget.
-    pub fn iter(&self) -> impl Iterator<Item = (Fault, u8)> {
-        Fault::ALL
+    pub fn faults(self) -> impl Iterator<Item = (Fault, u8)> {
+        let all = Fault::ALL
             .iter()
-            .map(|f| (*f, self.left(*f)))
-            .filter(|(_, n)| *n > 0)
-    }
-}
-
-impl fmt::Display for Budgets {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        AllBudgets::from(*self).fmt(f)
-    }
-}
-
-/// Any fault of the protocol model.
-#[doc(hidden)]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum AnyFault {
-    Base(Fault),
-    Extended(ExtendedFault),
-}
-
-impl AnyFault {
-    pub const COUNT: usize = Fault::ALL.len() + ExtendedFault::ALL.len();
-
-    pub fn all() -> impl Iterator<Item = Self> + Clone {
-        let base = Fault::ALL.iter().copied().map(Self::Base);
-        base.chain(ExtendedFault::ALL.iter().copied().map(Self::Extended))
-    }
-
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Base(fault) => fault.name(),
-            Self::Extended(fault) => fault.name(),
-        }
-    }
-
-    /// Ignores case.
-    pub fn parse(name: &str) -> Option<Self> {
-        Self::all().find(|fault| fault.name().eq_ignore_ascii_case(name))
-    }
-
-    /// Its position in [`Self::all`].
-    pub fn index(self) -> u8 {
-        match self {
-            Self::Base(fault) => fault as u8,
-            Self::Extended(fault) => Fault::ALL.len() as u8 + fault as u8,
-        }
-    }
-}
-
-impl From<Fault> for AnyFault {
-    fn from(fault: Fault) -> Self {
-        Self::Base(fault)
-    }
-}
-
-impl From<ExtendedFault> for AnyFault {
-    fn from(fault: ExtendedFault) -> Self {
-        Self::Extended(fault)
-    }
-}
-
-/// The budget of each [`AnyFault`].
-#[doc(hidden)]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct AllBudgets {
-    pub base: Budgets,
-    pub extended: ExtendedBudgets,
-}
-
-impl AllBudgets {
-    pub fn left(&self, fault: AnyFault) -> u8 {
-        match fault {
-            AnyFault::Base(fault) => self.base.left(fault),
-            AnyFault::Extended(fault) => self.extended.0[fault as usize],
-        }
-    }
-
-    pub fn with(mut self, fault: AnyFault, count: u8) -> Self {
-        match fault {
-            AnyFault::Base(fault) => self.base = self.base.with(fault, count),
-            AnyFault::Extended(fault) => self.extended.set(fault, count),
-        }
-        self
-    }
-
-    /// The faults with a budget.
-    pub fn iter(self) -> impl Iterator<Item = (AnyFault, u8)> {
-        let all = AnyFault::all().map(move |fault| (fault, self.left(fault)));
+            .map(move |fault| (*fault, self.left(*fault)));
         all.filter(|(_, count)| *count > 0)
     }
 
+    /// The sum of all budgets.
     pub fn total(&self) -> u32 {
-        self.base
-            .0
-            .iter()
-            .chain(&self.extended.0)
-            .copied()
-            .map(u32::from)
-            .sum()
+        let counts = self.base.iter().chain(&self.variations);
+        counts.copied().map(u32::from).sum()
     }
 
     /// What a run has spent of these budgets if `left` remains.
     pub fn spent(self, left: Self) -> Self {
-        self.iter().fold(self, |spent, (fault, count)| {
+        self.faults().fold(self, |spent, (fault, count)| {
             spent.with(fault, count - left.left(fault))
         })
     }
 }
 
-impl From<Budgets> for AllBudgets {
-    fn from(base: Budgets) -> Self {
-        Self {
-            base,
-            ..Self::default()
-        }
-    }
-}
-
-impl fmt::Display for AllBudgets {
+impl fmt::Display for Budgets {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let budgets = Vec::from_iter(
-            self.iter()
-                .map(|(fault, count)| format!("{} {count}", fault.name())),
-        );
-        match budgets.is_empty() {
-            true => f.write_str("none"),
-            false => f.write_str(&budgets.join(", ")),
+        if self.total() == 0 {
+            return f.write_str("none");
         }
+        let budgets = self
+            .faults()
+            .map(|(fault, count)| format!("{} {count}", fault.name()));
+        f.write_str(&Vec::from_iter(budgets).join(", "))
     }
 }

@@ -1,16 +1,5 @@
 //! The checks that can reject each request, and the order in which Kafka applies them.
 
-/// The order of each request's guards. The first guard that fails determines the error.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct GuardOrder {
-    pub init_producer_id: [InitGuard; 7],
-    pub add_partitions_to_txn: [AddGuard; 6],
-    pub end_txn_tv1: [EndTxnGuard; 4],
-    pub end_txn_tv2: [EndTxnGuard; 4],
-    pub produce: [ProduceGuard; 5],
-    pub txn_offset_commit: [StagingGuard; 5],
-}
-
 /// A check that can reject InitProducerId.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum InitGuard {

@@ -1,11 +1,12 @@
 //! The vocabulary of the model: the values that actors store and exchange, and the names of actions, faults and properties.
 
+pub(crate) mod action;
 pub(crate) mod base_action;
 pub(crate) mod clone_in_place;
 pub mod coverage;
 pub(crate) mod end_txn_table;
 pub mod error_code;
-pub mod fault;
+pub(crate) mod fault;
 pub(crate) mod guard;
 pub mod message;
 pub(crate) mod property_id;

@@ -29,9 +29,7 @@ pub(super) fn extended_events() -> impl Iterator<Item = &'static str> + Clone {
     let properties = crate::protocol::property_id::extended::NAMES
         .iter()
         .copied();
-    let faults = crate::protocol::fault::ExtendedFault::ALL
-        .iter()
-        .map(|fault| fault.name());
+    let faults = crate::protocol::fault::Fault::variations().map(|fault| fault.name());
     faults.chain(properties.skip(crate::protocol::property_id::NAMES.len()))
 }
 

@@ -2,12 +2,13 @@
 
 use super::condition::{Fact, Txn};
 use crate::actors::partition::{Partition, Record, RecordKind, decided, read_committed_view};
+use crate::protocol::base_action::BaseAction;
 use crate::protocol::types::{IsolationLevel, Offset};
-use crate::system::{Action, State, World};
+use crate::system::{Actors, System};
 use std::ops::Range;
 
 /// The scenario's consumers that a name stands for: `a consumer` is any that is read_committed.
-pub(super) fn named(world: &World, who: Option<u8>) -> impl Iterator<Item = u8> {
+pub(super) fn named(world: &System, who: Option<u8>) -> impl Iterator<Item = u8> {
     let readers = (0..).zip(&world.scenario.readers);
     readers.filter_map(move |(n, (_, level))| {
         who.map_or(*level == IsolationLevel::ReadCommitted, |who| who == n)
@@ -16,8 +17,9 @@ pub(super) fn named(world: &World, who: Option<u8>) -> impl Iterator<Item = u8> 
 }
 
 /// Whether the step completes a fetch that makes the fact true.
-pub(super) fn in_fetch(world: &World, from: &State, action: &Action, fact: Fact) -> bool {
-    let (Fact::PassedBy(who, _) | Fact::Returned(who, _), Action::TakeAborted(n)) = (fact, *action)
+pub(super) fn in_fetch(world: &System, from: &Actors, action: &BaseAction, fact: Fact) -> bool {
+    let (Fact::PassedBy(who, _) | Fact::Returned(who, _), BaseAction::TakeAborted(n)) =
+        (fact, *action)
     else {
         return false;
     };
@@ -27,14 +29,14 @@ pub(super) fn in_fetch(world: &World, from: &State, action: &Action, fact: Fact)
         reader.position,
     );
     let delivered = reader
-        .take_aborted(partition, &world.rules.fetch)
+        .read_aborted(partition, &world.rules.fetch)
         .unwrap_or_default();
     named(world, who).any(|it| it == n)
         && holds(world, fact, partition, start..reader.position, &delivered)
 }
 
 /// Whether the fact is true of a new read_committed consumer that reads every data partition now.
-pub(super) fn in_log(world: &World, state: &State, fact: Fact) -> bool {
+pub(super) fn in_log(world: &System, state: &Actors, fact: Fact) -> bool {
     let mut data = state.partitions[..usize::from(world.scenario.partitions)].iter();
     data.any(|partition| in_partition(world, partition, partition.log_end, fact))
 }
@@ -42,13 +44,13 @@ pub(super) fn in_log(world: &World, state: &State, fact: Fact) -> bool {
 /// The same for one partition, whose records are durable below `durable_end`. A broker returns no others, and so no transaction
 /// whose marker is among them.
 pub(super) fn in_partition(
-    world: &World,
+    world: &System,
     partition: &Partition,
     durable_end: Offset,
     fact: Fact,
 ) -> bool {
     let level = IsolationLevel::ReadCommitted;
-    let Some(bound) = partition.fetch_bound(&world.rules.fetch, level) else {
+    let Some(bound) = partition.upper_bound(&world.rules.fetch, level) else {
         return false;
     };
     let mut end = bound.upper;
@@ -62,14 +64,14 @@ pub(super) fn in_partition(
 }
 
 /// Whether the fact is true of the log below consumer `n`'s position, for a model that does not expose its fetches.
-pub(super) fn below_position(world: &World, state: &State, n: u8, fact: Fact) -> bool {
+pub(super) fn below_position(world: &System, state: &Actors, n: u8, fact: Fact) -> bool {
     let reader = &state.readers[usize::from(n)];
     let partition = &state.partitions[usize::from(reader.partition.0)];
     read(world, fact, partition, reader.position, reader.isolation)
 }
 
 fn read(
-    world: &World,
+    world: &System,
     fact: Fact,
     partition: &Partition,
     end: Offset,
@@ -85,7 +87,7 @@ fn read(
 
 /// Whether a fetch of `range` that delivered these records received, or skipped, a record of the fact's transaction.
 fn holds(
-    world: &World,
+    world: &System,
     fact: Fact,
     partition: &Partition,
     range: Range<Offset>,
@@ -103,7 +105,7 @@ fn holds(
 }
 
 /// Whether the record belongs to the transaction.
-pub(super) fn is_of(world: &World, txn: Txn, record: &Record) -> bool {
+pub(super) fn is_of(world: &System, txn: Txn, record: &Record) -> bool {
     let owner = record.ghost.ghost_reveal(world.scenario.ghost_key);
     owner.is_some_and(|(producer, number)| txn == Txn::Of(producer, number))
 }

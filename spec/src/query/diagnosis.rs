@@ -5,11 +5,10 @@ use super::condition::{Condition, Fact, Fate, Number, Order, Stage, Txn};
 use super::model::QueryModel;
 use super::observable::Observable;
 use super::term::{Atom, Query, Term};
-use crate::extended::ExtendedWorld;
 use crate::protocol::fault::Fault;
 use crate::protocol::property_id::{Id, Kind};
 use crate::protocol::types::{PartitionIndex, ProducerIndex};
-use crate::system::World;
+use crate::system::System;
 use crate::trace::vocabulary::VERBS;
 
 impl Query {
@@ -74,7 +73,7 @@ impl Query {
     /// Whether it names an exception, a fault inside a broker, or a step of such a fault.
     #[doc(hidden)]
     pub fn names_internal_event(&self) -> bool {
-        let mut words = extended_events().chain(ExtendedWorld::WORDS.iter().copied());
+        let mut words = extended_events().chain(System::WORDS.iter().copied());
         let atoms = self.0.atoms();
         words.any(|word| {
             atoms
@@ -127,7 +126,7 @@ impl Query {
     /// Why [`QueryModel::new`] rejects it, as the predicate of a sentence about the scenario; `None` if it does not. With the
     /// scenario's `actors`, the missing one is named.
     #[doc(hidden)]
-    pub fn obstacle<M: Observable>(&self, model: &M, actors: Option<&World>) -> Option<String> {
+    pub fn obstacle<M: Observable>(&self, model: &M, actors: Option<&System>) -> Option<String> {
         let applies = |query: &Self| QueryModel::new(model.clone(), query).is_some();
         if applies(self) {
             return None;
@@ -204,7 +203,7 @@ enum Subject {
     Group,
 }
 
-fn missing(world: &World, atom: Atom) -> Option<String> {
+fn missing(world: &System, atom: Atom) -> Option<String> {
     let scenario = &world.scenario;
     subjects(atom).into_iter().flatten().find_map(|subject| {
         let (exists, name) = match subject {
@@ -280,7 +279,7 @@ mod tests {
     #[test]
     fn the_obstacle_names_what_the_scenario_lacks() {
         let entry = named("P: no id, send p0").expect("a scenario");
-        let world = World::new(entry.scenario(RuleSet::Tv2), entry.rules(RuleSet::Tv2));
+        let world = System::of(entry, RuleSet::Tv2);
         let obstacle = |text: &str| {
             let query: Query = text.parse().expect(text);
             query.obstacle(&world, Some(&world))

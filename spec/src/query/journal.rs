@@ -1,5 +1,6 @@
 //! Conditions on the journal model.
 
+use super::actors;
 use super::condition::{Fact, Txn};
 use super::consumers;
 use super::observable::{Observable, has_verb};
@@ -7,7 +8,7 @@ use super::term::Term;
 use crate::models::journal::{Action, Node, Record, State};
 use crate::protocol::coverage::Cell;
 use crate::protocol::types::Offset;
-use crate::system::World;
+use crate::system::System;
 
 impl Observable for Node {
     #[rustfmt::skip]
@@ -22,12 +23,12 @@ impl Observable for Node {
             Fact::Happened("power-cut" | "kill") => true,
             Fact::Happened("send_marker") => false,
             Fact::Answered(..) => false,
-            _ => self.world.observes(fact),
+            _ => actors::observes(&self.system, fact),
         }
     }
 
     fn transactions(&self) -> Vec<Txn> {
-        self.world.transactions()
+        actors::transactions(&self.system)
     }
 
     fn holds_in(&self, fact: Fact, state: &State) -> bool {
@@ -38,25 +39,25 @@ impl Observable for Node {
                         && self.enabled(state).is_empty()
             }
             Fact::PassedBy(who, _) | Fact::Returned(who, _) => {
-                let mut named = consumers::named(&self.world, who);
-                named.any(|n| consumers::below_position(&self.world, &state.world, n, fact))
-                    || who.is_none() && in_durable_log(&self.world, state, fact)
+                let mut named = consumers::named(&self.system, who);
+                named.any(|n| consumers::below_position(&self.system, &state.world, n, fact))
+                    || who.is_none() && in_durable_log(&self.system, state, fact)
             }
-            _ => self.world.holds_in(fact, &state.world),
+            _ => actors::holds_in(&self.system, fact, &state.world),
         }
     }
 
     fn observes_term(&self, term: Term) -> bool {
-        self.world.observes_term(term)
+        actors::observes_term(&self.system, term)
     }
 
     fn value_in(&self, term: Term, state: &State) -> Option<i32> {
-        self.world.value_in(term, &state.world)
+        actors::value_in(term, &state.world)
     }
 
     fn happens_in(fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
         match action {
-            Action::Step(step) => World::happens_in(fact, &from.world, step, cell),
+            Action::Step(step) => actors::happens_in(fact, &from.world, step, cell),
             Action::CutPower => fact == Fact::Happened("power-cut"),
             Action::Kill(_) => fact == Fact::Happened("kill"),
             Action::Fetch(_) | Action::ReserveProducerIds | Action::Write(_) | Action::Flush(_) => {
@@ -77,7 +78,7 @@ impl Observable for Node {
 }
 
 /// Whether the fact is true of a new consumer, whose Fetch response waits until the node takes its records for durable.
-fn in_durable_log(world: &World, state: &State, fact: Fact) -> bool {
+fn in_durable_log(world: &System, state: &State, fact: Fact) -> bool {
     let awaited = &state.journal.unflushed[usize::from(state.journal.trusted)..];
     let mut data = state.world.partitions[..usize::from(world.scenario.partitions)].iter();
     data.any(|partition| {

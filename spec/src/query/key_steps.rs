@@ -4,7 +4,6 @@ use super::condition::Condition;
 use super::model::QueryModel;
 use super::observable::Observable;
 use super::term::{Atom, Query};
-use crate::system::{Action, World};
 use stateright::Model;
 
 /// A part of a condition that holds from a step on.
@@ -17,11 +16,6 @@ pub struct KeyStep<P = Condition> {
 }
 
 /// The last step that makes each part of a condition true, in order. Parts that held throughout are omitted.
-pub fn turns(world: &World, condition: &Condition, actions: &[Action]) -> Vec<KeyStep> {
-    turns_in(world, condition, actions)
-}
-
-/// [`turns`] for any model.
 pub fn turns_in<M: Observable<Action: Copy>>(
     world: &M,
     condition: &Condition,

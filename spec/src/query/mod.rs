@@ -3,8 +3,9 @@
 //!
 //! `p0 last stable offset < high watermark forever and id 0 CompleteCommit`
 
+pub(crate) mod actors;
+mod cells;
 mod cluster;
-mod compat;
 mod compile;
 mod condition;
 mod connections;
@@ -12,7 +13,6 @@ mod consumer_group;
 mod consumers;
 mod diagnosis;
 mod examples;
-mod extended;
 mod journal;
 mod key_steps;
 mod model;
@@ -32,7 +32,7 @@ mod tokens;
 
 pub use condition::{Condition, Fact, Fate, Kind, Number, Order, Stage, Txn};
 pub use examples::{EXAMPLES, Example};
-pub use key_steps::{KeyStep, key_steps, turns, turns_in};
+pub use key_steps::{KeyStep, key_steps, turns_in};
 pub use model::{QueryModel, QueryState};
 pub use observable::Observable;
 pub use parse::ParseError;
@@ -42,3 +42,4 @@ pub use term::{MetadataField, Query, Term};
 pub use self::{
     KeyStep as Turn, ParseError as NotUnderstood, QueryModel as Asked, QueryState as Moment,
 };
+pub use crate::compat::query::turns;

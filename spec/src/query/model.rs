@@ -4,16 +4,16 @@ use super::compile::{Compiled, Watch};
 use super::condition::{Condition, Fact, Txn};
 use super::observable::Observable;
 use super::term::{Atom, Query};
-use crate::extended::{self, ExtendedWorld};
 use crate::properties::Id;
-use crate::properties::fair::{ON_CYCLES, settled};
+use crate::properties::fair::{ON_CYCLES, is_settled};
 use crate::protocol::types::ProducerIndex;
-use crate::system::{State, World};
+use crate::system;
+use crate::system::{Actors, System};
 use stateright::Model;
 
 /// A state with the history of the path to it.
 #[derive(Debug, PartialEq, Eq, Hash)]
-pub struct QueryState<S = State> {
+pub struct QueryState<S = Actors> {
     /// The state.
     pub state: S,
     /// One bit for each event on the path that the query refers to.
@@ -36,7 +36,7 @@ impl<S: Clone> Clone for QueryState<S> {
 
 /// A model combined with a query.
 #[derive(Clone, Debug)]
-pub struct QueryModel<M = World> {
+pub struct QueryModel<M = crate::compat::world::World> {
     world: M,
     condition: Compiled,
 }
@@ -134,17 +134,17 @@ impl<M: Observable> QueryModel<M> {
     }
 }
 
-impl QueryModel<ExtendedWorld> {
+impl QueryModel<System> {
     /// Whether the condition holds in a state of a cycle that the run never leaves. Liveness is evaluated as at the end of a run.
     #[doc(hidden)]
-    pub fn holds_on_cycle(&self, moment: &QueryState<extended::State>) -> bool {
+    pub fn holds_on_cycle(&self, moment: &QueryState<system::State>) -> bool {
         let in_state = self.atoms(&moment.state);
         let is = |atom| match atom {
             Atom::Fact(Fact::Broken(id)) if ON_CYCLES.contains(&id) => {
-                !settled(&self.world.world, &moment.state.world, id)
+                !is_settled(&self.world, &moment.state.world, id)
             }
             Atom::Fact(Fact::Broken(Id::S1)) => {
-                in_state(atom) || !settled(&self.world.world, &moment.state.world, Id::S1)
+                in_state(atom) || !is_settled(&self.world, &moment.state.world, Id::S1)
             }
             _ => in_state(atom),
         };

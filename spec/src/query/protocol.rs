@@ -1,122 +1,81 @@
 //! Conditions on the protocol model.
 
-use super::condition::*;
+use super::actors;
+use super::condition::{Fact, Txn, extended_events};
 use super::observable::Observable;
-use super::term::{MetadataField, Term};
-use super::{compat, consumers, responses};
-use crate::actors::partition::{Partition, RecordKind};
-use crate::actors::producer::Outcome;
-use crate::properties::{self, outcome::outcome};
+use super::responses;
+use super::term::Term;
+use crate::protocol::action::Action;
+use crate::protocol::base_action::BaseAction;
 use crate::protocol::coverage::Cell;
-use crate::protocol::fault::Fault;
-use crate::protocol::types::*;
-use crate::system::{Action, State, World};
-use crate::trace::fault_verb;
+use crate::system::{Id, State, System};
 
-impl Observable for World {
+impl Observable for System {
+    /// The released `ErrorCode` lacks these errors, so no response condition can name them.
+    #[rustfmt::skip]
+    const WORDS: &[&str] = &["resume", "CORRUPT_MESSAGE", "REQUEST_TIMED_OUT", "MESSAGE_TOO_LARGE", "KAFKA_STORAGE_ERROR", "UNKNOWN_TOPIC_ID"];
+
+    fn has_word(action: &Action, word: &str) -> bool {
+        let line = action.line();
+        line.verb == word || line.field("fails") == Some(word)
+    }
+
     fn observes(&self, fact: Fact) -> bool {
-        let scenario = &self.scenario;
-        let all = scenario.partitions + u8::from(scenario.offsets);
-        let partition = |p: PartitionIndex| p.0 < all;
-        let producer = |p: ProducerIndex| usize::from(p.0) < scenario.workloads.len();
-        let reader = |n: u8| usize::from(n) < scenario.readers.len();
-        let id = |id: u8| usize::from(id) < scenario.ids;
-        let txn = |txn: Txn| match txn {
-            Txn::Of(..) => self.transactions().contains(&txn),
-            Txn::It => true,
-        };
-        let number = |number: Number| match number {
-            Number::Literal(_) => true,
-            Number::LastStableOffset(p) | Number::HighWatermark(p) | Number::LogEnd(p) => {
-                partition(p)
-            }
-            Number::IdEpoch(n) => id(n),
-            Number::ProducerEpoch(p) => producer(p),
-            Number::Position(n) => reader(n),
-            Number::CommittedOffset | Number::Generation => scenario.offsets,
-        };
-        match fact {
-            Fact::Compare(left, _, right) => number(left) && number(right),
-            Fact::Id(n, _) => id(n),
-            Fact::Believes(broker, n, _) => broker < scenario.brokers && id(n),
-            Fact::Stands(who, _) | Fact::Answered(who, ..) => who.is_none_or(producer),
-            Fact::Told(it, _) => txn(it),
-            Fact::Holds(p, _, it) => p.is_none_or(partition) && it.is_none_or(txn),
-            Fact::Open(p) => p.is_none_or(partition),
-            Fact::PassedBy(who, it) | Fact::Returned(who, it) => who.is_none_or(reader) && txn(it),
-            Fact::Happened(word) => {
-                !OTHER_FAULTS.contains(&word) && extended_events().all(|event| event != word)
-            }
-            Fact::Broken(_) => true,
-        }
+        extended_events().any(|event| fact == Fact::Happened(event)) || actors::observes(self, fact)
     }
 
     fn transactions(&self) -> Vec<Txn> {
-        let workloads = (0..).map(ProducerIndex).zip(&self.scenario.workloads);
-        let transactional = workloads.filter(|(_, w)| w.transactional_id.is_some());
-        transactional
-            .flat_map(|(who, w)| (0..w.transactions).map(move |n| Txn::Of(who, n)))
-            .collect()
+        actors::transactions(self)
     }
 
     fn holds_in(&self, fact: Fact, state: &State) -> bool {
-        is(fact, self, state)
+        match fact {
+            Fact::Broken(id) => self.violates(state, id.bit()),
+            _ => actors::holds_in(self, fact, &state.world),
+        }
     }
 
     fn observes_term(&self, term: Term) -> bool {
-        let number = match term {
-            Term::Number(number) => number,
-            Term::ProducerId(producer) => Number::ProducerEpoch(producer),
-            Term::Logged(id, _) => Number::IdEpoch(id),
-        };
-        self.observes(Fact::Compare(number, Order::Equal, number))
+        actors::observes_term(self, term)
     }
 
     fn value_in(&self, term: Term, state: &State) -> Option<i32> {
-        match term {
-            Term::Number(it) => number(it, state),
-            Term::ProducerId(who) => Some(
-                state.producers[usize::from(who.0)]
-                    .identity?
-                    .producer_id
-                    .0
-                    .into(),
-            ),
-            Term::Logged(id, field @ MetadataField::LastProducerEpoch) => {
-                field.of(&state.leader()?.slots[usize::from(id)].metadata?)
-            }
-            Term::Logged(id, field) => field.of(&state.log.committed[usize::from(id)]?),
-        }
-    }
-
-    fn happens_in(fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
-        match fact {
-            Fact::Happened(word) => action.verb().word == word || is_fault(action, word),
-            Fact::Answered(who, request, error) => {
-                cell.is_some_and(|cell| compat::decides((who, request, error), from, action, cell))
-            }
-            _ => false,
-        }
+        actors::value_in(term, &state.world)
     }
 
     fn is_event(&self, fact: Fact) -> bool {
-        match fact {
-            Fact::PassedBy(who, _) | Fact::Returned(who, _) => {
-                consumers::named(self, who).next().is_some()
-            }
-            _ => matches!(fact, Fact::Answered(..) | Fact::Happened(_)),
-        }
+        actors::is_event(self, fact)
+    }
+
+    fn happens_in(fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
+        matches!(action, Action::Varied(_, variation) if variation.fault().is_some_and(|fault| fact == Fact::Happened(fault.name())))
+            || action
+                .base()
+                .is_some_and(|base| actors::happens_in(fact, &from.world, base, cell))
     }
 
     fn happens(&self, fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
-        match fact {
-            Fact::Answered(who, request, error) => {
-                responses::sends(self, from, action, (who, request, error))
+        if let Fact::Happened(word) = fact
+            && let Some(id) = Id::parse(word)
+        {
+            let next = self.take(from, action);
+            return next.is_some_and(|next| self.violated(&next) & id.bit() != 0);
+        }
+        match (fact, action) {
+            // Repeating the step costs as much as taking it, and producers never respond.
+            (Fact::Answered(..), Action::Step(BaseAction::Deliver { message, .. }))
+                if message.is_answer_to_producer() =>
+            {
+                false
             }
-            Fact::PassedBy(..) | Fact::Returned(..) => {
-                consumers::in_fetch(self, from, action, fact)
+            (Fact::Answered(who, request, error), _) => {
+                let pattern = (who, request, error);
+                let sent = self.output(from, action).messages;
+                sent.iter()
+                    .any(|message| responses::matches(self, &from.world, message, pattern))
             }
-            _ => Self::happens_in(fact, from, action, cell),
+            (_, Action::Step(step)) => actors::happens(self, fact, &from.world, step, cell),
+            (_, _) => Self::happens_in(fact, from, action, cell),
         }
     }
 
@@ -127,129 +86,6 @@ impl Observable for World {
         to: &mut State,
         cell: &mut Option<Cell>,
     ) -> bool {
-        self.take_into(from, action, to, |it| *cell = Some(it))
-    }
-}
-
-/// Whether a step is the fault of this name.
-fn is_fault(action: &Action, name: &str) -> bool {
-    let fault = Fault::ALL.iter().find(|fault| fault.name() == name);
-    fault.is_some_and(|fault| match fault_verb(*fault) {
-        Some(verb) => action.verb_number() == verb,
-        // The arbitrary-client fault has no single verb.
-        None => matches!(action, Action::Stranger { .. }),
-    })
-}
-
-fn is(fact: Fact, world: &World, state: &State) -> bool {
-    let at = |wanted: Option<PartitionIndex>| {
-        let all = state.partitions.iter();
-        all.filter(move |p| wanted.is_none_or(|wanted| p.index == wanted))
-    };
-    match fact {
-        Fact::Compare(left, order, right) => match (number(left, state), number(right, state)) {
-            (Some(left), Some(right)) => order.holds(left, right),
-            // A comparison with an undefined value is false.
-            (_, _) => false,
-        },
-        Fact::Id(id, wanted) => {
-            let logged = state.log.committed.get(usize::from(id)).copied().flatten();
-            logged.is_some_and(|m| m.state == wanted)
-        }
-        Fact::Believes(broker, id, wanted) => {
-            let slots = state
-                .coordinators
-                .get(usize::from(broker))
-                .map(|c| &c.slots);
-            let slot = slots.and_then(|slots| slots.get(usize::from(id)));
-            slot.and_then(|slot| slot.metadata)
-                .is_some_and(|m| m.state == wanted)
-        }
-        Fact::Stands(who, stage) => state
-            .producers
-            .iter()
-            .any(|p| who.is_none_or(|who| p.index == who) && Stage::of(p.phase) == stage),
-        Fact::Told(Txn::Of(who, txn), wanted) => {
-            usize::from(who.0) < state.producers.len()
-                && fate(outcome(world, state, who, txn)) == Some(wanted)
-        }
-        Fact::Holds(p, kind, txn) => at(p).any(|p| {
-            p.log.iter().any(|record| {
-                let kinds = match kind {
-                    Kind::Data => record.kind == RecordKind::Data,
-                    Kind::CommitMarker => {
-                        record.kind == RecordKind::Marker(TransactionResult::Commit)
-                    }
-                    Kind::AbortMarker => {
-                        record.kind == RecordKind::Marker(TransactionResult::Abort)
-                    }
-                };
-                kinds && txn.is_none_or(|txn| consumers::is_of(world, txn, record))
-            })
-        }),
-        Fact::Open(p) => at(p).any(|p| {
-            // A new leader has no producer state yet, but the transaction is in its log.
-            let replayed = p.recovering.then(|| Partition::replayed(&world.rules, p));
-            let producers = &replayed.as_ref().unwrap_or(p).producers;
-            producers.iter().any(|e| e.open.is_some())
-        }),
-        Fact::PassedBy(None, _) | Fact::Returned(None, _) => consumers::in_log(world, state, fact),
-        Fact::Broken(id) => {
-            let ends = || world.enabled(state).is_empty();
-            let broken = properties::violated(world, state) & id.bit() != 0;
-            broken || (properties::violated_terminally(world, state) & id.bit() != 0 && ends())
-        }
-        // `it` has already been substituted, and facts about steps are tracked by watches.
-        Fact::Told(Txn::It, _)
-        | Fact::Answered(..)
-        | Fact::Happened(_)
-        | Fact::PassedBy(Some(_), _)
-        | Fact::Returned(Some(_), _) => false,
-    }
-}
-
-fn fate(outcome: Outcome) -> Option<Fate> {
-    match outcome {
-        Outcome::Open => None,
-        Outcome::CommitAsked => Some(Fate::CommitAsked),
-        Outcome::AbortAsked => Some(Fate::AbortAsked),
-        Outcome::CommitTold => Some(Fate::Committed),
-        Outcome::AbortTold => Some(Fate::Aborted),
-        Outcome::ErrorTold => Some(Fate::Refused),
-        Outcome::Unknown => Some(Fate::Unknown),
-    }
-}
-
-fn number(number: Number, state: &State) -> Option<i32> {
-    let partition = |p: PartitionIndex| state.partitions.get(usize::from(p.0));
-    let offset = |offset: Offset| i32::from(offset.0);
-    match number {
-        Number::Literal(n) => Some(n),
-        Number::LastStableOffset(p) => {
-            let served = partition(p).filter(|p| !p.recovering);
-            served.map(|p| offset(p.last_stable_offset()))
-        }
-        Number::HighWatermark(p) => partition(p).map(|p| offset(p.high_watermark)),
-        Number::LogEnd(p) => partition(p).map(|p| offset(p.log_end)),
-        Number::IdEpoch(id) => {
-            let logged = state.log.committed.get(usize::from(id)).copied().flatten();
-            logged.map(|m| i32::from(m.producer_epoch.0))
-        }
-        Number::ProducerEpoch(who) => {
-            let identity = state
-                .producers
-                .get(usize::from(who.0))
-                .and_then(|p| p.identity);
-            identity.map(|it| i32::from(it.producer_epoch.0))
-        }
-        Number::Position(n) => state
-            .readers
-            .get(usize::from(n))
-            .map(|r| offset(r.position)),
-        Number::CommittedOffset => {
-            let is_loaded = !state.offsets_partition()?.recovering;
-            is_loaded.then_some(state.group.as_ref()?.committed.0.into())
-        }
-        Number::Generation => state.group.as_ref().map(|g| i32::from(g.generation.0)),
+        self.take_noting(from, action, to, cell)
     }
 }

@@ -1,11 +1,11 @@
 //! Conditions on the replicas model. Facts about a partition or the transaction log refer to its leader.
 
+use super::actors;
 use super::condition::{Fact, Txn};
 use super::observable::{Observable, has_verb};
 use super::term::{MERGED, Term};
 use crate::models::replicas::{Action, Replicas, State};
 use crate::protocol::coverage::Cell;
-use crate::system::World;
 use stateright::Model;
 
 impl Observable for Replicas {
@@ -22,12 +22,12 @@ impl Observable for Replicas {
             // Its scenarios delay a request instead of sending a retriable error, and deliver responses at once.
             Fact::Answered(.., error) if error.is_retriable() => false,
             Fact::Happened(verb) if MERGED.contains(&verb) => false,
-            _ => self.world.observes(fact),
+            _ => actors::observes(&self.system, fact),
         }
     }
 
     fn transactions(&self) -> Vec<Txn> {
-        self.world.transactions()
+        actors::transactions(&self.system)
     }
 
     fn holds_in(&self, fact: Fact, state: &State) -> bool {
@@ -37,21 +37,21 @@ impl Observable for Replicas {
                     || self.violated_terminally(state) & id.bit() != 0
                         && self.next_states(state).is_empty()
             }
-            _ => self.world.holds_in(fact, &state.world),
+            _ => actors::holds_in(&self.system, fact, &state.world),
         }
     }
 
     fn observes_term(&self, term: Term) -> bool {
-        self.world.observes_term(term)
+        actors::observes_term(&self.system, term)
     }
 
     fn value_in(&self, term: Term, state: &State) -> Option<i32> {
-        self.world.value_in(term, &state.world)
+        actors::value_in(term, &state.world)
     }
 
     fn happens_in(fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
         match action {
-            Action::Step(step) => World::happens_in(fact, &from.world, step, cell),
+            Action::Step(step) => actors::happens_in(fact, &from.world, step, cell),
             Action::Replica(.., event) => {
                 matches!(fact, Fact::Happened(word) if word == event.verb() || Some(word) == event.fault())
             }
@@ -60,7 +60,7 @@ impl Observable for Replicas {
 
     fn happens(&self, fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
         match action {
-            Action::Step(step) => self.world.happens(fact, &from.world, step, cell),
+            Action::Step(step) => actors::happens(&self.system, fact, &from.world, step, cell),
             Action::Replica(..) => Self::happens_in(fact, from, action, cell),
         }
     }

@@ -1,20 +1,26 @@
 //! Facts about responses, read from the messages that a step sends.
 
 use crate::actors::partition::ParkedRequest;
+use crate::protocol::base_action::BaseAction;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{Message, RequestKind};
 use crate::protocol::types::ProducerIndex;
-use crate::system::{Action, State, World};
+use crate::system::{Actors, System};
 use crate::trace::request_word;
 
 /// The producer, the request's keyword and the error code.
 type Pattern<'a> = (Option<ProducerIndex>, Option<&'a str>, ErrorCode);
 
 /// Whether the step sends a matching response. Without a request, only responses to producers match.
-pub(super) fn sends(world: &World, from: &State, action: &Action, pattern: Pattern<'_>) -> bool {
+pub(super) fn sends(
+    world: &System,
+    from: &Actors,
+    action: &BaseAction,
+    pattern: Pattern<'_>,
+) -> bool {
     // Repeating the step costs as much as taking it, and producers never respond.
     let is_of_producer =
-        matches!(action, Action::Deliver { message, .. } if message.is_answer_to_producer());
+        matches!(action, BaseAction::Deliver { message, .. } if message.is_answer_to_producer());
     !is_of_producer
         && world
             .sent(from, action)
@@ -23,8 +29,8 @@ pub(super) fn sends(world: &World, from: &State, action: &Action, pattern: Patte
 }
 
 pub(super) fn matches(
-    world: &World,
-    from: &State,
+    world: &System,
+    from: &Actors,
     message: &Message,
     (who, request, wanted): Pattern<'_>,
 ) -> bool {

@@ -1,12 +1,13 @@
 //! Conditions on the shards model. Consumers and responses reveal only what is committed; other facts refer to the leaders.
 
+use super::actors;
 use super::condition::{Fact, Txn};
 use super::observable::{Observable, has_verb};
 use super::term::{MERGED, Term};
 use super::{consumers, responses};
 use crate::models::shards::{Action, Event, Shards, State};
+use crate::protocol::base_action::BaseAction;
 use crate::protocol::coverage::Cell;
-use crate::system as world;
 use stateright::Model;
 
 impl Observable for Shards {
@@ -27,12 +28,12 @@ impl Observable for Shards {
             Fact::Answered(.., error) if error.is_retriable() => false,
             Fact::Happened(verb) if MERGED.contains(&verb) => false,
             Fact::Happened("lost-message" | "early-timeout") => true,
-            _ => self.world.observes(fact),
+            _ => actors::observes(&self.system, fact),
         }
     }
 
     fn transactions(&self) -> Vec<Txn> {
-        self.world.transactions()
+        actors::transactions(&self.system)
     }
 
     fn holds_in(&self, fact: Fact, state: &State) -> bool {
@@ -44,17 +45,17 @@ impl Observable for Shards {
             }
             Fact::PassedBy(None, _) | Fact::Returned(None, _) => self
                 .committed_data(state)
-                .any(|it| consumers::in_partition(&self.world, it, it.log_end, fact)),
-            _ => self.world.holds_in(fact, &state.world),
+                .any(|it| consumers::in_partition(&self.system, it, it.log_end, fact)),
+            _ => actors::holds_in(&self.system, fact, &state.world),
         }
     }
 
     fn observes_term(&self, term: Term) -> bool {
-        self.world.observes_term(term)
+        actors::observes_term(&self.system, term)
     }
 
     fn value_in(&self, term: Term, state: &State) -> Option<i32> {
-        self.world.value_in(term, &state.world)
+        actors::value_in(term, &state.world)
     }
 
     fn happens_in(fact: Fact, _: &State, action: &Action, _: Option<Cell>) -> bool {
@@ -74,11 +75,11 @@ impl Observable for Shards {
         let next = self.take(from, action, &mut |before, step, cell| {
             happens |= match (fact, step) {
                 // A response counts when it is delivered: an election discards one that still waits for a commit.
-                (Fact::Answered(who, request, error), world::Action::Deliver { message, .. }) => {
-                    responses::matches(&self.world, before, message, (who, request, error))
+                (Fact::Answered(who, request, error), BaseAction::Deliver { message, .. }) => {
+                    responses::matches(&self.system, before, message, (who, request, error))
                 }
                 (Fact::Answered(..), _) => false,
-                _ => self.world.happens(fact, before, step, cell),
+                _ => actors::happens(&self.system, fact, before, step, cell),
             }
         });
         let Fact::Happened(fault) = fact else {

@@ -2,9 +2,10 @@
 
 use super::*;
 use crate::actors::coordinator::TransactionState;
+use crate::protocol::action::Action;
 use crate::protocol::fault::Fault;
 use crate::scenario::{RuleSet, find, named};
-use crate::system::{Action, World};
+use crate::system::System;
 use fencepost_search::{Checks, Options, run_bfs};
 
 fn read(text: &str) -> Result<Condition, String> {
@@ -17,18 +18,18 @@ fn shortest(text: &str, scenario: &str) -> Option<usize> {
 }
 
 /// The world and the shortest trace that satisfies a condition.
-fn shortest_trace(text: &str, scenario: &str) -> Option<(World, Vec<Action>)> {
+fn shortest_trace(text: &str, scenario: &str) -> Option<(System, Vec<Action>)> {
     let query: Query = text
         .parse()
         .unwrap_or_else(|error| panic!("{text}: {error}"));
     let entry = named(scenario).unwrap_or_else(|error| panic!("{scenario}: {error}"));
-    let world = World::new(entry.scenario(RuleSet::Tv2), entry.rules(RuleSet::Tv2));
+    let world = System::of(entry, RuleSet::Tv2);
     let model =
         QueryModel::new(world, &query).unwrap_or_else(|| panic!("{text}: not in {scenario}"));
     let checks = Checks::new(
         ["condition"],
-        |model: &QueryModel, moment| u64::from(model.holds(moment)),
-        |model: &QueryModel, moment| u64::from(model.holds_at_end(moment)),
+        |model: &QueryModel<System>, moment| u64::from(model.holds(moment)),
+        |model: &QueryModel<System>, moment| u64::from(model.holds_at_end(moment)),
     );
     let checks = checks
         .expect("one condition")
@@ -48,7 +49,7 @@ fn the_steps_that_satisfy_a_condition_are_identified() {
     let turned = |text: &str| {
         let (world, actions) = shortest_trace(text, "smoke").expect(text);
         let condition = read(text).expect(text);
-        let turns = turns(&world, &condition, &actions);
+        let turns = turns_in(&world, &condition, &actions);
         let last = turns.last().map(|turn| turn.step + 1);
         assert_eq!(last, Some(actions.len()), "{text}");
         let parts = turns.iter().map(|turn| turn.part.to_string());
@@ -277,7 +278,7 @@ fn queries_with_producer_ids_round_trip_and_get_suggestions() {
         read("id 0 PrevProducrId = 1").is_err_and(|it| it.contains("`id 0 PrevProducerId = 1`"))
     );
     let entry = find("smoke").expect("a scenario");
-    let world = World::new(entry.scenario(RuleSet::Tv2), entry.rules(RuleSet::Tv2));
+    let world = System::of(entry, RuleSet::Tv2);
     for absent in ["id 1 ProducerId = 1", "Q ProducerId = 1"] {
         assert!(QueryModel::new(world.clone(), &absent.parse().expect("a query")).is_none());
     }

@@ -4,11 +4,13 @@ use super::condition::{Fate, OTHER_FAULTS, Stage, extended_events};
 use super::observable::Observable;
 use super::term::MetadataField;
 use crate::actors::coordinator::TransactionState;
+use crate::models::{cluster, connections, consumer_group, journal, offsets, replicas, shards};
 use crate::properties::NAMES;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::fault::Fault;
+use crate::system;
+use crate::system::System;
 use crate::trace::vocabulary::VERBS;
-use crate::{cluster, connections, consumer_group, extended, journal, offsets, replicas, shards};
 
 /// Phrases that form one token, as users write them and as printed traces show them.
 const PHRASES: &[(&[&str], &str)] = &[
@@ -155,7 +157,7 @@ pub(super) fn meant(word: &str) -> Option<&'static str> {
 /// Every word that `happened` may follow: the verbs of traces, and the names of faults in scenarios and bounds.
 pub(super) fn events() -> impl Iterator<Item = &'static str> {
     let of_models = [
-        extended::ExtendedWorld::WORDS,
+        System::WORDS,
         journal::Node::WORDS,
         cluster::Cluster::WORDS,
         shards::Shards::WORDS,
@@ -166,7 +168,12 @@ pub(super) fn events() -> impl Iterator<Item = &'static str> {
     ];
     let verbs = VERBS.iter().map(|verb| verb.word);
     verbs
-        .chain(Fault::ALL.iter().map(|fault| fault.name()))
+        .chain(
+            Fault::ALL
+                .iter()
+                .filter(|fault| !fault.is_variation())
+                .map(|fault| fault.name()),
+        )
         .chain(OTHER_FAULTS)
         .chain(extended_events())
         .chain(of_models.into_iter().flatten().copied())
@@ -258,8 +265,8 @@ fn is_copula(word: &str) -> bool {
 
 /// The property whose name the words begin with, and how many words that name has. It must become one token, because it may
 /// contain keywords, as `exactly once and in order` does.
-fn property_name(words: &[&str]) -> Option<(extended::Id, usize)> {
-    extended::PROPERTIES.iter().find_map(|row| {
+fn property_name(words: &[&str]) -> Option<(system::Id, usize)> {
+    system::PROPERTIES.iter().find_map(|row| {
         let name = row.name.split(' ').filter(|word| !is_copula(word));
         let here = words.get(..name.clone().count())?;
         let matches = name.zip(here).all(|(a, b)| a.eq_ignore_ascii_case(b));

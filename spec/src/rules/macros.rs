@@ -1,28 +1,54 @@
-//! Declares each rule once, as a struct field and as an entry of the list that `fencepost rules` prints.
+//! Declares each rule once: as a field, with Kafka's value, and as an entry of the list that `fencepost rules` prints.
 
-/// A struct of rules, and the list of its fields. `=> name` redirects a rule to that field of `EditableRules`.
 macro_rules! rules {
     (
-        $(#[doc = $about:literal])+
-        pub struct $name:ident in $group:ident as $list:ident {
-            $( $(#[doc = $doc:literal])+ $field:ident: $kind:ty = $source:literal $(=> $wider:ident)?, )+
-        }
+        $( $(#[doc = $feature_doc:literal])+ $feature:ident: $feature_type:ty = $feature_value:expr, $feature_source:literal; )+
+        ---
+        $(
+            $(#[doc = $group_doc:literal])+
+            $group:ident: $name:ident {
+                $( $(#[doc = $doc:literal])+ $field:ident: $field_type:ty = $value:expr, $source:literal; )+
+            }
+        )+
     ) => {
-        $(#[doc = $about])+
+        /// The rules of a run. Start from [`Self::kafka`], and assign fields or [apply settings](Self::set).
         #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-        pub struct $name {
-            $( $(#[doc = $doc])+ #[doc = concat!(" Source: ", $source, ".")] pub $field: $kind, )+
+        #[non_exhaustive]
+        pub struct ProtocolRules {
+            $( $(#[doc = $feature_doc])+ pub $feature: $feature_type, )+
+            $( $(#[doc = $group_doc])+ pub $group: $name, )+
+            /// The order of the checks of requests other than EndTxn. Only mutation testing changes it.
+            pub precedence: Precedence,
         }
 
-        const $list: &[Rule] = &[
+        $(
+            $(#[doc = $group_doc])+
+            #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+            #[non_exhaustive]
+            pub struct $name {
+                $( $(#[doc = $doc])+ #[doc = concat!(" Source: ", $source, ".")] pub $field: $field_type, )+
+            }
+        )+
+
+        pub(super) const KAFKA: ProtocolRules = ProtocolRules {
+            $( $feature: $feature_value, )+
+            $( $group: $name { $($field: $value,)+ }, )+
+            precedence: Precedence::KAFKA,
+        };
+
+        pub(super) const FIELDS: &[Rule] = &[
             $( Rule {
+                key: stringify!($feature),
+                description: concat!($($feature_doc),+),
+                source: $feature_source,
+                field: |rules| Box::new(&mut rules.$feature),
+            }, )+
+            $($( Rule {
                 key: concat!(stringify!($group), ".", stringify!($field)),
                 description: concat!($($doc),+),
                 source: $source,
-                field: rules!(@field $group.$field $($wider)?),
-            }, )+
+                field: |rules| Box::new(&mut rules.$group.$field),
+            }, )+)+
         ];
     };
-    (@field $group:ident.$field:ident) => { |it| Box::new(&mut it.rules.$group.$field) };
-    (@field $group:ident.$field:ident $wider:ident) => { |it| Box::new(&mut it.$wider) };
 }

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 /// A cell, and the row that replaces Kafka's.
 pub(super) type Override = (EndTxnCell, EndTxnRow);
 
+/// The rows that replace Kafka's.
 pub(super) type Overrides = BTreeMap<EndTxnCell, EndTxnRow>;
 
 impl Value for Overrides {
@@ -111,7 +112,7 @@ fn parse_cell(text: &str) -> Option<Override> {
 mod tests {
     use crate::protocol::end_txn_table::{EndTxnCell, EndTxnRow};
     use crate::protocol::types::TransactionVersion::Tv2;
-    use crate::rules::{Rules, Setting};
+    use crate::rules::{ProtocolRules, Setting};
     use crate::scenario::{RuleSet, named};
 
     fn settings(texts: &[&str]) -> Vec<Setting> {
@@ -119,9 +120,9 @@ mod tests {
         texts.iter().map(read).collect()
     }
 
-    fn changed(texts: &[&str]) -> Rules {
-        let mut rules = Rules::kafka(Tv2);
-        settings(texts).iter().for_each(|it| it.apply(&mut rules));
+    fn changed(texts: &[&str]) -> ProtocolRules {
+        let mut rules = ProtocolRules::kafka(Tv2);
+        settings(texts).iter().for_each(|it| rules.set(it));
         rules
     }
 
@@ -133,11 +134,10 @@ mod tests {
     fn overrides_of_different_cells_accumulate() {
         let all = [ONE, LATE, TWO];
         let rules = changed(&all);
-        let differs = |cell: &EndTxnCell| rules.end_txn.overridden_row(*cell).is_some();
-        assert_eq!(EndTxnCell::all().filter(differs).count(), 3);
+        assert_eq!(rules.end_txn.cell.len(), 3);
         // Neither their order nor joining them into one setting changes the result.
         assert_eq!(changed(&[TWO, ONE, LATE]), rules);
-        let [written] = &Setting::between(&Rules::kafka(Tv2), &rules)[..] else {
+        let [written] = &ProtocolRules::kafka(Tv2).settings_to(&rules)[..] else {
             panic!("one rule is changed");
         };
         assert_eq!(changed(&[&written.to_string()]), rules);
@@ -151,30 +151,33 @@ mod tests {
     #[test]
     fn a_scenario_file_can_override_every_cell() {
         let lines = EndTxnCell::all().map(|cell| {
-            let mut rules = Rules::kafka(Tv2);
-            rules.end_txn.cell = Some((cell, EndTxnRow::AlreadyDone));
+            let mut rules = ProtocolRules::kafka(Tv2);
+            rules.end_txn.cell.insert(cell, EndTxnRow::AlreadyDone);
             format!(
                 "rule: {}\n",
-                Setting::between(&Rules::kafka(Tv2), &rules)[0]
+                ProtocolRules::kafka(Tv2).settings_to(&rules)[0]
             )
         });
         let entry =
             named(&format!("like: smoke\n{}", lines.collect::<String>())).expect("a scenario");
-        let rules = entry.rules(RuleSet::Tv2).end_txn;
+        let rules = entry.protocol_rules(RuleSet::Tv2).end_txn;
         assert!(
-            EndTxnCell::all()
-                .all(|cell| rules.overridden_row(cell) == Some(EndTxnRow::AlreadyDone))
+            EndTxnCell::all().all(|cell| rules.cell.get(&cell) == Some(&EndTxnRow::AlreadyDone))
         );
     }
 
     #[test]
-    fn parsing_and_comparing_settings_interns_nothing() {
-        // More tables than `compat` has keys.
+    fn a_process_can_have_any_number_of_distinct_tables() {
         let text = |cell| super::cell_text((cell, EndTxnRow::Begin));
         let cells: Vec<_> = EndTxnCell::all().map(text).collect();
         for (one, other) in itertools::iproduct!(&cells, &cells) {
-            let both = format!("end_txn.cell={one},{other}");
-            assert!(Setting::agree(&settings(&[&both, &both])).is_ok());
+            let entry = named(&format!("like: smoke;rule: end_txn.cell={one},{other}"));
+            let overrides = entry
+                .expect("a scenario")
+                .protocol_rules(RuleSet::Tv2)
+                .end_txn
+                .cell;
+            assert_eq!(overrides.len(), if one == other { 1 } else { 2 });
         }
     }
 

@@ -1,7 +1,6 @@
 //! Guard orders for mutation testing: which error a request gets when several of its checks fail.
 //!
-//! [`World::take_in_order`](crate::system::World::take_in_order) runs the handlers under one. EndTxn's orders are set through
-//! [`EndTxnRules`](crate::rules::EndTxnRules).
+//! [`ProtocolRules::precedence`](crate::rules::ProtocolRules::precedence) holds one. EndTxn's orders are rules of their own.
 
 use crate::protocol::guard::*;
 use crate::rules::value::{Named, Value};

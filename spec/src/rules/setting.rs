@@ -1,48 +1,65 @@
 //! Rules by key, and settings that change them: `end_txn.bump_epoch_at_prepare=off`.
 
-use super::Rules;
-use super::compat::TooManyTables;
-use super::editable::{EditableRules, Field};
-use super::extended::ExtendedRules;
-use super::later::TRUNK;
-use super::repairs::REPAIRS;
+use super::field::Rule;
+use super::groups::{FIELDS, KAFKA, ProtocolRules};
+use super::late_commit::LATE_COMMIT_IS_FENCED;
 use crate::spelling;
 use std::fmt;
 use thiserror::Error;
 
-/// One rule: a field of [`Rules`].
-#[derive(Clone, Copy, Debug)]
-pub struct Rule {
-    /// Its key: `end_txn.bump_epoch_at_prepare`.
-    pub key: &'static str,
-    pub(super) description: &'static str,
-    /// The KIPs and Kafka issues that define it.
-    pub source: &'static str,
-    pub(super) field: fn(&mut EditableRules) -> Box<dyn Field + '_>,
-}
-
 impl Rule {
+    /// Every rule, grouped by component. Kafka's come first.
+    pub fn all() -> impl Iterator<Item = &'static Self> + Clone {
+        let (kafkas, others) = FIELDS.split_at(FIELDS.partition_point(Self::is_in_kafka));
+        kafkas.iter().chain([&LATE_COMMIT_IS_FENCED]).chain(others)
+    }
+
+    /// False for a rule that Kafka 4.4.0 lacks: a repair, an assumption, or the behaviour of another release.
+    pub fn is_in_kafka(&self) -> bool {
+        let others = ["later.", "repair.", "earlier.", "assume.", "allow."];
+        !others.iter().any(|group| self.key.starts_with(group))
+    }
+
     /// A description of the behaviour when the rule is on.
     pub fn says(&self) -> &'static str {
         self.description.trim_start()
     }
 
-    /// Its value in these rules.
-    pub fn value(&self, rules: &Rules) -> String {
-        (self.field)(&mut rules.into()).value()
-    }
-
     /// Every valid value, or a description of the syntax if there are many.
     pub fn choices(&self) -> Vec<String> {
-        (self.field)(&mut EditableRules::kafka()).choices()
+        let mut rules = KAFKA;
+        (self.field)(&mut rules).choices()
+    }
+}
+
+impl ProtocolRules {
+    /// Changes one rule.
+    pub fn set(&mut self, setting: &Setting) {
+        let result = (setting.rule.field)(self).set(&setting.value);
+        debug_assert!(result.is_some(), "settings are validated on construction");
     }
 
-    /// The settings that differ from `rules` by one change, such as an adjacent number or two swapped guards.
-    pub fn others(&'static self, rules: &Rules) -> impl Iterator<Item = Setting> {
-        let values = (self.field)(&mut rules.into()).mutations();
-        values
-            .into_iter()
-            .map(move |value| Setting { rule: self, value })
+    /// The value of a rule, in canonical form.
+    pub fn value(&self, rule: &Rule) -> String {
+        (rule.field)(&mut self.clone()).value()
+    }
+
+    /// The settings of a rule that differ from its value by one change, such as an adjacent number or two swapped guards.
+    pub fn mutations(&self, rule: &'static Rule) -> Vec<Setting> {
+        let values = (rule.field)(&mut self.clone()).mutations().into_iter();
+        values.map(|value| Setting { rule, value }).collect()
+    }
+
+    /// The settings that turn these rules into `target`.
+    pub fn settings_to(&self, target: &Self) -> Vec<Setting> {
+        let mut settings = Vec::new();
+        for rule in FIELDS {
+            let value = target.value(rule);
+            if value != self.value(rule) {
+                settings.push(Setting { rule, value });
+            }
+        }
+        settings
     }
 }
 
@@ -78,13 +95,12 @@ impl Setting {
             });
         };
         let (key, value) = (key.trim(), value.trim());
-        let known = || Rules::all().chain(Rules::later());
-        let rule = known().find(|rule| rule.key.eq_ignore_ascii_case(key));
+        let rule = Rule::all().find(|rule| rule.key.eq_ignore_ascii_case(key));
         let rule = rule.ok_or_else(|| NoSetting {
             what: format!("no rule `{key}`"),
-            expected: spelling::expected("a rule's key", key, known().map(|rule| rule.key)),
+            expected: spelling::expected("a rule's key", key, Rule::all().map(|rule| rule.key)),
         })?;
-        let mut scratch = EditableRules::kafka();
+        let mut scratch = KAFKA;
         let mut field = (rule.field)(&mut scratch);
         field.set(value).ok_or_else(|| NoSetting {
             what: format!("`{value}` is not a value of {}", rule.key),
@@ -94,34 +110,9 @@ impl Setting {
         Ok(Self { rule, value })
     }
 
-    /// Changes the rules.
-    ///
-    /// # Panics
-    /// If the process has built several hundred distinct rule sets that each have a repair or override more than one
-    /// EndTxn cell.
-    pub fn apply(&self, rules: &mut Rules) {
-        *rules = rules.with(std::slice::from_ref(self)).expect("a free key");
-    }
-
-    fn edit(&self, rules: &mut EditableRules) {
-        let result = (self.rule.field)(rules).set(&self.value);
-        debug_assert!(result.is_some(), "settings are validated on construction");
-    }
-
     /// The value, in canonical form.
     pub fn value(&self) -> &str {
         &self.value
-    }
-
-    /// The settings that turn `from` into `to`.
-    pub fn between(from: &Rules, to: &Rules) -> Vec<Self> {
-        let rules = Rules::all().chain(REPAIRS).chain(TRUNK);
-        let changed = rules.filter(|rule| rule.value(from) != rule.value(to));
-        let setting = |rule: &'static Rule| Self {
-            rule,
-            value: rule.value(to),
-        };
-        changed.map(setting).collect()
     }
 
     /// Whether this setting has no effect when `later` follows it.
@@ -153,26 +144,12 @@ impl Setting {
 }
 
 /// Kafka's rules with these settings applied.
-fn applied(settings: &[&Setting]) -> EditableRules {
-    let mut rules = EditableRules::kafka();
-    settings.iter().for_each(|it| it.edit(&mut rules));
+fn applied(settings: &[&Setting]) -> ProtocolRules {
+    let mut rules = KAFKA;
+    for setting in settings {
+        rules.set(setting);
+    }
     rules
-}
-
-impl Rules {
-    /// These rules with the settings applied in order.
-    pub(crate) fn with(&self, settings: &[Setting]) -> Result<Self, TooManyTables> {
-        let mut rules = EditableRules::from(self);
-        settings.iter().for_each(|it| it.edit(&mut rules));
-        rules.into_rules()
-    }
-}
-
-impl ExtendedRules {
-    /// Kafka's, with the settings applied in order.
-    pub(crate) fn of(settings: &[Setting]) -> Self {
-        applied(&Vec::from_iter(settings)).extended
-    }
 }
 
 impl PartialEq for Setting {
@@ -199,10 +176,11 @@ mod tests {
 
     #[test]
     fn every_rule_is_listed_once_with_a_description_and_source() {
-        let listed: Vec<_> = Rules::all().map(|rule| rule.key.to_owned()).collect();
+        let listed: Vec<_> = Rule::all().map(|rule| rule.key.to_owned()).collect();
         let unique: BTreeSet<_> = listed.iter().cloned().collect();
         assert_eq!(listed.len(), unique.len());
-        for rule in Rules::all() {
+        assert!(Rule::all().is_sorted_by_key(|rule| !rule.is_in_kafka()));
+        for rule in Rule::all() {
             assert!(rule.says().ends_with('.'), "{}", rule.key);
             let kafkas = rule.source.starts_with("KIP-") || rule.source.starts_with("KAFKA-");
             assert!(kafkas && !rule.choices().is_empty(), "{}", rule.key);
@@ -212,14 +190,14 @@ mod tests {
     #[test]
     fn every_rule_has_alternative_values_that_take_effect() {
         for version in [Tv1, Tv2] {
-            let right = Rules::kafka(version);
-            for rule in Rules::all().chain(REPAIRS).chain(TRUNK) {
-                let others: Vec<_> = rule.others(&right).collect();
+            let right = ProtocolRules::kafka(version);
+            for rule in FIELDS {
+                let others = right.mutations(rule);
                 assert!(!others.is_empty(), "{}", rule.key);
                 for setting in others {
                     let mut changed = right.clone();
-                    setting.apply(&mut changed);
-                    assert_eq!(Setting::between(&right, &changed), [setting]);
+                    changed.set(&setting);
+                    assert_eq!(right.settings_to(&changed), [setting]);
                 }
             }
         }
@@ -228,15 +206,15 @@ mod tests {
     #[test]
     fn every_mutant_is_a_list_of_settings() {
         for version in [Tv1, Tv2] {
-            let right = Rules::kafka(version);
+            let right = ProtocolRules::kafka(version);
             for mutant in MUTANTS {
                 let mut edited = right.clone();
-                (mutant.edit)(&mut edited);
+                mutant.apply(&mut edited);
                 let mut by_hand = right.clone();
-                for setting in Setting::between(&right, &edited) {
+                for setting in right.settings_to(&edited) {
                     let read = Setting::read(&setting.to_string());
                     assert_eq!(read.as_ref(), Ok(&setting));
-                    setting.apply(&mut by_hand);
+                    by_hand.set(&setting);
                 }
                 assert_eq!(by_hand, edited, "{}", mutant.id);
             }

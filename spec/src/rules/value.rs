@@ -1,6 +1,6 @@
 //! Parsing and printing of rule values.
 
-use super::{EpochRule, OpenRule};
+use super::choices::{EpochRule, OpenRule};
 use crate::protocol::end_txn_table::Freshness;
 use crate::protocol::guard::EndTxnGuard;
 use crate::protocol::transaction_metadata::TransactionState;

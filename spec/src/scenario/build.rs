@@ -125,7 +125,8 @@ impl Scenario {
     }
 
     /// The same with `n` of `fault`. An election needs a second broker.
-    pub fn fault(self, fault: Fault, n: u8) -> Self {
+    pub fn fault(self, fault: impl Into<Fault>, n: u8) -> Self {
+        let fault = fault.into();
         Self {
             budgets: self.budgets.with(fault, n),
             brokers: if fault == Fault::Election {

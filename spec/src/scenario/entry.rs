@@ -5,10 +5,10 @@ use super::combination::FaultCombination;
 use super::fixes::Variant;
 pub use super::rule_set::RuleSet;
 use super::seed::Seed;
-use crate::protocol::fault::{AllBudgets, ExtendedBudgets, ExtendedFault, Fault};
+use crate::protocol::fault::Fault;
 use crate::protocol::property_id::{Id, extended};
 use crate::protocol::types::*;
-use crate::rules::{ExtendedRules, Rules, Setting};
+use crate::rules::{ProtocolRules, Setting};
 
 /// The profile that searches a scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -42,21 +42,12 @@ pub(super) enum Build {
     Coded(fn(RuleSet) -> Scenario),
     /// The catalogue, without the assumption that the producer's sender thread keeps up with its application.
     PausedSender(fn(RuleSet) -> Scenario),
-    /// The catalogue, with faults or known violations of [`crate::extended`].
-    Extended(fn(RuleSet) -> Scenario, &'static Extension),
+    /// The catalogue, with known violations of properties that the released [`Entry::runs`] cannot list.
+    AlsoViolating(fn(RuleSet) -> Scenario, &'static [(RuleSet, extended::Id)]),
     /// A scenario of the catalogue from another initial state.
     Seeded(&'static Entry, Seed),
     /// A scenario file or a fault combination.
     Defined(&'static Definition),
-}
-
-/// What the released types cannot say about a scenario of the catalogue.
-#[derive(Debug)]
-pub(super) struct Extension {
-    /// Each may occur once.
-    pub faults: &'static [ExtendedFault],
-    /// The known violations of properties that [`Entry::runs`] cannot hold.
-    pub violates: &'static [(RuleSet, extended::Id)],
 }
 
 /// A scenario that is built at run time.
@@ -69,7 +60,6 @@ pub(super) struct Definition {
     /// Its rule sets, each with the known violations.
     pub runs: Vec<(RuleSet, Vec<extended::Id>)>,
     pub scenario: Scenario,
-    pub extended_faults: ExtendedBudgets,
     pub variant: Variant,
     /// Whether it extends a [`Build::PausedSender`] scenario.
     pub sender_pauses: bool,
@@ -81,15 +71,15 @@ pub(super) struct Definition {
 }
 
 impl Entry {
-    /// The scenario under a rule set, without its [extended faults](Self::is_extended).
+    /// The scenario under a rule set.
     pub fn scenario(&self, rules: RuleSet) -> Scenario {
         let scenario = Scenario {
             name: self.name,
             says: self.says,
             ..match self.build {
-                Build::Coded(build) | Build::PausedSender(build) | Build::Extended(build, _) => {
-                    build(rules)
-                }
+                Build::Coded(build)
+                | Build::PausedSender(build)
+                | Build::AlsoViolating(build, _) => build(rules),
                 Build::Seeded(original, seed) => original.scenario(RuleSet::Tv2).from(seed),
                 Build::Defined(it) => it.scenario.clone(),
             }
@@ -101,64 +91,36 @@ impl Entry {
     }
 
     /// This scenario's rules, without a mutant.
-    pub fn rules(&self, rules: RuleSet) -> Rules {
+    pub fn protocol_rules(&self, rules: RuleSet) -> ProtocolRules {
         let version = match rules {
             RuleSet::Tv1 | RuleSet::Upgrade => TransactionVersion::Tv1,
             RuleSet::Tv2 => TransactionVersion::Tv2,
         };
         let scenario = self.scenario(rules);
-        let mut value = Rules {
-            upgrade: rules == RuleSet::Upgrade,
-            verification: scenario.verification,
-            two_phase: scenario.uses_two_phase_commit(),
-            ..Rules::kafka(version)
-        };
+        let mut value = ProtocolRules::kafka(version);
+        value.upgrade = rules == RuleSet::Upgrade;
+        value.verification = scenario.verification;
+        value.two_phase = scenario.uses_two_phase_commit();
         // Under TV1, AddPartitionsToTxn precedes EndTxn in the sender's queue.
         value.client.end_waits_for_registration = !(self.sender_pauses() && rules == RuleSet::Tv2);
-        value.with(&self.all_settings()).expect("a free key")
-    }
-
-    /// Those of its variant, then its own.
-    fn all_settings(&self) -> Vec<Setting> {
-        let own = self.settings().iter().cloned();
-        self.variant().settings().chain(own).collect()
-    }
-
-    pub(crate) fn extended_rules(&self) -> ExtendedRules {
-        ExtendedRules::of(&self.all_settings())
-    }
-
-    pub(crate) fn extended_faults(&self) -> ExtendedBudgets {
-        let mut budgets = ExtendedBudgets::default();
-        match self.build {
-            Build::Coded(_) | Build::PausedSender(_) => {}
-            Build::Extended(_, extension) => {
-                extension.faults.iter().for_each(|it| budgets.set(*it, 1));
-            }
-            Build::Seeded(original, _) => budgets = original.extended_faults(),
-            Build::Defined(definition) => budgets = definition.extended_faults,
+        for setting in self.variant().settings() {
+            value.set(&setting);
         }
-        budgets
-    }
-
-    /// The budgets of all its faults.
-    #[doc(hidden)]
-    pub fn budgets(&self, rules: RuleSet) -> AllBudgets {
-        AllBudgets {
-            base: self.scenario(rules).budgets,
-            extended: self.extended_faults(),
+        for setting in self.settings() {
+            value.set(setting);
         }
+        value
     }
 
-    /// Whether it has a fault or rule that [`World`](crate::system::World) lacks, and so needs [`crate::extended`].
+    /// Whether it has a fault that is a [variation](Fault::is_variation), or a rule that changes the environment.
     pub fn is_extended(&self) -> bool {
-        self.extended_faults() != ExtendedBudgets::default() || self.changes_environment()
+        self.scenario(RuleSet::Tv2).budgets.has_variations() || self.changes_environment()
     }
 
     /// Whether it has an `assume` or `allow` rule.
     #[doc(hidden)]
     pub fn changes_environment(&self) -> bool {
-        !self.settings().is_empty() && self.extended_rules().changes_environment()
+        !self.settings().is_empty() && self.protocol_rules(RuleSet::Tv2).changes_environment()
     }
 
     /// The properties that it is known to violate, including those that [`Self::runs`] cannot hold.
@@ -168,8 +130,8 @@ impl Entry {
         let mut ids = Vec::from_iter(run.flat_map(|(_, ids)| *ids).map(|id| (*id).into()));
         match self.build {
             Build::Coded(_) | Build::PausedSender(_) => {}
-            Build::Extended(_, extension) => {
-                let added = extension.violates.iter().filter(|(set, _)| *set == rules);
+            Build::AlsoViolating(_, added) => {
+                let added = added.iter().filter(|(set, _)| *set == rules);
                 ids.extend(added.map(|(_, id)| *id));
             }
             Build::Seeded(original, _) => {
@@ -186,9 +148,10 @@ impl Entry {
 
     pub(super) fn variant(&self) -> Variant {
         match self.build {
-            Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) | Build::Seeded(..) => {
-                Variant::Release
-            }
+            Build::Coded(_)
+            | Build::PausedSender(_)
+            | Build::AlsoViolating(..)
+            | Build::Seeded(..) => Variant::Release,
             Build::Defined(definition) => definition.variant,
         }
     }
@@ -196,7 +159,7 @@ impl Entry {
     /// Whether the producer's sender thread may pause while the application sends and commits a whole transaction.
     pub(super) fn sender_pauses(&self) -> bool {
         match self.build {
-            Build::Coded(_) | Build::Extended(..) => false,
+            Build::Coded(_) | Build::AlsoViolating(..) => false,
             Build::PausedSender(_) => true,
             Build::Seeded(original, _) => original.sender_pauses(),
             Build::Defined(it) => it.sender_pauses,
@@ -227,9 +190,10 @@ impl Entry {
     /// Its rule changes.
     pub fn settings(&self) -> &'static [Setting] {
         match self.build {
-            Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) | Build::Seeded(..) => {
-                &[]
-            }
+            Build::Coded(_)
+            | Build::PausedSender(_)
+            | Build::AlsoViolating(..)
+            | Build::Seeded(..) => &[],
             Build::Defined(it) => &it.settings,
         }
     }
@@ -237,9 +201,10 @@ impl Entry {
     /// The fault combination that generated it, if any.
     pub fn strike(&self) -> Option<FaultCombination> {
         match self.build {
-            Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) | Build::Seeded(..) => {
-                None
-            }
+            Build::Coded(_)
+            | Build::PausedSender(_)
+            | Build::AlsoViolating(..)
+            | Build::Seeded(..) => None,
             Build::Defined(it) => it.combination,
         }
     }
@@ -247,9 +212,10 @@ impl Entry {
     /// Its key in traces and URLs: the name of a built-in scenario, or the whole text of a user-defined one.
     pub fn word(&self) -> &'static str {
         match self.build {
-            Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) | Build::Seeded(..) => {
-                self.name
-            }
+            Build::Coded(_)
+            | Build::PausedSender(_)
+            | Build::AlsoViolating(..)
+            | Build::Seeded(..) => self.name,
             Build::Defined(it) => &it.key,
         }
     }
@@ -260,7 +226,7 @@ impl Entry {
             Build::Defined(definition) if definition.combination.is_none() => definition.like,
             Build::Coded(_)
             | Build::PausedSender(_)
-            | Build::Extended(..)
+            | Build::AlsoViolating(..)
             | Build::Seeded(..)
             | Build::Defined(_) => Some(self.name),
         }

@@ -5,12 +5,12 @@
 
 use super::{Entry, RuleSet};
 use crate::actors::producer::Workload;
-use crate::protocol::fault::ExtendedFault::{
+use crate::protocol::fault::Fault;
+use crate::protocol::fault::Fault::{
     LateCallback, OffsetsFailOver, UnexpectedError, UnreplicatedTail,
 };
-use crate::protocol::fault::{AnyFault, Fault};
 use crate::protocol::types::TransactionVersion::Tv2;
-use crate::rules::{Rules, Setting};
+use crate::rules::{ProtocolRules, Setting};
 use Scope::{Adapted, DefaultFix, Node, Optional, StateMachines};
 
 /// A rule that our broker has instead of Kafka's.
@@ -86,19 +86,32 @@ pub const LAGGING_MEMBER: Difference = Difference {
     findings: &["two_revocations"],
 };
 
-/// Only an arbitrary client meets it.
+/// Only an arbitrary client meets it, or a takeover before an upgrade.
 pub const KEEP_PREPARED: Difference = Difference {
-    rule: "keep_prepared_txn=tv2-only",
+    rule: "repair.keep_prepared_needs_tv2=on",
     reason: "the model accepts keepPreparedTxn with TV1, which KIP-939 does not specify, and Fencepost rejects it",
-    scope: Adapted(&[]),
+    scope: StateMachines(|entry, rules| {
+        has(entry, rules, Fault::Stranger)
+            || rules != RuleSet::Tv2 && entry.protocol_rules(rules).two_phase
+    }),
     findings: &[],
 };
 
-/// Lockstep applies it only where it changes a result, so that other runs keep the states of `check`.
+/// With [`UNREPLICATED_SNAPSHOT`], it makes recovery from a snapshot agree with a replay of the log.
 pub const SNAPSHOTS: Difference = Difference {
-    rule: "producer_snapshot=complete",
+    rule: "repair.snapshot_keeps_batches=on",
     reason: "after a restart Kafka knows only the last batch of each producer in its snapshot, and Fencepost all that the log has",
-    scope: Adapted(&["repair.snapshot_keeps_batches=on"]),
+    scope: StateMachines(|entry, rules| has(entry, rules, Fault::Snapshot)),
+    findings: &[],
+};
+
+/// It matters only if the snapshot lacks a producer that has expired.
+pub const UNREPLICATED_SNAPSHOT: Difference = Difference {
+    rule: "repair.recovery_ignores_unreplicated_snapshot=on",
+    reason: "Kafka recovers from a snapshot above the high watermark, and Fencepost replays the log",
+    scope: StateMachines(|entry, rules| {
+        has(entry, rules, Fault::Snapshot) && has(entry, rules, Fault::Eviction)
+    }),
     findings: &[],
 };
 
@@ -145,20 +158,20 @@ pub const DIFFERENCES: &[Difference] = &[
     Difference {
         rule: "client.end_waits_for_registration=on",
         reason: "the EndTxn of Kafka's producer can overtake its first batch, and that of Fencepost's cannot",
-        scope: StateMachines(|entry, rules| entry.rules(rules).transaction_version == Tv2),
+        scope: StateMachines(|entry, rules| entry.protocol_rules(rules).transaction_version == Tv2),
         findings: &[],
     },
     Difference {
         rule: "repair.late_failure_bumps=on",
         reason: "Kafka's TV1 producer does not bump its epoch if a batch fails during an abort, and Fencepost's does",
-        scope: StateMachines(|entry, rules| entry.rules(rules).repairs().abort_in_flight),
+        scope: StateMachines(|entry, rules| entry.protocol_rules(rules).allow.abort_in_flight),
         findings: &[],
     },
     Difference {
         rule: "repair.retry_needs_tv2=on",
         reason: "Kafka can return the epoch of a TV1 successor to a fenced instance's EndTxn v5, and Fencepost rejects the request",
         scope: StateMachines(|entry, rules| {
-            entry.rules(rules).upgrade || has(entry, rules, Fault::Stranger)
+            entry.protocol_rules(rules).upgrade || has(entry, rules, Fault::Stranger)
         }),
         findings: &["zombie_abort"],
     },
@@ -233,6 +246,7 @@ pub const DIFFERENCES: &[Difference] = &[
     LAGGING_MEMBER,
     KEEP_PREPARED,
     SNAPSHOTS,
+    UNREPLICATED_SNAPSHOT,
     ONE_THREAD,
 ];
 
@@ -254,8 +268,8 @@ const fn optional(rule: &'static str, findings: &'static [&'static str]) -> Diff
     }
 }
 
-fn has(entry: &Entry, rules: RuleSet, fault: impl Into<AnyFault>) -> bool {
-    entry.budgets(rules).left(fault.into()) > 0
+fn has(entry: &Entry, rules: RuleSet, fault: Fault) -> bool {
+    entry.scenario(rules).budgets.has(fault)
 }
 
 /// The value of `--rules` for our broker under a rule set.
@@ -274,12 +288,12 @@ pub(super) fn default_rules() -> impl Iterator<Item = &'static str> {
 }
 
 /// Gives our broker's rules to the actors of a model that has its own storage, replication and elections.
-pub fn apply_to_actors(rules: &mut Rules) {
+pub fn apply_to_actors(rules: &mut ProtocolRules) {
     let fixes = DIFFERENCES.iter();
     let fixes = fixes.filter(|difference| matches!(difference.scope, DefaultFix));
     for difference in fixes.chain([&CONNECTION_FENCE]) {
         let setting = Setting::read(difference.rule).expect("a rule of the model");
-        setting.apply(rules);
+        rules.set(&setting);
     }
 }
 

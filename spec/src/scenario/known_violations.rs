@@ -310,10 +310,7 @@ impl Entry {
     /// The cause of the known violations of the built-in scenario that it extends, or of which it is a copy.
     #[doc(hidden)]
     pub fn cause(&self, rules: RuleSet) -> Option<Cause> {
-        let is_copy = |built_in: &&Entry| {
-            built_in.scenario(rules) == self.scenario(rules)
-                && built_in.extended_faults() == self.extended_faults()
-        };
+        let is_copy = |built_in: &&Entry| built_in.scenario(rules) == self.scenario(rules);
         let name = self
             .origin()
             .or_else(|| Some(find(self.name).filter(is_copy)?.name))?;
@@ -343,7 +340,7 @@ impl Entry {
         }
         // A fault that the user has added is no known cause.
         let built_in = find(self.origin()?)?;
-        reasons::remedy(built_in.budgets(rules), rules)
+        reasons::remedy(built_in.scenario(rules).budgets, rules)
     }
 }
 

@@ -3,12 +3,12 @@
 mod build;
 mod catalogue;
 mod combination;
-mod compat;
 mod entry;
 #[doc(hidden)]
 pub mod fencepost;
 mod file_format;
 mod fixes;
+mod interning;
 mod known_violations;
 mod lookup;
 #[doc(hidden)]
@@ -18,7 +18,8 @@ mod rule_set;
 pub(crate) mod seed;
 
 pub use catalogue::CATALOGUE;
-pub(crate) use catalogue::EXTENDED;
+#[doc(hidden)]
+pub use catalogue::EXTENDED;
 pub use entry::{Entry, Profile, RuleSet};
 pub(crate) use file_format::of_trace;
 pub use file_format::{KEYS, named};
@@ -34,10 +35,10 @@ pub const CROWDS: [&str; 2] = ["crowd", "crowd-wide"];
 
 use crate::actors::partition::Pace;
 use crate::actors::producer::Workload;
-use crate::protocol::fault::{Budgets, ExtendedFault, Fault};
+use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::message::RequestKind;
 use crate::protocol::types::*;
-use seed::Seed;
+pub use seed::Seed;
 
 /// Which deliveries are separate steps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -101,18 +102,17 @@ impl Scenario {
     }
 
     /// What the fault needs and this scenario lacks.
-    pub(crate) fn lacks_for(&self, fault: ExtendedFault) -> Option<&'static str> {
+    pub(crate) fn lacks_for(&self, fault: Fault) -> Option<&'static str> {
         let has = |fault| self.budgets.left(fault) > 0;
         let (has_it, needed) = match fault {
-            ExtendedFault::UnreplicatedTail => (
+            Fault::UnreplicatedTail => (
                 has(Fault::Election) || has(Fault::CoordinatorCrash),
                 "the fault `election` or `coordinator-crash`",
             ),
-            ExtendedFault::LateCallback => (has(Fault::Election), "the fault `election`"),
-            ExtendedFault::OffsetsFailOver => (self.offsets, "a group"),
-            ExtendedFault::PausedHandler | ExtendedFault::UnexpectedError => {
-                (self.ids > 0, "a transactional ID")
-            }
+            Fault::LateCallback => (has(Fault::Election), "the fault `election`"),
+            Fault::OffsetsFailOver => (self.offsets, "a group"),
+            Fault::PausedHandler | Fault::UnexpectedError => (self.ids > 0, "a transactional ID"),
+            _ => return None,
         };
         (!has_it).then_some(needed)
     }

@@ -1,8 +1,10 @@
 //! Which of a scenario's faults and actors took part in a search. A verdict says nothing about the others.
 
-use super::{Action, State, World};
+use super::{Actors, System};
 use crate::actors::producer::{Item, Outcome, Phase};
-use crate::protocol::fault::{AllBudgets, AnyFault, ExtendedFault, Fault};
+use crate::protocol::action::Action;
+use crate::protocol::base_action::BaseAction;
+use crate::protocol::fault::Fault;
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
 use crate::scenario::seed::Seed;
@@ -14,7 +16,7 @@ pub struct Activity(pub u64);
 
 #[derive(Clone, Copy)]
 enum Event {
-    Injected(AnyFault),
+    Injected(Fault),
     Started(ProducerIndex),
     Wrote(ProducerIndex),
     TookOver(ProducerIndex),
@@ -24,7 +26,7 @@ enum Event {
 impl Event {
     fn bit(self) -> u64 {
         1 << match self {
-            Self::Injected(fault) => fault.index(),
+            Self::Injected(fault) => fault as u8,
             Self::Started(producer) => 48 + producer.0,
             Self::Wrote(producer) => 52 + producer.0,
             Self::TookOver(producer) => 56 + producer.0,
@@ -48,11 +50,15 @@ pub struct Idle {
 impl Activity {
     /// The events of a step that leads to `next`.
     #[inline]
-    pub fn of(action: &Action, next: &State) -> Self {
-        let event = match *action {
-            Action::Start(producer) => Some(Event::Started(producer)),
-            Action::TakeAborted(consumer) => Some(Event::Fetched(consumer)),
-            Action::Deliver { message, .. } => match message {
+    pub fn of(action: &Action, next: &Actors) -> Self {
+        let Action::Step(base) = action else {
+            let faults = action.faults().into_iter().flatten();
+            return Self(faults.map(|fault| Event::Injected(fault).bit()).sum());
+        };
+        let event = match *base {
+            BaseAction::Start(producer) => Some(Event::Started(producer)),
+            BaseAction::TakeAborted(consumer) => Some(Event::Fetched(consumer)),
+            BaseAction::Deliver { message, .. } => match message {
                 Message::Produce(it) => Some(Event::Wrote(it.correlation.producer)),
                 Message::TxnOffsetCommit(it) => Some(Event::Wrote(it.correlation.producer)),
                 Message::EndTxn(it) => {
@@ -61,13 +67,9 @@ impl Activity {
                 }
                 _ => None,
             },
-            _ => action.fault().map(|fault| Event::Injected(fault.into())),
+            _ => base.fault().map(Event::Injected),
         };
         Self(event.map_or(0, Event::bit))
-    }
-
-    pub(crate) fn of_faults(faults: impl Iterator<Item = AnyFault>) -> Self {
-        Self(faults.map(|fault| Event::Injected(fault).bit()).sum())
     }
 
     fn contains(self, event: Event) -> bool {
@@ -75,7 +77,7 @@ impl Activity {
     }
 
     /// The faults and actors of `world` that took no part.
-    pub(crate) fn idle(self, world: &World, budgets: AllBudgets) -> Vec<Idle> {
+    pub fn idle(self, world: &System) -> Vec<Idle> {
         let scenario = &world.scenario;
         let mut idle = Vec::new();
         let mut note = |kind, name: String, what: String| {
@@ -86,9 +88,8 @@ impl Activity {
                 description,
             });
         };
-        for (fault, _) in budgets.iter() {
-            if fault == Fault::Upgrade.into()
-                && world.rules.transaction_version == TransactionVersion::Tv2
+        for (fault, _) in scenario.budgets.faults() {
+            if fault == Fault::Upgrade && world.rules.transaction_version == TransactionVersion::Tv2
             {
                 note(
                     "fault",
@@ -96,7 +97,7 @@ impl Activity {
                     "has no effect under TV2".to_owned(),
                 );
             } else if !self.contains(Event::Injected(fault)) {
-                let what = format!("was never injected: it needs {}", precondition(fault));
+                let what = format!("was never injected: it needs {}", fault.precondition());
                 note("fault", fault.name().to_owned(), what);
             }
         }
@@ -141,7 +142,7 @@ impl Activity {
         idle
     }
 
-    fn idle_producer(self, world: &World, producer: ProducerIndex) -> Option<String> {
+    fn idle_producer(self, world: &System, producer: ProducerIndex) -> Option<String> {
         // Under symmetry reduction, one of several interchangeable producers stands for all.
         let symmetries = world.symmetries();
         let has = |event: fn(ProducerIndex) -> Event| {
@@ -149,7 +150,7 @@ impl Activity {
             images.chain([producer]).any(|it| self.contains(event(it)))
         };
         let workload = world.workload(producer);
-        if world.initial().producers[usize::from(producer.0)].phase == Phase::Crashed {
+        if world.initial_actors().producers[usize::from(producer.0)].phase == Phase::Crashed {
             let is_alone = world.scenario.workloads.len() == 1;
             return is_alone
                 .then(|| "never started: in this initial state it has crashed".to_owned());
@@ -175,46 +176,5 @@ impl Activity {
             (false, _) => "",
         };
         Some(format!("never wrote{why}"))
-    }
-}
-
-fn precondition(fault: AnyFault) -> &'static str {
-    use ExtendedFault::*;
-    let fault = match fault {
-        AnyFault::Base(fault) => fault,
-        AnyFault::Extended(UnreplicatedTail) => return "an election or restart during an append",
-        AnyFault::Extended(PausedHandler) => return "a transaction that ends",
-        AnyFault::Extended(LateCallback) => return "an election",
-        AnyFault::Extended(OffsetsFailOver) => return "a group",
-        AnyFault::Extended(UnexpectedError) => return "an append, a marker or a load",
-    };
-    match fault {
-        Fault::ResendRequest => "a request of the kind that `resend` allows",
-        Fault::ResendBatch | Fault::GiveUp => "a write in flight",
-        Fault::ResendMarker | Fault::LoseMarker | Fault::Leaderless => {
-            "a transaction that ends with a marker"
-        }
-        Fault::LoseMarkerAnswer | Fault::TopicDeletion | Fault::OperatorMarker => {
-            "a transaction with a record"
-        }
-        Fault::Timer => "an open transaction that is not two-phase",
-        Fault::Election => "a second broker",
-        Fault::ProducerCrash => "a running producer",
-        Fault::FailedAppend | Fault::IdExpiry => "a producer with a transactional ID",
-        Fault::FailedVerification => "a transactional write that the leader verifies",
-        Fault::Eviction => "a producer that has written and has no open transaction",
-        Fault::Snapshot => "a record in a data partition",
-        Fault::Promotion => "`follower: yes`",
-        Fault::Compaction => "an aborted record",
-        Fault::OffsetExpiry => "a committed offset",
-        Fault::Rebalance | Fault::MemberExpiry => "a group",
-        Fault::StaticReplacement => "a group and a second producer",
-        Fault::SkippedTest => "`rule: markers.test_after_every_ack=off`",
-        Fault::Stranger => "a transactional ID",
-        Fault::CoordinatorCrash
-        | Fault::Restart
-        | Fault::FailOver
-        | Fault::ClockBack
-        | Fault::Upgrade => "a longer search",
     }
 }

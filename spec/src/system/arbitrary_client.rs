@@ -1,7 +1,8 @@
 //! Requests from an arbitrary client: every request type, with every neighbouring producer ID and epoch.
 
-use super::{Action, State, World};
+use super::{Actors, System};
 use crate::actors::coordinator::{Role, TransactionMetadata};
+use crate::protocol::base_action::BaseAction;
 use crate::protocol::message::*;
 use crate::protocol::types::*;
 
@@ -14,9 +15,9 @@ const CORRELATION: Correlation = Correlation {
     attempt: 0,
 };
 
-impl World {
+impl System {
     /// Every candidate request of an arbitrary client.
-    pub(crate) fn arbitrary_requests(&self, state: &State, actions: &mut Vec<Action>) {
+    pub(crate) fn arbitrary_requests(&self, state: &Actors, actions: &mut Vec<BaseAction>) {
         for coordinator in &state.coordinators {
             if coordinator.role == Role::Follower && self.scenario.blocking {
                 continue;
@@ -39,7 +40,7 @@ impl World {
             }
             messages.sort_unstable();
             messages.dedup();
-            actions.extend(messages.into_iter().map(|message| Action::Stranger {
+            actions.extend(messages.into_iter().map(|message| BaseAction::Stranger {
                 message,
                 broker: Some(coordinator.broker),
             }));
@@ -57,7 +58,7 @@ impl World {
                 identities.extend(client.filter(|it| !identities.contains(it)));
                 for identity in identities {
                     let requests = self.partition_requests(partition.index, id, identity);
-                    actions.extend(requests.into_iter().map(|message| Action::Stranger {
+                    actions.extend(requests.into_iter().map(|message| BaseAction::Stranger {
                         message,
                         broker: None,
                     }));

@@ -1,7 +1,8 @@
 //! State serialization, for a search frontier stored on disk.
 
-use super::{Manager, Part, State};
+use super::{Actors, FaultEffects, Part, State};
 use crate::actors::consumer::Reader;
+use crate::actors::manager::Manager;
 use crate::protocol::fault::Budgets;
 use crate::protocol::types::{List, ProducerIndex, TransactionVersion};
 use serde::Serialize;
@@ -19,6 +20,52 @@ type Rest = (
 );
 
 impl State {
+    /// Appends the state's encoding, which only this build can decode.
+    pub fn encode(&self, bytes: &mut Vec<u8>) {
+        put(self, bytes);
+    }
+
+    /// Decodes exactly one state; `None` if the bytes are invalid or have trailing data.
+    pub fn decode(mut bytes: &[u8]) -> Option<Self> {
+        let mut state: Self = take(&mut bytes)?;
+        state.world.seal();
+        bytes.is_empty().then_some(state)
+    }
+
+    /// Appends the encoding of several states of one system, with the savings of [`Actors::encode_all`].
+    #[doc(hidden)]
+    pub fn encode_all(states: &[&Self], bytes: &mut Vec<u8>) {
+        let is_plain = states.iter().all(|state| state.effects.is_plain);
+        let none = FaultEffects::new(is_plain);
+        let effects = states.iter().map(|state| &state.effects).enumerate();
+        let effects = Vec::from_iter(effects.filter(|(_, effects)| **effects != none));
+        put(&(is_plain, effects), bytes);
+        Actors::encode_all(
+            &Vec::from_iter(states.iter().map(|state| &state.world)),
+            bytes,
+        );
+    }
+
+    /// Decodes the output of [`Self::encode_all`] over the start of `slots`, and returns the number of states.
+    #[doc(hidden)]
+    pub fn decode_all(mut bytes: &[u8], slots: &mut Vec<Self>) -> Option<usize> {
+        let (is_plain, effects): (bool, Vec<(usize, FaultEffects)>) = take(&mut bytes)?;
+        let wrap = |world| Self {
+            world,
+            effects: FaultEffects::new(is_plain),
+        };
+        let count = Actors::decode_within(bytes, slots, wrap, |state| &mut state.world)?;
+        for state in &mut slots[..count] {
+            state.effects = FaultEffects::new(is_plain);
+        }
+        for (position, effects) in effects {
+            slots.get_mut(position)?.effects = effects;
+        }
+        Some(count)
+    }
+}
+
+impl Actors {
     /// Appends the state's encoding, which only this build can decode.
     pub fn encode(&self, bytes: &mut Vec<u8>) {
         put(self, bytes);
@@ -83,8 +130,8 @@ impl State {
         Self::decode_within(bytes, slots, |state| state, |state| state)
     }
 
-    /// The same for slots that each contain a state.
-    pub(crate) fn decode_within<S>(
+    /// Decodes into slots that each contain the actors' states.
+    fn decode_within<S>(
         mut bytes: &[u8],
         slots: &mut Vec<S>,
         wrap: impl Fn(Self) -> S,

@@ -1,6 +1,6 @@
 //! Messages that arrive after their transaction has ended. TV1 cannot recognize them, which causes most of its known violations.
 
-use super::{State, World};
+use super::{Actors, System};
 use crate::actors::partition::ParkedRequest;
 use crate::actors::producer::Outcome;
 use crate::protocol::message::{Message, TxnOffsetCommit};
@@ -15,12 +15,9 @@ pub(crate) enum Late {
     Marker,
 }
 
-impl World {
+impl System {
     /// Whether `repair.connection_fence` drops the message. This is what [`crate::models::connections`] shows that the fence achieves.
-    pub(crate) fn is_fenced(&self, state: &State, message: &Message) -> bool {
-        if !self.rules.repairs().connection_fence {
-            return false;
-        }
+    pub(super) fn is_fenced(&self, state: &Actors, message: &Message) -> bool {
         // An abandoned write has no retry that would retire its connection.
         let is_retried = |request: TxnOffsetCommit| {
             let sender = state
@@ -40,7 +37,7 @@ impl World {
     }
 
     /// `None` if the message is in time.
-    pub(crate) fn lateness(&self, state: &State, message: &Message) -> Option<Late> {
+    pub(crate) fn lateness(&self, state: &Actors, message: &Message) -> Option<Late> {
         let sender = |ghost: Ghost| {
             let (producer, txn) = ghost.ghost_reveal(self.scenario.ghost_key)?;
             Some((state.producers.get(usize::from(producer.0))?, txn))
@@ -79,7 +76,7 @@ impl World {
 }
 
 /// The write that waits for this message, if that is a verification response.
-fn awaiting_write(state: &State, message: &Message) -> Option<ParkedRequest> {
+fn awaiting_write(state: &Actors, message: &Message) -> Option<ParkedRequest> {
     let Message::VerifyAnswer {
         partition,
         identity,

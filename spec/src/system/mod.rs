@@ -1,11 +1,22 @@
-//! The checked model: every actor and the network in one compact state.
+//! The protocol model: every [actor](crate::actors), the network and the fault budgets in one compact [`State`].
+//!
+//! | To see | Read |
+//! |---|---|
+//! | Which actions a search tries | `candidates.rs` |
+//! | Which of them the environment allows | `environment.rs`, and the predicates in `assumptions.rs` |
+//! | How an action reaches its actor | `step.rs` |
+//! | What follows every step | `normalise.rs`, then the invariants of steps in `monitor.rs` |
 
 mod activity;
-mod apply;
+mod actor_states;
 mod arbitrary_client;
 mod assumptions;
-mod enabled;
+mod base;
+mod callback;
+mod candidates;
+mod digest;
 mod encoding;
+mod environment;
 pub(crate) mod exemptions;
 mod late_messages;
 mod monitor;
@@ -14,152 +25,124 @@ mod part;
 mod precedence;
 mod producer_ids;
 mod rejection;
+mod routing;
 mod state;
+mod stated_assumptions;
+mod step;
 pub mod symmetry;
 
-pub use crate::protocol::base_action::Action;
-pub use crate::scenario::seed::Seed;
+pub use crate::protocol::action::{Action, AppendError, LoadError, MarkerError, Pause, Variation};
+pub use crate::protocol::base_action::BaseAction;
+pub use crate::protocol::fault::{Budgets, Fault};
+pub use crate::protocol::property_id::extended::Id;
+#[doc(hidden)]
+pub use crate::protocol::property_id::extended::{NAMES, PROPERTIES, Row};
 #[doc(hidden)]
 pub use activity::{Activity, Idle};
-pub(crate) use apply::take_message;
-pub(crate) use assumptions::overtakes_sequence_error;
-pub(crate) use enabled::is_to_coordinator_role;
-pub(crate) use late_messages::Late;
+pub use actor_states::Actors;
+#[doc(hidden)]
+pub use callback::Callback;
+pub(crate) use candidates::delivery_variations;
+pub(crate) use environment::Admission;
 pub use part::Part;
-pub use state::{Manager, State};
+pub(crate) use routing::is_to_coordinator_role;
+pub(crate) use state::FaultEffects;
+pub use state::State;
 
-use crate::actors::{Context, Out, RequestContext, Step};
-use crate::protocol::coverage::Cell;
-use crate::protocol::message::Message;
-use crate::protocol::types::TransactionVersion;
-use crate::rules::Rules;
-use crate::scenario::Scenario;
+use crate::actors::Context;
+use crate::actors::manager::Manager;
+use crate::actors::producer::{ProducerContext, Workload};
+use crate::protocol::types::{PartitionIndex, ProducerIndex, TransactionVersion};
+use crate::rules::ProtocolRules;
+use crate::scenario::{Entry, Granularity, RuleSet, Scenario};
 
 /// A scenario under rules: a [`stateright::Model`].
 #[derive(Clone, Debug)]
-pub struct World {
+#[non_exhaustive]
+pub struct System {
     /// The actors and fault budgets.
     pub scenario: Scenario,
     /// The rules.
-    pub rules: Rules,
+    pub rules: ProtocolRules,
 }
 
-impl World {
+impl System {
     /// The model of `scenario` under `rules`.
-    pub fn new(scenario: Scenario, rules: Rules) -> Self {
+    pub fn new(scenario: Scenario, rules: ProtocolRules) -> Self {
         Self { scenario, rules }
+    }
+
+    /// The model of a built-in or user-defined scenario under a rule set.
+    pub fn of(entry: &Entry, rules: RuleSet) -> Self {
+        Self::new(entry.scenario(rules), entry.protocol_rules(rules))
+    }
+
+    /// The same model with other budgets.
+    #[must_use]
+    pub fn with_budgets(mut self, budgets: Budgets) -> Self {
+        self.scenario.budgets = budgets;
+        self
     }
 
     /// The initial state.
     pub fn initial(&self) -> State {
-        State::initial(&self.scenario, &self.rules)
+        self.state_of(self.initial_actors())
     }
 
-    /// Takes `action` in `state`; `None` where it is not enabled.
-    pub fn take(&self, state: &State, action: &Action) -> Option<State> {
-        self.take_noting(state, action, |_| ())
-    }
-
-    /// The same, with the decision-table cell that the step took, if it took one.
-    pub fn take_with_cell(&self, state: &State, action: &Action) -> Option<(State, Option<Cell>)> {
-        let mut taken = None;
-        let next = self.take_noting(state, action, |cell| taken = Some(cell))?;
-        Some((next, taken))
-    }
-
-    /// The same, passing `note` the cell that the step took, or that left its request waiting.
-    fn take_noting(
-        &self,
-        state: &State,
-        action: &Action,
-        note: impl FnOnce(Cell),
-    ) -> Option<State> {
-        let mut next = state.clone();
-        self.take_into(state, action, &mut next, note)
-            .then_some(next)
-    }
-
-    /// The same, overwriting only the parts of `next` that differ. `next` is any state of this world. If the action is disabled,
-    /// returns false and leaves `next` unspecified.
-    pub fn take_into(
-        &self,
-        state: &State,
-        action: &Action,
-        next: &mut State,
-        note: impl FnOnce(Cell),
-    ) -> bool {
-        let is_reordered = matches!(action, Action::Deliver { message, .. } if overtakes_sequence_error(state, message));
-        !is_reordered && self.take_unordered_into(state, action, next, note)
-    }
-
-    /// The same without assuming that a broker handles a connection's batches one at a time, for a model that checks this.
-    pub(crate) fn take_unordered_into(
-        &self,
-        state: &State,
-        action: &Action,
-        next: &mut State,
-        note: impl FnOnce(Cell),
-    ) -> bool {
-        next.clone_from(state);
-        let mut out = Out::default();
-        let ctx = self.context(state.version);
-        let is_enabled = self.apply(&ctx, next, action, &mut out) == Step::Handled
-            && !self.wastes_producer_id(state, next);
-        if is_enabled {
-            self.finish_step(state, Some(action), next, &mut out);
+    /// The state of these actors before any [variation](Variation) has left an effect.
+    pub fn state_of(&self, world: Actors) -> State {
+        let is_plain = !self.scenario.budgets.has_variations() && !self.rules.changes_environment();
+        State {
+            world,
+            effects: FaultEffects::new(is_plain),
         }
-        if let Some(cell) = out.cell {
-            note(cell);
-        }
-        is_enabled
     }
 
-    /// Sends the messages of an applied step, and updates the ghost state. A step of [`crate::extended`] may have no action here.
-    pub(crate) fn finish_step(
+    /// What a step of a broker reads while `version` is the finalized `transaction.version`.
+    #[inline]
+    pub fn context(&self, version: TransactionVersion) -> Context<'_> {
+        Context::new(&self.rules, version, self.scenario.blocking)
+    }
+
+    /// What a step of `producer` reads.
+    #[inline]
+    pub fn client_context(&self, world: &Actors, producer: ProducerIndex) -> ProducerContext<'_> {
+        self.producer_context(producer, world.version, world.manager)
+    }
+
+    /// What a step of `producer` reads, given its view of the finalized version and of the external manager.
+    #[inline]
+    pub(crate) fn producer_context(
         &self,
-        state: &State,
-        action: Option<&Action>,
-        next: &mut State,
-        out: &mut Out,
-    ) {
-        next.network.append(&mut out.messages);
-        self.settle(next);
-        self.monitor(state, action, next);
-        next.seal();
-    }
-
-    /// The cell that `action` selects in `state`, even if its retriable error leaves the request waiting. `scratch` is
-    /// any state of this world, and is left unspecified.
-    pub fn cell(&self, state: &State, action: &Action, scratch: &mut State) -> Option<Cell> {
-        scratch.clone_from(state);
-        let mut out = Out::default();
-        self.apply(&self.context(state.version), scratch, action, &mut out);
-        out.cell
-    }
-
-    /// The messages that `action` sends in `state`, including those that the scenario delivers or drops within the step.
-    pub fn sent(&self, state: &State, action: &Action) -> Vec<Message> {
-        let mut out = Out::default();
-        let ctx = self.context(state.version);
-        self.apply(&ctx, &mut state.clone(), action, &mut out);
-        out.messages.to_vec()
-    }
-
-    /// Every action that is enabled in `state`, in order, with the state it leads to.
-    pub fn enabled(&self, state: &State) -> Vec<(Action, State)> {
-        let mut candidates = Vec::new();
-        self.candidates(state, &mut candidates);
-        candidates
-            .into_iter()
-            .filter_map(|a| self.take(state, &a).map(|s| (a, s)))
-            .collect()
-    }
-
-    pub(crate) fn context(&self, version: TransactionVersion) -> RequestContext<'_> {
-        RequestContext::from(&Context {
+        producer: ProducerIndex,
+        version: TransactionVersion,
+        manager: Manager,
+    ) -> ProducerContext<'_> {
+        ProducerContext {
             rules: &self.rules,
             version,
-            blocking: self.scenario.blocking,
-        })
+            workload: self.workload(producer),
+            offsets: self.offsets_index(),
+            tagged: self.scenario.granularity == Granularity::E2,
+            ghost_key: self.scenario.ghost_key,
+            prepared: manager
+                .prepared
+                .map(|identity| (identity, manager.decision)),
+            resend_only: self.scenario.resend_only,
+        }
+    }
+
+    pub(crate) fn workload(&self, producer: ProducerIndex) -> &Workload {
+        &self.scenario.workloads[usize::from(producer.0)]
+    }
+
+    /// The offsets partition follows the data partitions.
+    fn offsets_index(&self) -> PartitionIndex {
+        PartitionIndex(self.scenario.partitions)
+    }
+
+    /// Whether `partition` is the offsets partition.
+    pub(crate) fn is_offsets(&self, partition: PartitionIndex) -> bool {
+        self.scenario.offsets && partition == self.offsets_index()
     }
 }

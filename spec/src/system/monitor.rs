@@ -3,17 +3,18 @@
 
 use super::exemptions::spent;
 use super::rejection::Rejection;
-use super::{Action, State, World};
+use super::{Actors, System};
 use crate::actors::coordinator::{Stage, Then, TransactionMetadata, TransactionState};
 use crate::actors::partition::{Partition, ProducerEntry, Record, RecordKind, decided};
+use crate::protocol::base_action::BaseAction;
 use crate::protocol::fault::Fault;
 use crate::protocol::message::Message;
 use crate::protocol::property_id::Id;
 use crate::protocol::types::*;
 
-impl World {
+impl System {
     /// Records a step's violations in its successor state.
-    pub(super) fn monitor(&self, before: &State, action: Option<&Action>, after: &mut State) {
+    pub(super) fn monitor(&self, before: &Actors, action: Option<&BaseAction>, after: &mut Actors) {
         after.ghost_broken |= match action {
             Some(action) => self.broken_by(before, action, after),
             None => self.broken_by_thread(before, after),
@@ -21,24 +22,24 @@ impl World {
     }
 
     /// The properties that the step from `before` to `after` violates, as a bit mask.
-    pub fn broken_by(&self, before: &State, action: &Action, after: &State) -> u32 {
+    pub fn broken_by(&self, before: &Actors, action: &BaseAction, after: &Actors) -> u32 {
         let mut broken = self.broken_between(before, after);
         match action {
-            Action::Timeout(b, id) => {
+            BaseAction::Timeout(b, id) => {
                 let slot = &before.coordinators[usize::from(b.0)].slots[usize::from(id.0)];
                 if slot.metadata.is_some_and(|m| m.two_phase) {
                     broken |= Id::S13.bit();
                 }
             }
-            Action::Materialise if publishes_anothers(before, after) => broken |= Id::S4.bit(),
-            Action::Recover(p) if self.recovery_differs(after, *p) => broken |= Id::S9.bit(),
+            BaseAction::Materialise if publishes_anothers(before, after) => broken |= Id::S4.bit(),
+            BaseAction::Recover(p) if self.recovery_differs(after, *p) => broken |= Id::S9.bit(),
             _ => {}
         }
         broken
     }
 
     /// The same for a step that completes an earlier action, and may find another transaction than that did.
-    pub(crate) fn broken_by_thread(&self, before: &State, after: &State) -> u32 {
+    pub(crate) fn broken_by_thread(&self, before: &Actors, after: &Actors) -> u32 {
         let mut slots = after
             .coordinators
             .iter()
@@ -56,9 +57,9 @@ impl World {
             }
     }
 
-    /// The part of [`World::broken_by`] that does not depend on the action.
+    /// The part of [`System::broken_by`] that does not depend on the action.
     #[inline]
-    pub(crate) fn broken_between(&self, before: &State, after: &State) -> u32 {
+    pub(crate) fn broken_between(&self, before: &Actors, after: &Actors) -> u32 {
         let mut broken = 0;
         for (old, new) in before.partitions.iter().zip(&after.partitions) {
             if !new.may_differ(old) {
@@ -88,7 +89,7 @@ impl World {
     #[inline]
     pub(super) fn monitor_response(
         &self,
-        state: &mut State,
+        state: &mut Actors,
         producer: ProducerIndex,
         before: Option<Identity>,
         rejection: Option<Rejection>,
@@ -112,10 +113,10 @@ impl World {
     /// The same from the states around the delivery of `response`.
     pub(crate) fn monitor_delivered_response(
         &self,
-        before: &State,
+        before: &Actors,
         producer: ProducerIndex,
         response: &Message,
-        after: &mut State,
+        after: &mut Actors,
     ) {
         let recipient = &before.producers[usize::from(producer.0)];
         let rejection = Rejection::of(recipient, response);
@@ -123,7 +124,7 @@ impl World {
     }
 
     /// S5: an instance's data or offset is appended after a newer instance got its producer ID and epoch.
-    fn appends_for_fenced(&self, before: &State, old: &Partition, new: &Partition) -> bool {
+    fn appends_for_fenced(&self, before: &Actors, old: &Partition, new: &Partition) -> bool {
         if new.log.len() <= old.log.len() {
             return false;
         }
@@ -148,7 +149,7 @@ impl World {
     }
 
     /// S5: an instance's commit is decided after a newer instance got its producer ID and epoch.
-    fn commits_for_fenced(&self, before: &State, record: &TransactionMetadata) -> bool {
+    fn commits_for_fenced(&self, before: &Actors, record: &TransactionMetadata) -> bool {
         let Some((producer, _)) = record.ghost.ghost_reveal(self.scenario.ghost_key) else {
             return false;
         };
@@ -162,7 +163,7 @@ impl World {
     }
 
     /// S12: every record of an id follows from the one before, and a decision is written once.
-    fn record_broken(&self, before: &State, after: &State) -> u32 {
+    fn record_broken(&self, before: &Actors, after: &Actors) -> u32 {
         let pairs = before.log.committed.iter().zip(&after.log.committed);
         let mut broken = 0;
         for (old, new) in pairs {
@@ -185,16 +186,16 @@ impl World {
         let is_empty_commit = || {
             new.state == TransactionState::PrepareCommit
                 && old.state.may_become(TransactionState::PrepareAbort)
-                && self.rules.repairs().empty_commit
+                && self.rules.later.empty_commit
         };
         old.state.may_become(new.state) || is_empty_commit()
     }
 
     /// S9: the recovered producer state differs from a replay of the whole log. A snapshot has only the last batch of
     /// each producer, so older batches may be missing.
-    fn recovery_differs(&self, state: &State, partition: PartitionIndex) -> bool {
+    fn recovery_differs(&self, state: &Actors, partition: PartitionIndex) -> bool {
         let partition = &state.partitions[usize::from(partition.0)];
-        let replayed = Partition::replayed(&self.rules, partition);
+        let replayed = Partition::from_log(&self.rules, partition);
         let (rebuilt, whole) = (&partition.producers, &replayed.producers);
         // A snapshot omits producers that have expired, and outlasts records that are compacted. Neither affects open transactions.
         let has_forgotten =
@@ -229,7 +230,7 @@ impl World {
         };
         let recovered = new.recovering.then(|| {
             let mut recovered = new.clone();
-            recovered.recover(&self.rules);
+            recovered.recover_state(&self.rules);
             recovered
         });
         [Some(new), recovered.as_ref()]
@@ -241,14 +242,14 @@ impl World {
 
     /// The last stable offset and the bound of a read_committed fetch; `None` while the leader does not serve.
     fn served(&self, partition: &Partition) -> Option<(Offset, Offset)> {
-        let bound = partition.fetch_bound(&self.rules.fetch, IsolationLevel::ReadCommitted)?;
+        let bound = partition.upper_bound(&self.rules.fetch, IsolationLevel::ReadCommitted)?;
         Some((partition.last_stable_offset(), bound.upper))
     }
 
     /// S2, S1, S10: checks the records delivered to a stepwise consumer against the outcomes in the log.
     pub(crate) fn check_delivery(
         &self,
-        state: &mut State,
+        state: &mut Actors,
         reader: usize,
         isolation: IsolationLevel,
         (from, upper): (Offset, Offset),
@@ -283,7 +284,7 @@ impl World {
 }
 
 /// S4: a marker has committed another transaction's pending offset.
-fn publishes_anothers(before: &State, after: &State) -> bool {
+fn publishes_anothers(before: &Actors, after: &Actors) -> bool {
     let (Some(old), Some(new)) = (&before.group, &after.group) else {
         return false;
     };

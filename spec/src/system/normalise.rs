@@ -1,20 +1,23 @@
 //! Normalisation after a step: drops messages that no actor awaits and, under E2, makes the deliveries that commute
 //! with all other steps.
 
-use super::{State, World};
+use super::FaultEffects;
+use super::{Actors, System};
+use crate::actors::Outbox;
 use crate::actors::coordinator::{Coordinator, Stage};
 use crate::actors::partition::{Record, RecordKind, decided};
-use crate::actors::{Out, Step};
+use crate::protocol::action::Action;
+use crate::protocol::base_action::BaseAction;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{Message, WriteTxnMarkers};
 use crate::protocol::types::*;
 use crate::scenario::Granularity;
 
-impl World {
+impl System {
     /// Normalises a state for comparison.
-    pub(super) fn settle(&self, state: &mut State) {
+    pub(super) fn settle(&self, state: &mut Actors, effects: &mut FaultEffects) {
         if self.scenario.granularity == Granularity::E2 {
-            while self.settle_one(state) {}
+            while self.settle_one(state, effects) {}
         }
         if self.scenario.prune {
             // Most steps leave nothing to drop.
@@ -26,31 +29,28 @@ impl World {
     }
 
     /// Sends one queued marker, or delivers one response to a producer or one WriteTxnMarkers response.
-    fn settle_one(&self, state: &mut State) -> bool {
-        let mut out = Out::default();
-        if self.send_queued(state, &mut out) {
-            state.network.extend(out.messages);
-            return true;
-        }
-        let Some(at) = state.network.iter().position(|m| {
-            m.is_answer_to_producer() || matches!(m, Message::WriteTxnMarkersAnswer(_))
-        }) else {
-            return false;
-        };
-        let message = state.network.remove(at);
-        let ctx = self.context(state.version);
-        self.deliver(&ctx, state, &message, None, &mut out);
-        state.network.extend(out.messages);
-        true
-    }
-
-    fn send_queued(&self, state: &mut State, out: &mut Out) -> bool {
-        for coordinator in &mut state.coordinators {
-            if let Some((id, partition)) = first_queued(coordinator) {
-                return coordinator.send_marker(id, partition, out) == Step::Handled;
+    fn settle_one(&self, state: &mut Actors, effects: &mut FaultEffects) -> bool {
+        let action = match state
+            .coordinators
+            .iter()
+            .find_map(|coordinator| first_queued(coordinator))
+        {
+            Some(send_marker) => send_marker,
+            None => {
+                let Some(position) = state.network.iter().position(is_immediate) else {
+                    return false;
+                };
+                let message = state.network.remove(position);
+                BaseAction::Deliver {
+                    message,
+                    broker: None,
+                }
             }
-        }
-        false
+        };
+        let mut outbox = Outbox::default();
+        self.run(&Action::Step(action), state, effects, &mut outbox);
+        state.network.append(&mut outbox.out.messages);
+        true
     }
 
     /// Whether a marker can be lost without a budget. E2 sends markers at once, but a coordinator that resigns or abandons a
@@ -58,7 +58,7 @@ impl World {
     ///
     /// That makes a difference only once the current coordinator has left the marker's records undecided too. Waiting for that
     /// adds no states to a correct protocol.
-    pub(super) fn may_be_unsent(&self, state: &State, marker: &WriteTxnMarkers) -> bool {
+    pub(super) fn may_be_unsent(&self, state: &Actors, marker: &WriteTxnMarkers) -> bool {
         let has_stopped = |leader: &Coordinator| {
             let slot = &leader.slots[usize::from(marker.transactional_id.0)];
             slot.pending.is_none_or(|it| it.stage == Stage::Abandoned)
@@ -76,21 +76,25 @@ impl World {
     }
 }
 
-fn first_queued(coordinator: &Coordinator) -> Option<(TransactionalId, PartitionIndex)> {
-    coordinator
-        .slots
-        .iter()
-        .enumerate()
-        .find_map(|(i, slot)| match slot.pending.map(|p| p.stage) {
-            Some(Stage::WritingMarkers { queued, .. }) => {
-                queued.iter().next().map(|p| (TransactionalId(i as u8), p))
-            }
-            Some(Stage::Appending(_) | Stage::Abandoned) | None => None,
-        })
+/// The step that sends the coordinator's first queued marker.
+fn first_queued(coordinator: &Coordinator) -> Option<BaseAction> {
+    for (id, slot) in (0..).map(TransactionalId).zip(&coordinator.slots) {
+        if let Some(pending) = &slot.pending
+            && let Stage::WritingMarkers { queued, .. } = pending.stage
+            && let Some(partition) = queued.iter().next()
+        {
+            return Some(BaseAction::SendMarker(coordinator.broker, id, partition));
+        }
+    }
+    None
+}
+
+fn is_immediate(message: &Message) -> bool {
+    message.is_answer_to_producer() || matches!(message, Message::WriteTxnMarkersAnswer(_))
 }
 
 /// Whether a message can still change anything.
-fn is_alive(state: &State, message: &Message) -> bool {
+fn is_alive(state: &Actors, message: &Message) -> bool {
     match message {
         Message::CoordinatorAnswer(m) => awaited(state, m.correlation.producer, message),
         Message::ProduceAnswer { correlation, .. }
@@ -138,7 +142,7 @@ fn is_alive(state: &State, message: &Message) -> bool {
     }
 }
 
-fn awaited(state: &State, producer: ProducerIndex, message: &Message) -> bool {
+fn awaited(state: &Actors, producer: ProducerIndex, message: &Message) -> bool {
     state
         .producers
         .get(usize::from(producer.0))

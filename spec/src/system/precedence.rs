@@ -1,50 +1,38 @@
 //! Steps under a guard order other than Kafka's.
 
 use super::exemptions::can_go_on;
-use super::{Action, Part, State, World};
+use super::{Actors, Part, System};
 use crate::actors::partition::{Parked, ParkedRequest, Partition};
 use crate::actors::producer::{ErrorClass, Producer, classify};
-use crate::actors::{Context, Out, RequestContext, Step};
+use crate::actors::{Context, Out};
+use crate::protocol::action::Action;
+use crate::protocol::base_action::BaseAction;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{Message, RequestKind};
 use crate::protocol::property_id::Id;
 use crate::rules::precedence::Precedence;
 
-impl World {
-    /// Like [`take_into`](Self::take_into), with the guards in this order.
-    ///
-    /// The step violates S7 if it returns a fatal error to a live producer, and Kafka's order returns a recoverable one.
-    pub fn take_in_order(
-        &self,
-        order: &Precedence,
-        state: &State,
-        action: &Action,
-        next: &mut State,
-    ) -> bool {
-        next.clone_from(state);
-        let ctx = RequestContext::new(*self.context(state.version), order);
-        let mut out = Out::default();
-        if self.apply(&ctx, next, action, &mut out) != Step::Handled
-            || self.wastes_producer_id(state, next)
-        {
-            return false;
-        }
-        let first = |order| self.first_refusal(state, action, order);
-        if let Some(kafkas) = first(&Precedence::KAFKA)
-            && first(order) != Some(kafkas)
+impl System {
+    /// S7, as a bit mask: the step returns a fatal error to a live producer, where Kafka's order returns a recoverable one.
+    #[inline]
+    pub(super) fn broken_by_precedence(&self, state: &Actors, action: &Action, out: &Out) -> u32 {
+        let order = &self.rules.precedence;
+        if *order != Precedence::KAFKA
+            && let Action::Step(action) = action
+            && let Some(kafkas) = self.first_refusal(state, action, &Precedence::KAFKA)
+            && self.first_refusal(state, action, order) != Some(kafkas)
             && out
                 .messages
                 .iter()
-                .any(|it| self.is_needlessly_fatal(state, it, kafkas))
+                .any(|response| self.is_needlessly_fatal(state, response, kafkas))
         {
-            next.ghost_broken |= Id::S7.bit();
+            return Id::S7.bit();
         }
-        self.finish_step(state, Some(action), next, &mut out);
-        true
+        0
     }
 
     /// Whether `response` is fatal to a producer that could have continued after the `other` error.
-    fn is_needlessly_fatal(&self, state: &State, response: &Message, other: ErrorCode) -> bool {
+    fn is_needlessly_fatal(&self, state: &Actors, response: &Message, other: ErrorCode) -> bool {
         let (correlation, request, error) = match response {
             Message::CoordinatorAnswer(m) => (m.correlation, Some(m.request), m.error),
             Message::ProduceAnswer {
@@ -66,12 +54,12 @@ impl World {
     /// Every order rejects the same requests.
     pub fn first_refusal(
         &self,
-        state: &State,
-        action: &Action,
+        state: &Actors,
+        action: &BaseAction,
         order: &Precedence,
     ) -> Option<ErrorCode> {
         // Responses to arbitrary clients are discarded.
-        let Action::Deliver { message, broker } = action else {
+        let BaseAction::Deliver { message, broker } = action else {
             return None;
         };
         let ctx = self.context(state.version);
@@ -94,7 +82,7 @@ impl World {
 }
 
 /// The index of the partition that receives this message.
-fn leader(state: &State, message: &Message) -> Option<usize> {
+fn leader(state: &Actors, message: &Message) -> Option<usize> {
     match message {
         Message::Produce(m) => Some(usize::from(m.partition.0)),
         Message::VerifyAnswer { partition, .. } => Some(usize::from(partition.0)),
@@ -144,11 +132,10 @@ fn at_append(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::properties::violated;
     use crate::rules::precedence::Swap;
     use crate::scenario::{RuleSet, find};
+    use crate::system::State;
     use fencepost_search::{Checks, Options, run_bfs};
-    use stateright::Model;
     use std::sync::LazyLock;
 
     static SWAPS: LazyLock<Vec<Swap>> = LazyLock::new(Precedence::swaps);
@@ -160,50 +147,29 @@ mod tests {
         ("group.timer.rebalance", RuleSet::Tv2),
     ];
 
-    /// A world with a custom guard order.
-    struct Ordered(World, Precedence);
-
-    impl Model for Ordered {
-        type State = State;
-        type Action = Action;
-
-        fn init_states(&self) -> Vec<State> {
-            self.0.init_states()
-        }
-
-        fn actions(&self, state: &State, actions: &mut Vec<Action>) {
-            self.0.actions(state, actions);
-        }
-
-        fn next_state(&self, state: &State, action: Action) -> Option<State> {
-            let mut next = state.clone();
-            let taken = self.0.take_in_order(&self.1, state, &action, &mut next);
-            taken.then_some(next)
-        }
-    }
-
     /// Whether any of the first states searched satisfies `broken`.
     fn breaks(
         (name, rules): (&str, RuleSet),
         order: Precedence,
-        broken: fn(&World, &State) -> bool,
+        broken: fn(&System, &Actors) -> bool,
     ) -> bool {
         let entry = find(name).expect("a scenario");
-        let world = World::new(entry.scenario(rules), entry.rules(rules));
-        let broken = move |it: &Ordered, state: &State| u64::from(broken(&it.0, state));
+        let mut system = System::of(entry, rules);
+        system.rules.precedence = order;
+        let broken = move |system: &System, state: &State| u64::from(broken(system, &state.world));
         let checks = Checks::new(["broken"], broken, |_, _| 0).expect("one property");
         let options = Options {
             max_states: Some(5_000),
             ..Options::default()
         };
-        let found = run_bfs(&Ordered(world, order), &checks, &options);
+        let found = run_bfs(&system, &checks, &options);
         !found.violations.is_empty()
     }
 
     /// Whether Kafka's order returns a fatal error where another order lets the producer continue.
-    fn has_needless_fatal_error(world: &World, state: &State) -> bool {
+    fn has_needless_fatal_error(world: &System, state: &Actors) -> bool {
         let mut actions = Vec::new();
-        world.candidates(state, &mut actions);
+        world.base_candidates(state, &mut actions);
         actions.iter().any(|action| {
             let first = |order| world.first_refusal(state, action, order);
             let kafkas = first(&Precedence::KAFKA);
@@ -218,16 +184,16 @@ mod tests {
     }
 
     /// Whether a handler returns another error than `first_refusal` predicts, in any order.
-    fn has_wrong_prediction(world: &World, state: &State) -> bool {
+    fn has_wrong_prediction(world: &System, state: &Actors) -> bool {
         let mut actions = Vec::new();
-        world.candidates(state, &mut actions);
+        world.base_candidates(state, &mut actions);
         actions.retain(|it| world.first_refusal(state, it, &Precedence::KAFKA).is_some());
         itertools::iproduct!(&actions, &*SWAPS).any(|(action, swap)| {
-            let ctx = RequestContext::new(*world.context(state.version), &swap.precedence);
-            let mut out = Out::default();
-            world.apply(&ctx, &mut state.clone(), action, &mut out);
+            let mut swapped = world.clone();
+            swapped.rules.precedence = swap.precedence;
+            let cell = swapped.cell(state, action, &mut state.clone());
             let predicted = world.first_refusal(state, action, &swap.precedence);
-            out.cell.is_some_and(|it| predicted != Some(it.answer))
+            cell.is_some_and(|it| predicted != Some(it.answer))
         })
     }
 
@@ -250,7 +216,8 @@ mod tests {
 
     #[test]
     fn other_guard_orders_violate_s7() {
-        let s7 = |world: &World, state: &State| violated(world, state) & Id::S7.bit() != 0;
+        let s7 =
+            |world: &System, state: &Actors| world.violated_by_actors(state) & Id::S7.bit() != 0;
         for (run, text) in [
             (RUNS[0], "add.guards=same_producer_id,"),
             (RUNS[2], "produce.guards=not_plain,"),

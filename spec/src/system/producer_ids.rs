@@ -2,7 +2,7 @@
 //!
 //! Each broker allocates from its own block, so a larger producer ID is not necessarily a newer one.
 
-use super::{State, World};
+use super::{Actors, System};
 use crate::protocol::types::{Identity, ProducerId, TransactionalId};
 use crate::scenario::seed::RESERVED;
 
@@ -16,13 +16,13 @@ enum Origin {
 /// A deposed coordinator allocates only among the first IDs of its block. The rest remain for its re-election.
 const DEPOSED_MAY_ALLOCATE: u8 = RESERVED / 2;
 
-impl World {
+impl System {
     /// Whether a step exceeds [`DEPOSED_MAY_ALLOCATE`].
     ///
     /// Until it resigns, a deposed coordinator allocates an ID for each retry of a rotation, and the log rejects every one.
     /// Further retries differ only in numbering, and would wrap the counter around to IDs that are in use.
     #[inline]
-    pub(crate) fn wastes_producer_id(&self, before: &State, after: &State) -> bool {
+    pub(crate) fn wastes_producer_id(&self, before: &Actors, after: &Actors) -> bool {
         let mut coordinators = before.coordinators.iter().zip(&after.coordinators);
         coordinators.any(|(old, new)| {
             old.next_producer_id != new.next_producer_id
@@ -37,7 +37,7 @@ impl World {
     /// Whether `one` was issued to an instance of `id` after `other`.
     pub(crate) fn issued_after(
         &self,
-        state: &State,
+        state: &Actors,
         id: TransactionalId,
         one: Identity,
         other: Identity,

@@ -1,7 +1,7 @@
 //! S7 for error codes: a fault that exempts a producer allows only the errors that Kafka returns after that fault.
 
 use super::exemptions::{is_rejected_without_cause, spent, timed_out, was_replaced};
-use super::{State, World};
+use super::{Actors, System};
 use crate::actors::producer::{Phase, Producer};
 use crate::protocol::error_code::ErrorCode::{
     self, InvalidProducerEpoch, InvalidProducerIdMapping, InvalidTxnState,
@@ -48,7 +48,7 @@ impl Rejection {
     }
 
     /// Whether the rejection has a cause, but not one that explains its error code. `state` follows the response.
-    pub(super) fn has_wrong_error(&self, world: &World, state: &State) -> bool {
+    pub(super) fn has_wrong_error(&self, world: &System, state: &Actors) -> bool {
         let producer = &state.producers[usize::from(self.producer.0)];
         let has_failed =
             producer.phase == Phase::Fatal || producer.ghost_refused != self.refused_before;
@@ -65,7 +65,7 @@ impl Rejection {
             // This repair reports an expired ID as fencing, because librdkafka would retry the mapping error without end.
             ProducerFenced => {
                 self.request == Some(RequestKind::InitProducerId)
-                    && world.rules.repairs().bump_needs_mapping
+                    && world.rules.repair.bump_needs_mapping
                     && after(Fault::IdExpiry)
             }
             UnknownTopicOrPartition => after(Fault::TopicDeletion),
@@ -91,16 +91,14 @@ impl Rejection {
     }
 
     /// Whether Kafka returns this error to a producer whose transaction has timed out.
-    fn follows_timeout(&self, world: &World) -> bool {
+    fn follows_timeout(&self, world: &System) -> bool {
         let is_end_txn = self.request == Some(RequestKind::EndTxn);
         match (self.version, self.error) {
             // Never PRODUCER_FENCED (KAFKA-10687) or INVALID_TXN_STATE (KAFKA-19690).
             (Tv1 | Tv2, InvalidProducerEpoch) => self.is_write(),
             (Tv1, ProducerFenced) => !self.is_write(),
             // The first in Kafka 4.4.0, the second since KAFKA-20785.
-            (Tv2, InvalidTxnState) => {
-                is_end_txn && !world.rules.repairs().late_commit_must_be_fenced
-            }
+            (Tv2, InvalidTxnState) => is_end_txn && !world.rules.later.late_commit_must_be_fenced,
             (Tv2, ProducerFenced) => is_end_txn,
             // No release returns it, but it lets the producer abort and continue.
             (Tv2, ErrorCode::TransactionAbortable) => is_end_txn,

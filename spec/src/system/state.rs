@@ -1,202 +1,65 @@
 //! The state of a run.
 
-use super::part::Part;
-use crate::actors::consumer::Reader;
-use crate::actors::coordinator::{
-    Coordinator, Role, TransactionLog, TransactionMetadata, TransactionState,
-};
-use crate::actors::group::Group;
-use crate::actors::partition::Partition;
-use crate::actors::producer::Producer;
+use super::actor_states::Actors;
+use crate::actors::coordinator::broker::{Thread, Work};
+use crate::actors::group::fail_over::DeposedGroup;
+use crate::actors::transaction_log::tail::TimedOut;
 use crate::protocol::clone_in_place::clone_in_place;
-use crate::protocol::fault::Budgets;
-use crate::protocol::message::Message;
-use crate::protocol::types::*;
-use crate::rules::Rules;
-use crate::scenario::Scenario;
-use crate::scenario::seed::Seed;
-use fencepost_search::Fingerprint;
+use crate::protocol::types::BrokerId;
 use serde::{Deserialize, Serialize};
 
-/// The external transaction manager (KIP-939).
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
-pub struct Manager {
-    /// The producer ID and epoch recorded as prepared.
-    pub prepared: Option<Identity>,
-    /// The decision.
-    pub decision: Option<TransactionResult>,
-}
-
 /// The global state.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct State {
-    /// The producer instances.
-    pub producers: List<Part<Producer>, 2>,
-    /// The coordinators, by broker.
-    pub coordinators: List<Part<Coordinator>, 2>,
-    /// The transaction-state partition.
-    pub log: Part<TransactionLog>,
-    /// Data partitions, then the offsets partition.
-    pub partitions: List<Part<Partition>, 2>,
-    /// The group, where there is an offsets partition.
-    pub group: Option<Part<Group>>,
-    /// Stepwise consumers.
-    pub readers: List<Reader, 2>,
-    /// The external transaction manager.
-    pub manager: Manager,
-    /// Messages in flight: a multiset, sorted.
-    pub network: List<Message, 6>,
-    /// The finalized `transaction.version`.
-    pub version: TransactionVersion,
-    /// The remaining fault budgets.
-    pub budgets: Budgets,
-    /// For each transactional ID, the latest instance to receive its first producer ID and epoch.
-    pub ghost_newest: [Option<ProducerIndex>; 2],
-    /// The properties that a step has violated, as a bit mask.
-    pub ghost_broken: u32,
+    /// The actors, the network and the remaining fault budgets.
+    pub world: Actors,
+    pub(crate) effects: FaultEffects,
 }
 
 clone_in_place!(State {
-    values: [manager, version, budgets, ghost_newest, ghost_broken],
-    lists: [network],
-    // Each part skips what is equal.
-    lists_of_others: [producers, coordinators, partitions, readers],
-    others: [log, group],
+    values: [],
+    lists: [],
+    others: [world, effects],
 });
 
-impl State {
-    /// The start of a scenario.
-    pub fn initial(scenario: &Scenario, rules: &Rules) -> Self {
-        let version = rules.transaction_version;
-        let offsets = u8::from(scenario.offsets);
-        let mut state = Self {
-            producers: (0..scenario.workloads.len())
-                .map(|i| Producer::new(ProducerIndex(i as u8), version).into())
-                .collect(),
-            coordinators: (0..scenario.brokers)
-                .map(|b| Coordinator::new(BrokerId(b), scenario.ids, b == 0).into())
-                .collect(),
-            log: TransactionLog::new(scenario.ids).into(),
-            partitions: (0..scenario.partitions + offsets)
-                .map(|p| Partition::new(PartitionIndex(p), scenario.pace).into())
-                .collect(),
-            group: scenario.offsets.then(|| Group::default().into()),
-            readers: scenario
-                .readers
-                .iter()
-                .map(|(p, level)| Reader::new(*p, *level))
-                .collect(),
-            manager: Manager::default(),
-            network: List::new(),
-            version,
-            budgets: scenario.budgets,
-            ghost_newest: [None; 2],
-            ghost_broken: 0,
-        };
-        if scenario.follower {
-            for partition in &mut state.partitions {
-                partition.follower = Some(Box::default());
-            }
-        }
-        state.seed(scenario, rules);
-        state.seal();
-        state
-    }
+/// What faults have left behind, beyond the actors' ordinary state. A new field goes here, and into `digest.rs`.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct FaultEffects {
+    pub timed_out: TimedOut,
+    /// The coordinators' paused threads, oldest first.
+    pub paused: Vec<Thread>,
+    /// Whether the leader's load has failed, or an older one has replaced its cache. It then serves nothing until the next election.
+    pub has_stale_cache: bool,
+    pub deposed_group: Option<Box<DeposedGroup>>,
+    pub ghost_has_thrown: bool,
+    /// Whether the scenario has no variation and no rule that changes the environment, so that only the ghost can change here.
+    pub is_plain: bool,
+}
 
-    fn seed(&mut self, scenario: &Scenario, rules: &Rules) {
-        for (coordinator, block) in self.coordinators.iter_mut().zip(scenario.seed.blocks()) {
-            coordinator.next_producer_id = block;
-        }
-        match scenario.seed {
-            Seed::Fresh => {}
-            Seed::Logged { identity, .. } => {
-                let created = TransactionMetadata::created(identity.producer_id, false);
-                self.set_logged(TransactionMetadata {
-                    producer_epoch: identity.producer_epoch,
-                    ..created
-                });
-            }
-            Seed::SequenceAt(sequence) => {
-                let identity = Identity::new(ProducerId(1), ProducerEpoch::FIRST);
-                self.partitions[0].seed_record(
-                    rules,
-                    identity,
-                    sequence,
-                    false,
-                    (Payload(0), Ghost::NONE),
-                );
-                self.producers[0].next_sequence[0] = sequence.next();
-                self.producers[0].identity = Some(identity);
-                // A sole producer gets this ID from InitProducerId. Among several, another one might get it first.
-                if self.producers.len() > 1 {
-                    self.producers[0].first_identity = Some(identity);
-                    self.coordinators[0].next_producer_id = ProducerId(2);
-                }
-            }
-            Seed::TakenOver {
-                ongoing, client, ..
-            } => {
-                let ghost = Ghost::of(ProducerIndex(0), 0, scenario.ghost_key);
-                let created = TransactionMetadata::created(ongoing.producer_id, true);
-                self.set_logged(TransactionMetadata {
-                    state: TransactionState::Ongoing,
-                    producer_epoch: ongoing.producer_epoch,
-                    next: Some(client),
-                    partitions: PartitionSet::one(PartitionIndex(0)),
-                    client_version: TransactionVersion::Tv2,
-                    ghost,
-                    ..created
-                });
-                self.partitions[0].seed_record(
-                    rules,
-                    ongoing,
-                    Sequence::FIRST,
-                    true,
-                    (Payload(1), ghost),
-                );
-                self.producers[0].crash_before_start();
-                self.manager.prepared = Some(ongoing);
-            }
+clone_in_place!(FaultEffects {
+    values: [timed_out, has_stale_cache, ghost_has_thrown, is_plain],
+    lists: [],
+    others: [paused, deposed_group],
+});
+
+impl FaultEffects {
+    pub(crate) const fn new(is_plain: bool) -> Self {
+        Self {
+            timed_out: TimedOut::NONE,
+            paused: Vec::new(),
+            has_stale_cache: false,
+            deposed_group: None,
+            ghost_has_thrown: false,
+            is_plain,
         }
     }
 
-    fn set_logged(&mut self, metadata: TransactionMetadata) {
-        self.log.committed[0] = Some(metadata);
-        self.coordinators[0].slots[0].metadata = Some(metadata);
-    }
-
-    /// The coordinator that leads and has loaded, if there is one.
-    pub fn leader(&self) -> Option<&Coordinator> {
-        self.coordinators
+    /// The work of this broker's paused threads.
+    pub(super) fn paused_on(&self, broker: BrokerId) -> impl Iterator<Item = &Work> {
+        let own = self
+            .paused
             .iter()
-            .find(|c| c.role == Role::Leader && c.epoch == self.log.epoch)
-            .map(|c| &**c)
-    }
-
-    /// The offsets partition's index: the one after the data partitions.
-    pub fn offsets_partition(&self) -> Option<&Partition> {
-        self.group.as_ref()?;
-        self.partitions.last().map(|p| &**p)
-    }
-
-    /// The digest of everything but the budgets: equal for states that differ only in which faults can still be
-    /// injected.
-    pub fn digest_without_budgets(&self) -> Fingerprint {
-        let actors = (&self.producers, &self.coordinators, &self.log);
-        let logs = (&self.partitions, &self.group, &self.readers);
-        let rest = (&self.manager, &self.network, &self.version);
-        let ghosts = (&self.ghost_newest, &self.ghost_broken);
-        Fingerprint::of(&(actors, logs, rest, ghosts))
-    }
-
-    /// Computes the digests that are not known. Every state of a run is sealed, so that none is computed twice.
-    pub(crate) fn seal(&mut self) {
-        self.producers.iter_mut().for_each(Part::seal);
-        self.coordinators.iter_mut().for_each(Part::seal);
-        self.log.seal();
-        self.partitions.iter_mut().for_each(Part::seal);
-        self.group.iter_mut().for_each(Part::seal);
+            .filter(move |thread| thread.broker == broker);
+        own.map(|thread| &thread.work)
     }
 }

@@ -1,6 +1,6 @@
 //! What a step changed.
 
-use super::{FAULTS_LEFT, Fact};
+use super::facts::{FAULTS_LEFT, Fact};
 use std::fmt;
 
 /// A fact that is new, gone or different.

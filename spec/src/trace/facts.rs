@@ -10,7 +10,7 @@ use crate::actors::group::Group;
 use crate::actors::partition::{Partition, Record, RecordKind};
 use crate::actors::producer::{Outcome, Producer};
 use crate::properties::Id;
-use crate::system::State;
+use crate::system::Actors;
 use std::fmt::{self, Display};
 
 /// One field of a state.
@@ -51,11 +51,11 @@ impl Wording {
 pub(crate) const FAULTS_LEFT: &str = "faults left";
 
 /// Every fact of `state`, in a fixed order.
-pub fn facts(state: &State) -> Vec<Fact> {
+pub fn facts(state: &Actors) -> Vec<Fact> {
     fact_list(state, Wording::Exported).facts
 }
 
-pub(crate) fn fact_list(state: &State, wording: Wording) -> FactList {
+pub(crate) fn fact_list(state: &Actors, wording: Wording) -> FactList {
     let mut list = FactList::new(wording);
     for producer in &state.producers {
         list.producer(producer);
@@ -76,7 +76,11 @@ pub(crate) fn fact_list(state: &State, wording: Wording) -> FactList {
     list.some("manager", "prepared", state.manager.prepared);
     list.some("manager", "decision", state.manager.decision);
     list.add("cluster", "transaction.version", state.version);
-    for (fault, left) in state.budgets.iter() {
+    for (fault, left) in state
+        .budgets
+        .faults()
+        .filter(|(fault, _)| !fault.is_variation())
+    {
         list.add("cluster", format!("{FAULTS_LEFT}: {}", fault.name()), left);
     }
     list.network(state);
@@ -338,7 +342,7 @@ impl FactList {
     }
 
     /// Messages in flight, each with its number of copies.
-    fn network(&mut self, state: &State) {
+    fn network(&mut self, state: &Actors) {
         let mut lines: Vec<String> = state
             .network
             .iter()

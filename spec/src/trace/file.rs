@@ -19,7 +19,7 @@ use crate::properties::Id;
 use crate::scenario::{self, CATALOGUE, Entry, RuleSet};
 use crate::spelling;
 use crate::syntax::{header_line, lines};
-use crate::system::World;
+use crate::system::System;
 use std::{fmt, iter};
 
 /// Whether a header has a whole scenario in place of a name.
@@ -105,16 +105,18 @@ impl TraceFile {
         Ok(trace.with_released_rules())
     }
 
-    /// The world in which it runs.
-    pub fn world(&self) -> World {
-        let mut rules = self.scenario.rules(self.rules);
+    /// The system in which it runs.
+    pub fn system(&self) -> System {
+        let mut rules = self.scenario.protocol_rules(self.rules);
         if let Some(mutant) = self.mutant {
-            (mutant.edit)(&mut rules);
+            mutant.apply(&mut rules);
         }
         let scenario = self.scenario.scenario(self.rules);
         match self.expect {
-            Expect::Lasso(..) => World::new(scenario.answering(), rules),
-            Expect::Holds | Expect::Violates(_) | Expect::Witness(_) => World::new(scenario, rules),
+            Expect::Lasso(..) => System::new(scenario.answering(), rules),
+            Expect::Holds | Expect::Violates(_) | Expect::Witness(_) => {
+                System::new(scenario, rules)
+            }
         }
     }
 }

@@ -3,8 +3,9 @@
 
 use super::Replayed;
 use crate::properties::Id;
-use crate::properties::fair::{FAIR_CLASSES, fair_class, settled};
-use crate::system::{State, World};
+use crate::properties::fair::{FAIR_CLASSES, fair_class, is_settled};
+use crate::system::{self, Action, State};
+use crate::system::{Actors, System};
 use std::collections::BTreeSet;
 use thiserror::Error;
 
@@ -36,19 +37,34 @@ impl Replayed {
     ///
     /// # Errors
     /// [`NoLasso`] with the reason.
-    pub fn lasso(&self, world: &World, id: Id, from: usize) -> Result<(), NoLasso> {
-        let is_settled = |state: &State| settled(world, state, id);
+    pub fn is_lasso_in(&self, world: &System, id: Id, from: usize) -> Result<(), NoLasso> {
+        let settled = |state: &Actors| is_settled(world, state, id);
         check_lasso(
             (&self.states, &self.actions),
             (id, from),
-            is_settled,
+            settled,
             fair_class,
-            |state| world.enabled(state),
+            |state| world.enabled_base(state),
         )
     }
 }
 
-pub(crate) fn check_lasso<S: PartialEq, A>(
+impl System {
+    /// Whether repeating the steps after step `from` for ever is fair and violates `id`.
+    #[doc(hidden)]
+    pub fn is_lasso(&self, run: (&[State], &[Action]), id: system::Id, from: usize) -> bool {
+        let Some(id) = id.released() else {
+            return false;
+        };
+        let settled = |state: &State| is_settled(self, &state.world, id);
+        check_lasso(run, (id, from), settled, Action::fair_class, |state| {
+            self.enabled(state)
+        })
+        .is_ok()
+    }
+}
+
+fn check_lasso<S: PartialEq, A>(
     (states, actions): (&[S], &[A]),
     (id, from): (Id, usize),
     is_settled: impl Fn(&S) -> bool,

@@ -1,7 +1,7 @@
 //! Traces: runs as text, one action a line, readable without the code.
 
 mod changes;
-mod compat;
+mod earlier_releases;
 pub(crate) mod expect;
 mod facts;
 mod file;
@@ -14,18 +14,24 @@ mod replay;
 #[cfg(test)]
 mod tests;
 mod value;
+mod variations;
 mod verbs;
 pub mod vocabulary;
 
 pub use crate::syntax::{Unreadable, request_word};
 pub use changes::{Change, changes};
-pub(crate) use facts::{FAULTS_LEFT, FactList, fact_list};
+#[doc(hidden)]
+pub use expect::Expect as Expectation;
 pub use facts::{Fact, Wording, facts};
+pub(crate) use facts::{FactList, fact_list};
 pub use file::{Expect, Parts, TraceFile};
 pub use lasso::NoLasso;
-pub(crate) use lasso::check_lasso;
 pub use line::Line;
 pub use parse::actors;
-pub use replay::{NotEnabled, Replayed, replay, violated_at_end};
+pub use replay::{NotEnabled, Replayed};
 pub use value::ValueKind;
-pub use verbs::fault_verb;
+#[doc(hidden)]
+pub use verbs::verb_of_fault;
+
+pub use crate::compat::fault::fault_verb;
+pub use crate::compat::trace::{replay, violated_at_end};

@@ -1,17 +1,18 @@
 //! Replays a trace on the model: each line must be the text of an action that is enabled.
 
 use super::{Line, TraceFile};
-use crate::properties::{self, Id};
-use crate::system::{Action, State, World};
+use crate::properties::Id;
+use crate::protocol::base_action::BaseAction;
+use crate::system::{Actors, System};
 use thiserror::Error;
 
 /// A trace that ran to its end.
 #[derive(Clone, Debug)]
 pub struct Replayed {
     /// The actions taken.
-    pub actions: Vec<Action>,
+    pub actions: Vec<BaseAction>,
     /// The states: the initial one, then the one after each action.
-    pub states: Vec<State>,
+    pub states: Vec<Actors>,
     /// The properties that the last state violates, as a bit mask. Includes the terminal-state properties if that state
     /// is terminal.
     pub violated: u32,
@@ -37,57 +38,60 @@ impl TraceFile {
     /// # Errors
     /// [`NotEnabled`] for the first line that is not the text of an enabled action.
     pub fn replay(&self) -> Result<Replayed, NotEnabled> {
-        replay(&self.world(), &self.lines)
+        self.system().replay(&self.lines)
     }
 }
 
-/// Replays numbered lines on a world.
-///
-/// # Errors
-/// [`NotEnabled`] for the first line that is not the text of an enabled action.
-pub fn replay(world: &World, lines: &[(usize, Line)]) -> Result<Replayed, NotEnabled> {
-    let mut state = world.initial();
-    let mut run = Replayed {
-        actions: Vec::new(),
-        states: Vec::new(),
-        violated: 0,
-    };
-    for (step, (line, wanted)) in (1..).zip(lines) {
-        let enabled = world.enabled(&state);
-        let text = wanted.to_string();
-        let like = |fits: &dyn Fn(&str) -> bool| {
-            let mut all = enabled.iter();
-            all.find(|(action, _)| fits(&Line::from(action).to_string()))
+impl System {
+    /// Replays the numbered lines of a trace.
+    ///
+    /// # Errors
+    /// [`NotEnabled`] for the first line that is not the text of an enabled action.
+    pub fn replay(&self, lines: &[(usize, Line)]) -> Result<Replayed, NotEnabled> {
+        let mut state = self.initial_actors();
+        let mut run = Replayed {
+            actions: Vec::new(),
+            states: Vec::new(),
+            violated: 0,
         };
-        // Older traces omit the transactional ID of an arbitrary client's request.
-        let older = format!("{text} id=");
-        let found = like(&|it| it == text).or_else(|| like(&|it| it.starts_with(&older)));
-        let Some((action, next)) = found else {
-            return Err(NotEnabled {
-                line: *line,
-                step,
-                action: wanted.clone(),
-                enabled: enabled
-                    .iter()
-                    .map(|(action, _)| Line::from(action))
-                    .collect(),
-            });
-        };
-        run.actions.push(*action);
-        run.states.push(std::mem::replace(&mut state, next.clone()));
+        for (step, (line, wanted)) in (1..).zip(lines) {
+            let enabled = self.enabled_base(&state);
+            let text = wanted.to_string();
+            let like = |fits: &dyn Fn(&str) -> bool| {
+                let mut all = enabled.iter();
+                all.find(|(action, _)| fits(&Line::from(action).to_string()))
+            };
+            // Older traces omit the transactional ID of an arbitrary client's request.
+            let older = format!("{text} id=");
+            let found = like(&|it| it == text).or_else(|| like(&|it| it.starts_with(&older)));
+            let Some((action, next)) = found else {
+                return Err(NotEnabled {
+                    line: *line,
+                    step,
+                    action: wanted.clone(),
+                    enabled: enabled
+                        .iter()
+                        .map(|(action, _)| Line::from(action))
+                        .collect(),
+                });
+            };
+            run.actions.push(*action);
+            run.states.push(std::mem::replace(&mut state, next.clone()));
+        }
+        run.violated = self.violated_at_end(&state);
+        run.states.push(state);
+        Ok(run)
     }
-    run.violated = violated_at_end(world, &state);
-    run.states.push(state);
-    Ok(run)
-}
 
-/// The properties that a state violates, including the terminal-state properties if it is terminal.
-pub fn violated_at_end(world: &World, state: &State) -> u32 {
-    let mut violated = properties::violated(world, state);
-    if world.enabled(state).is_empty() {
-        violated |= properties::violated_terminally(world, state);
+    /// The properties that a state violates, including the terminal-state properties if it is terminal.
+    #[doc(hidden)]
+    pub fn violated_at_end(&self, state: &Actors) -> u32 {
+        let mut violated = self.violated_by_actors(state);
+        if self.enabled_base(state).is_empty() {
+            violated |= self.violated_terminally_by_actors(state);
+        }
+        violated
     }
-    violated
 }
 
 impl Replayed {
@@ -97,7 +101,7 @@ impl Replayed {
     }
 
     /// The last state.
-    pub fn last(&self) -> &State {
+    pub fn last(&self) -> &Actors {
         // `replay` always stores the initial state.
         &self.states[self.states.len() - 1]
     }

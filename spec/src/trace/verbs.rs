@@ -2,9 +2,9 @@
 
 use super::vocabulary::ActorKind::{self, *};
 use super::vocabulary::{VERBS, Verb};
+use crate::protocol::base_action::BaseAction;
 use crate::protocol::fault::Fault;
 use crate::protocol::message::Message;
-use crate::system::Action;
 
 /// The position of a verb in [`VERBS`], computed at compile time.
 const fn at(actor: ActorKind, word: &str) -> usize {
@@ -27,7 +27,7 @@ const fn same(left: &str, right: &str) -> bool {
     i == left.len() && i == right.len()
 }
 
-impl Action {
+impl BaseAction {
     /// The verb of its line in a trace.
     pub fn verb(&self) -> &'static Verb {
         &VERBS[self.verb_number()]
@@ -121,8 +121,8 @@ impl Verb {
     }
 }
 
-/// The position in [`VERBS`] of a fault's verb; `None` for the arbitrary client, which has many.
-pub fn fault_verb(fault: Fault) -> Option<usize> {
+/// The position in [`VERBS`] of a fault's verb; `None` for the arbitrary client and for variations, which have many.
+pub fn verb_of_fault(fault: Fault) -> Option<usize> {
     Some(match fault {
         Fault::ResendRequest => const { at(Producer, "resend_request") },
         Fault::ResendBatch => const { at(Producer, "resend_batch") },
@@ -153,26 +153,26 @@ pub fn fault_verb(fault: Fault) -> Option<usize> {
         Fault::Upgrade => const { at(Cluster, "upgrade") },
         Fault::OperatorMarker => const { at(Partition, "operator_marker") },
         Fault::SkippedTest => const { at(Coordinator, "skip_completion_test") },
-        Fault::Stranger => return None,
+        _ => return None,
     })
 }
 
 #[cfg(test)]
 mod tests {
     use crate::scenario::{RuleSet, find};
-    use crate::system::World;
+    use crate::system::System;
     use crate::trace::Line;
 
     #[test]
     fn an_action_and_its_line_have_one_verb() {
         for (name, rules) in [("markers", RuleSet::Tv1), ("offsets", RuleSet::Tv2)] {
             let entry = find(name).expect("a scenario of the catalogue");
-            let world = World::new(entry.scenario(rules), entry.rules(rules));
-            let mut states = vec![world.initial()];
+            let world = System::of(entry, rules);
+            let mut states = vec![world.initial_actors()];
             for round in 0..60 {
                 let mut next = Vec::new();
                 for state in &states {
-                    for (action, after) in world.enabled(state) {
+                    for (action, after) in world.enabled_base(state) {
                         assert_eq!(Line::from(&action).verb, action.verb().word);
                         next.push(after);
                     }

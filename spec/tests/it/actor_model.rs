@@ -1,15 +1,14 @@
-//! The actor model against `World`: the same states without reductions, and the same verdicts with them.
+//! The actor model against `System`: the same states without reductions, and the same verdicts with them.
 
 use super::extended::{model, search_extended};
 use super::search::{checks, search, world};
 use fencepost_search::{Fingerprint, Options, run_bfs};
 use fencepost_spec::actor_model::{ActorSystem, Report};
-use fencepost_spec::extended::{self, ExtendedWorld};
-use fencepost_spec::fault::{AnyFault, ExtendedFault, Fault};
 use fencepost_spec::mutants::{Expect, MUTANTS};
 use fencepost_spec::properties::{self, Id, Kind, PROPERTIES};
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, RuleSet, find};
-use fencepost_spec::world::{State, World};
+use fencepost_spec::system;
+use fencepost_spec::system::{Actors, Fault, System};
 use stateright::{Checker, Model, Path};
 use std::collections::{BTreeSet, HashSet};
 use std::hash::Hash;
@@ -25,8 +24,8 @@ fn safety_properties() -> BTreeSet<Id> {
     rows.map(|it| it.id).collect()
 }
 
-/// The safety properties that `World`'s own engine finds violated within `max_states`, and whether it finished.
-fn search_up_to(world: &World, max_states: u64) -> (Vec<Id>, bool) {
+/// The safety properties that `System`'s own engine finds violated within `max_states`, and whether it finished.
+fn search_up_to(world: &System, max_states: u64) -> (Vec<Id>, bool) {
     let options = Options {
         max_states: Some(max_states),
         ..Options::default()
@@ -42,28 +41,21 @@ fn search_up_to(world: &World, max_states: u64) -> (Vec<Id>, bool) {
     )
 }
 
-/// The properties that a state violates, including those that apply only if it is terminal.
-fn violated_in(world: &World, state: &State) -> u32 {
-    let is_terminal = world.enabled(state).is_empty();
-    let at_end = is_terminal.then(|| properties::violated_terminally(world, state));
-    properties::violated(world, state) | at_end.unwrap_or(0)
-}
-
-/// Searches with stateright, and replays each counterexample on `World`.
+/// Searches with stateright, and replays each counterexample on `System`.
 fn check(system: &ActorSystem, max_generated: Option<usize>) -> Report {
-    let (report, world) = (system.check(2, max_generated), system.world());
+    let (report, world) = (system.check(2, max_generated), system.system());
     for found in &report.counterexamples {
-        let mut state = world.initial();
+        let mut state = world.initial_actors();
         for action in &found.actions {
             assert_eq!(
-                violated_in(world, &state) & found.property.bit(),
+                world.violated_at_end(&state) & found.property.bit(),
                 0,
                 "{found:#?}"
             );
-            state = world.take(&state, action).expect("an enabled action");
+            state = world.take_base(&state, action).expect("an enabled action");
         }
         assert_ne!(
-            violated_in(world, &state) & found.property.bit(),
+            world.violated_at_end(&state) & found.property.bit(),
             0,
             "{found:#?}"
         );
@@ -76,13 +68,13 @@ fn default_runs(small: bool) -> impl Iterator<Item = (String, ActorSystem, Vec<I
     let entries = CATALOGUE.iter().filter(|it| it.profile == Profile::Default);
     let runs = entries.flat_map(|entry| entry.runs.iter().map(move |run| (entry, run)));
     runs.filter_map(move |(entry, (set, violated)): (&Entry, _)| {
-        let system = ActorSystem::new(&World::new(entry.scenario(*set), entry.rules(*set)));
+        let system = ActorSystem::from_system(&System::of(entry, *set));
         let safety = violated
             .iter()
             .copied()
             .filter(|it| it.row().kind == Kind::Safety);
         let name = format!("{} {}", entry.name, set.name());
-        (search_up_to(system.world(), SMALL).1 == small).then(|| (name, system, safety.collect()))
+        (search_up_to(system.system(), SMALL).1 == small).then(|| (name, system, safety.collect()))
     })
 }
 
@@ -108,7 +100,7 @@ fn the_actors_of_every_default_run_that_fits_in_memory_have_the_same_verdicts() 
     let limit = std::env::var("FENCEPOST_STATES")
         .map_or(LARGE_LIMIT as u64, |limit| limit.parse().expect("a number"));
     for (name, system, expected) in default_runs(false) {
-        if !search_up_to(system.world(), limit).1 {
+        if !search_up_to(system.system(), limit).1 {
             println!("{name}: skipped, over {limit} states");
             continue;
         }
@@ -122,20 +114,20 @@ fn the_actors_of_every_default_run_that_fits_in_memory_have_the_same_verdicts() 
 #[test]
 #[ignore = "searches every default run twice"]
 fn with_reductions_stateright_completes_every_default_run() {
-    let entries = CATALOGUE.iter().chain(extended::CATALOGUE);
+    let entries = fencepost_spec::scenario::all();
     let mut total = 0;
     for entry in entries.filter(|entry| entry.profile == Profile::Default) {
         for (rules, _) in entry.runs {
             let name = format!("{} {}", entry.name, rules.name());
-            // Without an extended fault it has the states of `World`, and it also checks terminal states.
-            let model = ExtendedWorld::new(entry, *rules);
+            // Without an extended fault it has the states of `System`, and it also checks terminal states.
+            let model = System::of(entry, *rules);
             let ours = search_extended(&model).distinct;
             let checker = model.checker().threads(2).spawn_bfs().join();
             assert_eq!(checker.unique_state_count() as u64, ours, "{name}");
             let known = entry.known_violations(*rules).into_iter();
             let known = known
                 .filter(|id| id.row().kind == Kind::Safety)
-                .map(extended::Id::name);
+                .map(system::Id::name);
             assert_eq!(
                 BTreeSet::from_iter(checker.discoveries().into_keys()),
                 known.collect(),
@@ -158,15 +150,15 @@ fn mutants_violate_every_safety_property() {
             continue;
         };
         let entry = find(plan.scenario).expect("a scenario of the catalogue");
-        let mut rules = entry.rules(plan.rules);
-        (mutant.edit)(&mut rules);
-        let system = ActorSystem::new(&World::new(entry.scenario(plan.rules), rules));
+        let mut rules = entry.protocol_rules(plan.rules);
+        mutant.apply(&mut rules);
+        let system = ActorSystem::from_system(&System::new(entry.scenario(plan.rules), rules));
         let Ok(system) = system.with_properties(&[id]) else {
             continue;
         };
         // A property's first mutant may take longer to find.
         let limit = if violated.contains(&id) { 2_000 } else { SMALL };
-        if search_up_to(system.world(), limit).0.contains(&id) {
+        if search_up_to(system.system(), limit).0.contains(&id) {
             let report = check(&system, Some(LARGE_LIMIT));
             assert_eq!(
                 report.violated(),
@@ -194,14 +186,14 @@ fn visit_all<M: Model<State: Hash>>(model: &M, mut visit: impl FnMut(&M::State))
 }
 
 /// Asserts that both models reach the same states and agree on the properties in each. Returns the faults that acted.
-fn assert_same_states(name: &str, model: &ExtendedWorld) -> BTreeSet<AnyFault> {
-    let system = ActorSystem::of(model);
+fn assert_same_states(name: &str, model: &System) -> BTreeSet<Fault> {
+    let system = ActorSystem::from_system(model);
     let (mut expected, mut reached, mut acted) = (HashSet::new(), HashSet::new(), BTreeSet::new());
-    visit_all(system.model(), |state| {
+    visit_all(system.system(), |state| {
         expected.insert(Fingerprint::of(state));
     });
     visit_all(&system, |actors| {
-        let Some(state) = system.model_state(actors) else {
+        let Some(state) = system.system_state(actors) else {
             return;
         };
         assert!(
@@ -209,18 +201,19 @@ fn assert_same_states(name: &str, model: &ExtendedWorld) -> BTreeSet<AnyFault> {
             "{name}: {actors:#?}"
         );
         reached.insert(Fingerprint::of(&state));
-        for bit in extended::PROPERTIES.iter().map(|row| row.id.bit()) {
+        for bit in system::PROPERTIES.iter().map(|row| row.id.bit()) {
             assert_eq!(
                 system.violates_any(actors, bit),
-                system.model().violates(&state, bit),
+                system.system().violates(&state, bit),
                 "{name}"
             );
         }
         acted.extend(
             model
-                .budgets()
-                .spent(state.faults_left())
-                .iter()
+                .scenario
+                .budgets
+                .spent(state.world.budgets)
+                .faults()
                 .map(|(fault, _)| fault),
         );
     });
@@ -230,7 +223,11 @@ fn assert_same_states(name: &str, model: &ExtendedWorld) -> BTreeSet<AnyFault> {
 
 #[test]
 fn every_fault_acts_and_reaches_the_same_states() {
-    for &fault in Fault::ALL {
+    for fault in Fault::ALL
+        .iter()
+        .copied()
+        .filter(|fault| !fault.is_variation())
+    {
         let clients = match fault {
             Fault::Rebalance | Fault::MemberExpiry | Fault::OffsetExpiry => {
                 "P: id 0, fetch offset, send p0, commit offset, 1 input"
@@ -248,7 +245,7 @@ fn every_fault_acts_and_reaches_the_same_states() {
         };
         for (text, set) in runs {
             let acted = assert_same_states(&text, &model(&text, set));
-            assert_eq!(acted, BTreeSet::from([fault.into()]), "{text}");
+            assert_eq!(acted, BTreeSet::from([fault]), "{text}");
         }
     }
 }
@@ -274,9 +271,7 @@ fn every_fault_inside_a_broker_acts_and_reaches_the_same_states() {
             .flat_map(|text| assert_same_states(text, &model(text, RuleSet::Tv2))),
     );
     assert!(
-        ExtendedFault::ALL
-            .iter()
-            .all(|fault| acted.contains(&(*fault).into())),
+        Fault::variations().all(|fault| acted.contains(&fault)),
         "{acted:?}"
     );
 }
@@ -315,7 +310,7 @@ fn every_kind_of_actor_reaches_the_same_states() {
 
 #[test]
 fn liveness_properties_are_rejected_by_name() {
-    let system = ActorSystem::new(&world("smoke", RuleSet::Tv2));
+    let system = ActorSystem::new(&(&world("smoke", RuleSet::Tv2)).into());
     let names = system.properties().into_iter().map(|it| Id::parse(it.name));
     assert_eq!(names.collect::<Option<_>>(), Some(safety_properties()));
     let error = system.with_properties(&[Id::S1, Id::L1]).err();
@@ -328,7 +323,7 @@ fn liveness_properties_are_rejected_by_name() {
 #[test]
 fn a_search_that_reaches_its_limit_is_incomplete() {
     let world = world("timer", RuleSet::Tv2);
-    let system = ActorSystem::new(&world);
+    let system = ActorSystem::from_system(&world);
     let report = system.check(1, Some(100));
     assert!(!report.is_complete);
     assert!(report.distinct < search(&world).distinct);
@@ -336,7 +331,7 @@ fn a_search_that_reaches_its_limit_is_incomplete() {
 
 #[test]
 fn the_explorer_shows_a_counterexample_in_the_words_of_a_trace() {
-    let system = ActorSystem::new(&world("operator", RuleSet::Tv2));
+    let system = ActorSystem::from_system(&world("operator", RuleSet::Tv2));
     let report = system.check(1, None);
     assert!(report.is_complete);
     let found = &report.counterexamples[0];

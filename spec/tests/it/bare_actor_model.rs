@@ -97,7 +97,7 @@ fn stateright_bfs_gives_the_same_state_counts() {
             Tv2 => fencepost_spec::scenario::RuleSet::Tv2,
         };
         let world = World::new(entry.scenario(set), entry.rules(set));
-        let native = super::search::search(&world);
+        let native = super::search::search(&(&world).into());
         let theirs = world.checker().spawn_bfs().join();
         assert_eq!(
             native.distinct,

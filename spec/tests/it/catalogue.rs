@@ -3,7 +3,7 @@
 use super::large;
 use super::search::{broken, search};
 use fencepost_spec::scenario::{CATALOGUE, Profile};
-use fencepost_spec::world::World;
+use fencepost_spec::system::System;
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
@@ -23,7 +23,7 @@ fn counts_and_verdicts_are_pinned() {
             continue;
         }
         for (set, expected) in entry.runs {
-            let world = World::new(entry.scenario(*set), entry.rules(*set));
+            let world = System::of(entry, *set);
             let outcome = search(&world);
             let expected: Vec<_> = expected.iter().map(|id| id.name()).collect();
             if broken(&outcome) != expected {

@@ -1,8 +1,8 @@
 //! The cluster model: pinned state counts and verdicts. `fencepost mutants` checks its mutants.
 
 use fencepost_search::{Checks, Options, Outcome, run_bfs};
-use fencepost_spec::cluster::{Action, CATALOGUE, Cluster, Entry, MUTANTS, State};
-use fencepost_spec::journal::Node;
+use fencepost_spec::models::cluster::{Action, CATALOGUE, Cluster, Entry, MUTANTS, State};
+use fencepost_spec::models::journal::Node;
 use fencepost_spec::properties::{self, Id};
 use fencepost_spec::scenario::{Profile, RuleSet};
 

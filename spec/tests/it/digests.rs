@@ -5,7 +5,7 @@
 use super::search::checks;
 use fencepost_search::{Options, run_bfs};
 use fencepost_spec::scenario::find;
-use fencepost_spec::world::World;
+use fencepost_spec::system::System;
 use std::fmt::Write;
 
 /// Small scenarios that together cover two instances, an election, offsets, consumers and a producer ID rotation.
@@ -25,7 +25,7 @@ fn digests_are_pinned_for_any_number_of_threads() {
     for name in PINNED {
         let entry = find(name).expect("a scenario of the catalogue");
         for (set, _) in entry.runs {
-            let world = World::new(entry.scenario(*set), entry.rules(*set));
+            let world = System::of(entry, *set);
             let on = |threads| {
                 let options = Options {
                     threads,

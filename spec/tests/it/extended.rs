@@ -2,26 +2,27 @@
 
 use super::search::{broken, search, world};
 use fencepost_search::{Checks, Options, Outcome, run_bfs};
-use fencepost_spec::extended::{Action, CATALOGUE, ExtendedFault, ExtendedWorld, NAMES, State};
+use fencepost_spec::scenario::EXTENDED;
 use fencepost_spec::scenario::RuleSet::{self, Tv1, Tv2};
 use fencepost_spec::scenario::named;
+use fencepost_spec::system::{Action, Fault, NAMES, State, System};
 use stateright::{Checker, Model};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-pub(crate) fn model(scenario: &str, rules: RuleSet) -> ExtendedWorld {
-    ExtendedWorld::new(named(scenario).expect("a scenario"), rules)
+pub(crate) fn model(scenario: &str, rules: RuleSet) -> System {
+    System::of(named(scenario).expect("a scenario"), rules)
 }
 
-pub(crate) fn search_extended(model: &ExtendedWorld) -> Outcome<State, Action> {
+pub(crate) fn search_extended(model: &System) -> Outcome<State, Action> {
     run_bfs(model, &checks(), &Options::default())
 }
 
-pub(crate) fn checks() -> Checks<ExtendedWorld> {
+pub(crate) fn checks() -> Checks<System> {
     let checks = Checks::new(
         NAMES.iter().copied(),
-        |model: &ExtendedWorld, state| u64::from(model.violated(state)),
-        |model: &ExtendedWorld, state| u64::from(model.violated_terminally(state)),
+        |model: &System, state| u64::from(model.violated(state)),
+        |model: &System, state| u64::from(model.violated_terminally(state)),
     );
     checks
         .expect("few properties")
@@ -65,9 +66,12 @@ fn without_an_extended_fault_it_has_the_states_and_verdicts_of_world() {
 
 #[test]
 fn every_fault_has_a_scenario() {
-    for fault in ExtendedFault::ALL {
-        let mut models = CATALOGUE.iter().map(|entry| ExtendedWorld::new(entry, Tv2));
-        assert!(models.any(|model| model.faults().has(*fault)), "{fault:?}");
+    for fault in Fault::variations() {
+        let mut models = EXTENDED.iter().map(|entry| System::of(entry, Tv2));
+        assert!(
+            models.any(|model| model.scenario.budgets.has(fault)),
+            "{fault:?}"
+        );
     }
 }
 
@@ -188,7 +192,7 @@ fn stateright_finds_the_same_states_and_every_state_decodes() {
 fn several_threads_are_paused_at_once() {
     let model = model("like: paused-fence;faults: paused-handler 2, timer 1", Tv2);
     let is_second = |action: &Action| matches!(action, Action::Resume(_, 1));
-    let checks = Checks::none().witnesses(["two threads"], move |model: &ExtendedWorld, state| {
+    let checks = Checks::none().witnesses(["two threads"], move |model: &System, state| {
         u64::from(
             model
                 .next_steps(state)
@@ -227,7 +231,7 @@ fn the_orbits_of_states_with_paused_threads_partition_the_state_space() {
         "P: id 0;Q: id 1;faults: election, id-expiry, late-callback;answers: at once",
     ] {
         let model = model(scenario, Tv2);
-        let (symmetries, total) = (model.world.symmetries(), Arc::new(AtomicU64::new(0)));
+        let (symmetries, total) = (model.symmetries(), Arc::new(AtomicU64::new(0)));
         let (shared, counted) = (symmetries.clone(), Arc::clone(&total));
         let checks = Checks::none().symmetry(move |_, state: &State| state.canonical(&shared).0);
         let checks = checks.witnesses(["never"], move |_, state: &State| {

@@ -2,17 +2,16 @@
 
 use super::search::checks;
 use fencepost_search::{Options, run_bfs};
-use fencepost_spec::fault::Fault;
 use fencepost_spec::mutants;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, find, named};
-use fencepost_spec::world::World;
+use fencepost_spec::system::{Fault, System};
 
 /// The state limit that keeps this test fast.
 const QUICK: u64 = 1_000;
 
 /// The counts and digest of a run; `None` if it exceeds the state limit.
-fn counted(world: &World) -> Option<(u64, u64, u32, String)> {
+fn counted(world: &System) -> Option<(u64, u64, u32, String)> {
     let options = Options {
         threads: 2,
         max_states: Some(QUICK),
@@ -26,8 +25,8 @@ fn counted(world: &World) -> Option<(u64, u64, u32, String)> {
         .then_some((found.distinct, found.generated, found.depth, digest))
 }
 
-fn world(entry: &Entry, set: RuleSet) -> World {
-    World::new(entry.scenario(set), entry.rules(set))
+fn world(entry: &Entry, set: RuleSet) -> System {
+    System::of(entry, set)
 }
 
 #[test]
@@ -65,11 +64,11 @@ fn a_mutant_written_as_rules_has_the_same_states() {
     ] {
         let mutant = mutants::find(id).unwrap_or_else(|| panic!("no mutant {id}"));
         let entry = find(scenario).unwrap_or_else(|| panic!("no scenario {scenario}"));
-        let right = entry.rules(set);
+        let right = entry.protocol_rules(set);
         let mut edited = right.clone();
-        (mutant.edit)(&mut edited);
-        let by_hand = entry.with_settings(&Setting::between(&right, &edited));
-        let mutated = World::new(entry.scenario(set), edited);
+        mutant.apply(&mut edited);
+        let by_hand = entry.with_settings(&right.settings_to(&edited));
+        let mutated = System::new(entry.scenario(set), edited);
         let counts = counted(&mutated);
         assert!(counts.is_some(), "{id} is not quick");
         assert_eq!(counted(&world(by_hand, set)), counts, "{id}");

@@ -6,7 +6,7 @@ use fencepost_spec::properties::Id;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::RuleSet::Tv2;
 use fencepost_spec::scenario::{CATALOGUE, named};
-use fencepost_spec::world::{Action, State};
+use fencepost_spec::system::{Actors, BaseAction};
 
 /// The line that reverts each fix, a scenario, and the violations that return there.
 const REVERTED: [(&str, &str, &[&str]); 7] = [
@@ -56,15 +56,15 @@ fn reverting_all_fixes_gives_kafka() {
         Tv2,
     );
     let kafka = world(&format!("like: stale-coordinator;{RACE}"), Tv2);
-    assert_eq!(Setting::between(&kafka.rules, &reverted.rules), []);
+    assert_eq!(kafka.rules.settings_to(&reverted.rules), []);
     assert_eq!(reverted.scenario, kafka.scenario);
 }
 
 /// This is how a broker can implement the routing fix without any help from clients.
 #[test]
 fn confirming_leadership_replaces_both_fixes_for_deposed_coordinators() {
-    let is_confirmed = |state: &State, action: &Action| match action {
-        Action::Deliver {
+    let is_confirmed = |state: &Actors, action: &BaseAction| match action {
+        BaseAction::Deliver {
             broker: Some(broker),
             ..
         } => state.leader().is_some_and(|it| it.broker == *broker),

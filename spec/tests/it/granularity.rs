@@ -6,7 +6,7 @@ use super::search::{broken, checks, search};
 use fencepost_search::{Observer, Options, run_bfs_observed};
 use fencepost_spec::mutants::MUTANTS;
 use fencepost_spec::scenario::{CATALOGUE, Granularity, RuleSet, Scenario};
-use fencepost_spec::world::{State, World};
+use fencepost_spec::system::{State, System};
 use std::collections::BTreeSet;
 
 /// The scenarios that are small at E0 too.
@@ -32,7 +32,7 @@ const SMALL: [&str; 15] = [
 #[derive(Default)]
 struct Terminals(BTreeSet<String>);
 
-impl Observer<World> for Terminals {
+impl Observer<System> for Terminals {
     fn fork(&self) -> Self {
         Self::default()
     }
@@ -41,7 +41,7 @@ impl Observer<World> for Terminals {
         self.0.extend(other.0);
     }
 
-    fn terminal(&mut self, _world: &World, state: &State) {
+    fn terminal(&mut self, _world: &System, state: &State) {
         self.0.insert(format!("{state:?}"));
     }
 }
@@ -51,7 +51,7 @@ fn run(
     entry: &fencepost_spec::scenario::Entry,
     set: RuleSet,
 ) -> (Vec<String>, BTreeSet<String>) {
-    let world = World::new(scenario, entry.rules(set));
+    let world = System::new(scenario, entry.protocol_rules(set));
     let options = Options::default();
     let (outcome, seen) = run_bfs_observed(&world, &checks(), &options, Terminals::default());
     assert!(outcome.incomplete.is_none());
@@ -84,10 +84,10 @@ fn eager_delivery_keeps_the_verdicts_of_mutants_across_a_failover() {
     for mutant in MUTANTS {
         for (set, _) in entry.runs {
             let [e0, e2] = [Granularity::E0, Granularity::E2].map(|granularity| {
-                let (mut scenario, mut rules) = (entry.scenario(*set), entry.rules(*set));
+                let (mut scenario, mut rules) = (entry.scenario(*set), entry.protocol_rules(*set));
                 scenario.granularity = granularity;
-                (mutant.edit)(&mut rules);
-                BTreeSet::from_iter(broken(&search(&World::new(scenario, rules))))
+                mutant.apply(&mut rules);
+                BTreeSet::from_iter(broken(&search(&System::new(scenario, rules))))
             });
             assert_eq!(e0, e2, "{} under {}", mutant.id, set.name());
         }
@@ -115,7 +115,7 @@ fn pruning_unawaited_messages_keeps_verdicts() {
                     prune,
                     ..entry.scenario(*set)
                 };
-                search(&World::new(scenario, entry.rules(*set)))
+                search(&System::new(scenario, entry.protocol_rules(*set)))
             };
             let (pruned, whole) = (with(true), with(false));
             assert!(pruned.distinct <= whole.distinct, "{name}");
@@ -135,7 +135,7 @@ fn renumbering_ghost_state_changes_no_count_or_verdict() {
                     ghost_key,
                     ..entry.scenario(*set)
                 };
-                search(&World::new(scenario, entry.rules(*set)))
+                search(&System::new(scenario, entry.protocol_rules(*set)))
             };
             let (plain, renamed) = (with_key(0), with_key(0b10_1101));
             assert_eq!(plain.distinct, renamed.distinct, "{}", entry.name);

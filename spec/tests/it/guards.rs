@@ -3,10 +3,10 @@
 
 use super::liveness;
 use super::search::search;
-use fencepost_spec::extended::MUTANT_PLANS;
 use fencepost_spec::mutants::{self, Cannot, Expect, FAIR_PLANS, GUARDS, NO_GUARDS, Side};
-use fencepost_spec::properties::{Id, Kind};
-use fencepost_spec::rules::Rules;
+use fencepost_spec::properties::{Id, Kind, MUTANT_PLANS};
+use fencepost_spec::rules::ProtocolRules;
+use fencepost_spec::rules::Rule;
 use fencepost_spec::scenario::find;
 use std::collections::BTreeSet;
 
@@ -17,7 +17,11 @@ fn every_rule_is_classified_as_guard_or_non_guard() {
         .chain(NO_GUARDS.iter().copied())
         .map(String::from)
         .collect();
-    let rules = BTreeSet::from_iter(Rules::all().map(|rule| rule.key.to_owned()));
+    let rules = BTreeSet::from_iter(
+        Rule::all()
+            .filter(|rule| rule.is_in_kafka())
+            .map(|rule| rule.key.to_owned()),
+    );
     let forgotten: Vec<_> = rules.difference(&known).collect();
     assert!(
         forgotten.is_empty(),
@@ -64,7 +68,7 @@ fn news(cannot: &Cannot, kind: Kind) -> Vec<String> {
         }
         Kind::Safety => {
             let world =
-                fencepost_spec::world::World::new(entry.scenario(cannot.rules), world.rules);
+                fencepost_spec::system::System::new(entry.scenario(cannot.rules), world.rules);
             let found = search(&world);
             assert!(found.incomplete.is_none());
             found.violations.into_iter().map(|hit| hit.name).collect()

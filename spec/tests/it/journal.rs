@@ -3,15 +3,15 @@
 
 use super::search::search as search_world;
 use fencepost_search::{Checks, Observer, Options, Outcome, run_bfs, run_bfs_observed};
-use fencepost_spec::journal::catalogue::{CATALOGUE, find};
-use fencepost_spec::journal::mutants::{Expect, MUTANTS, Plan};
-use fencepost_spec::journal::trace::TraceFile;
-use fencepost_spec::journal::{Action, Node, Rules, Scenario, State};
+use fencepost_spec::models::journal::catalogue::{CATALOGUE, find};
+use fencepost_spec::models::journal::mutants::{Expect, MUTANTS, Plan};
+use fencepost_spec::models::journal::trace::TraceFile;
+use fencepost_spec::models::journal::{Action, Node, Rules, Scenario, State};
 use fencepost_spec::properties::{self, Id};
 use fencepost_spec::scenario::{Profile, RuleSet};
+use fencepost_spec::system::{self, System};
 use fencepost_spec::trace;
 use fencepost_spec::types::TransactionVersion;
-use fencepost_spec::world::{self, World};
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
@@ -41,7 +41,7 @@ fn counts_and_verdicts_are_pinned() {
     let mut table = String::new();
     for entry in CATALOGUE.iter().filter(|e| e.profile == Profile::Default) {
         for (set, expected) in entry.runs {
-            let found = search(&entry.node(*set, None));
+            let found = search(&entry.model(*set, None));
             assert_eq!(broken(&found), *expected, "{} {}", entry.name, set.name());
             writeln!(
                 table,
@@ -65,7 +65,7 @@ fn counts_and_verdicts_are_pinned() {
 fn nightly_runs_are_as_expected() {
     for entry in CATALOGUE.iter().filter(|e| e.profile == Profile::Nightly) {
         for (set, expected) in entry.runs {
-            let found = search(&entry.node(*set, None));
+            let found = search(&entry.model(*set, None));
             assert_eq!(broken(&found), *expected, "{} {}", entry.name, set.name());
         }
     }
@@ -86,7 +86,7 @@ fn every_mutant_has_its_expected_result() {
         for plan in mutant.plans {
             let entry = find(plan.scenario).expect("a scenario of the catalogue");
             let known = entry.known_broken(plan.rules);
-            let node = entry.node(plan.rules, Some(mutant));
+            let node = entry.model(plan.rules, Some(mutant));
             let news_alone = news(&node, known);
             let what = format!("{} in {} {}", mutant.id, entry.name, plan.rules.name());
             match plan.expect {
@@ -120,7 +120,7 @@ fn atomic_and_stepwise_request_handling_give_the_same_verdicts() {
         let entry = find(name).expect("a scenario of the catalogue");
         for (set, expected) in entry.runs {
             for stepwise in [false, true] {
-                let node = entry.node(*set, None);
+                let node = entry.model(*set, None);
                 let scenario = Scenario {
                     stepwise,
                     ..node.scenario
@@ -142,7 +142,7 @@ fn atomic_and_stepwise_request_handling_give_the_same_verdicts() {
 fn power_loss_adds_no_violation_to_those_of_late_duplicates() {
     let entry = find("power-cut-retry").expect("a scenario of the catalogue");
     for (set, expected) in entry.runs {
-        let node = entry.node(*set, None);
+        let node = entry.model(*set, None);
         let found = search(&Node::new(node.scenario.power_cuts(0), node.rules));
         assert_eq!(broken(&found), *expected, "{}", set.name());
     }
@@ -154,7 +154,7 @@ fn power_loss_adds_no_violation_to_those_of_late_duplicates() {
 fn reordering_the_batches_of_one_connection_violates_s7() {
     let entry = find("power-cut-pipeline").expect("a scenario of the catalogue");
     for (set, _) in entry.runs {
-        let node = entry.node(*set, None);
+        let node = entry.model(*set, None);
         let found = search(&Node::new(node.scenario.stepwise(), node.rules));
         assert_eq!(broken(&found), [Id::S7], "{}", set.name());
     }
@@ -178,7 +178,7 @@ impl Observer<Node> for Ends {
     }
 }
 
-impl Observer<World> for Ends {
+impl Observer<System> for Ends {
     fn fork(&self) -> Self {
         Self::default()
     }
@@ -187,8 +187,8 @@ impl Observer<World> for Ends {
         self.0.extend(other.0);
     }
 
-    fn terminal(&mut self, _: &World, state: &world::State) {
-        self.0.insert(format!("{state:?}"));
+    fn terminal(&mut self, _: &System, state: &system::State) {
+        self.0.insert(format!("{:?}", state.world));
     }
 }
 
@@ -204,7 +204,7 @@ fn a_failure_free_node_has_the_terminal_states_of_the_protocol_model() {
             actors.budgets = Default::default();
             actors.brokers = 1;
             actors.granularity = fencepost_spec::scenario::Granularity::E0;
-            let world = World::new(actors.clone(), entry.rules(set));
+            let world = System::new(actors.clone(), entry.protocol_rules(set));
             let node = Node::new(Scenario::of(actors).stepwise(), Rules::right(version));
             let options = Options::default();
             let (_, alone) = run_bfs_observed(&world, &Checks::none(), &options, Ends::default());
@@ -217,9 +217,9 @@ fn a_failure_free_node_has_the_terminal_states_of_the_protocol_model() {
 
 #[test]
 fn a_counterexample_is_written_read_and_replayed() {
-    let mutant = fencepost_spec::journal::mutants::find("j05").expect("a mutant");
+    let mutant = fencepost_spec::models::journal::mutants::find("j05").expect("a mutant");
     let entry = find("power-cut-reader").expect("a scenario of the catalogue");
-    let found = search(&entry.node(RuleSet::Tv2, Some(mutant)));
+    let found = search(&entry.model(RuleSet::Tv2, Some(mutant)));
     let hit = found.violation("S10").expect("the mutant violates S10");
     let file = TraceFile {
         story: mutant.says.to_owned(),

@@ -6,15 +6,15 @@
 
 use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
 use fencepost_spec::scenario::{RuleSet, find};
+use fencepost_spec::system::{Actors, System};
 use fencepost_spec::trace::Line;
 use fencepost_spec::types::{Identity, ProducerEpoch, ProducerId};
-use fencepost_spec::world::{State, World};
 use std::fs;
 use std::path::Path;
 
 struct Run {
-    world: World,
-    state: State,
+    world: System,
+    state: Actors,
     lines: Vec<String>,
 }
 
@@ -24,8 +24,8 @@ type Tuple = (TransactionState, (u8, i16), u8, Option<(u8, i16)>);
 impl Run {
     fn of(name: &str) -> Self {
         let entry = find(name).expect("a scenario of the catalogue");
-        let world = World::new(entry.scenario(RuleSet::Tv2), entry.rules(RuleSet::Tv2));
-        let state = world.initial();
+        let world = System::of(entry, RuleSet::Tv2);
+        let state = world.initial_actors();
         Self {
             world,
             state,
@@ -44,7 +44,7 @@ impl Run {
 
     /// Takes the one enabled action whose line has this prefix.
     fn take(&mut self, begins: &str) {
-        let enabled = self.world.enabled(&self.state);
+        let enabled = self.world.enabled_base(&self.state);
         let mut found: Vec<_> = enabled
             .into_iter()
             .filter(|(action, _)| Line::from(action).to_string().starts_with(begins))

@@ -5,7 +5,7 @@
 
 use super::search::{broken, search};
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile};
-use fencepost_spec::world::World;
+use fencepost_spec::system::System;
 use std::fmt::Write;
 
 /// The default scenarios that the catalogue test omits because of their size.
@@ -21,7 +21,7 @@ fn table(entries: impl Iterator<Item = &'static Entry>) -> String {
     let mut table = String::new();
     for entry in entries {
         for (set, expected) in entry.runs {
-            let world = World::new(entry.scenario(*set), entry.rules(*set));
+            let world = System::of(entry, *set);
             let outcome = search(&world);
             assert!(outcome.incomplete.is_none());
             let expected: Vec<_> = expected.iter().map(|id| id.name()).collect();

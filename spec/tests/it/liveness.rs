@@ -5,13 +5,11 @@
 
 use fencepost_search::{Goal, Liveness, LivenessOutcome, Options, Strength, run_liveness};
 use fencepost_spec::mutants::{self, FAIR_PLANS};
-use fencepost_spec::properties::fair::{
-    FAIR_CLASSES, FAIR_SCENARIOS, ON_CYCLES, fair_class, settled,
-};
+use fencepost_spec::properties::fair::{FAIR_CLASSES, FAIR_SCENARIOS, ON_CYCLES, is_settled};
 use fencepost_spec::scenario::{RuleSet, find};
-use fencepost_spec::world::{Action, State, World};
+use fencepost_spec::system::{Action, State, System};
 
-pub(crate) fn fair() -> Liveness<World> {
+pub(crate) fn fair() -> Liveness<System> {
     let mut liveness = Liveness::new();
     for (index, class) in FAIR_CLASSES.iter().enumerate() {
         let strength = if class.strong {
@@ -19,29 +17,31 @@ pub(crate) fn fair() -> Liveness<World> {
         } else {
             Strength::Weak
         };
-        liveness = liveness.fair(class.name, strength, move |_: &World, _, action| {
-            fair_class(action) == Some(index)
+        liveness = liveness.fair(class.name, strength, move |_: &System, _, action| {
+            action.fair_class() == Some(index)
         });
     }
     for id in ON_CYCLES {
-        let goal = Goal::AlwaysEventually(Box::new(move |w: &World, s: &State| settled(w, s, id)));
+        let goal = Goal::AlwaysEventually(Box::new(move |w: &System, s: &State| {
+            is_settled(w, &s.world, id)
+        }));
         liveness = liveness.property(id.name(), goal);
     }
     liveness
 }
 
 /// The scenario with every retriable error actually sent, optionally with a mutant.
-pub(crate) fn world(name: &str, set: RuleSet, mutant: Option<&str>) -> World {
+pub(crate) fn world(name: &str, set: RuleSet, mutant: Option<&str>) -> System {
     let entry = find(name).expect("a scenario of the catalogue");
-    let mut rules = entry.rules(set);
+    let mut rules = entry.protocol_rules(set);
     if let Some(id) = mutant {
         let mutant = mutants::find(id).expect("a mutant of the catalogue");
-        (mutant.edit)(&mut rules);
+        mutant.apply(&mut rules);
     }
-    World::new(entry.scenario(set).answering(), rules)
+    System::new(entry.scenario(set).answering(), rules)
 }
 
-pub(crate) fn check_world(world: &World) -> LivenessOutcome<State, Action> {
+pub(crate) fn check_world(world: &System) -> LivenessOutcome<State, Action> {
     let outcome = run_liveness(world, &fair(), &Options::default());
     assert!(outcome.incomplete.is_none());
     for lasso in &outcome.violations {

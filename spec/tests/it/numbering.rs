@@ -3,7 +3,7 @@
 use crate::search::{broken, search};
 use fencepost_search::Fingerprint;
 use fencepost_spec::scenario::{RuleSet, named};
-use fencepost_spec::world::World;
+use fencepost_spec::system::System;
 use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
@@ -62,10 +62,7 @@ fn violations(shape: Shape, numbering: Numbering) -> Vec<String> {
         "P: id {id}, send p{p};Q: id {id}, send p{q};start: {start};faults: {fault};answers: at once"
     );
     let entry = named(&text).unwrap_or_else(|error| panic!("{text}: {error}"));
-    let outcome = search(&World::new(
-        entry.scenario(shape.rules),
-        entry.rules(shape.rules),
-    ));
+    let outcome = search(&System::of(entry, shape.rules));
     assert_eq!(outcome.incomplete, None);
     broken(&outcome)
 }
@@ -142,12 +139,12 @@ fn a_deposed_coordinator_stays_within_its_block_of_producer_ids() {
     let text = "P: id 0, 2 transactions, send p0;brokers: 2;start: id 0 at 42/32764, next producer id 73;\
                 faults: election 2;answers: at once";
     let entry = named(text).expect("a valid scenario");
-    let world = World::new(entry.scenario(RuleSet::Tv2), entry.rules(RuleSet::Tv2));
+    let world = System::of(entry, RuleSet::Tv2);
     let mut waiting = vec![world.initial()];
     let mut seen = HashSet::new();
     let mut most = 0;
     while let Some(state) = waiting.pop() {
-        most = most.max(state.coordinators[0].next_producer_id.0 - 73);
+        most = most.max(state.world.coordinators[0].next_producer_id.0 - 73);
         assert!(most <= 8, "the next IDs are not reserved for this broker");
         let successors = world.enabled(&state).into_iter().map(|(_, next)| next);
         waiting.extend(successors.filter(|next| seen.insert(Fingerprint::of(next))));

@@ -2,37 +2,37 @@
 
 use super::search::broken;
 use fencepost_search::{Checks, Options, run_bfs};
-use fencepost_spec::properties::{NAMES, violated, violated_terminally};
-use fencepost_spec::world::{Action, State, World};
+use fencepost_spec::properties::NAMES;
+use fencepost_spec::system::{Actors, BaseAction, System};
 use stateright::Model;
 
-type Step = dyn Fn(&World, &State, Action) -> Option<State> + Send + Sync;
+type Step = dyn Fn(&System, &Actors, BaseAction) -> Option<Actors> + Send + Sync;
 
-struct Patched(World, Box<Step>);
+struct Patched(System, Box<Step>);
 
 impl Model for Patched {
-    type State = State;
-    type Action = Action;
+    type State = Actors;
+    type Action = BaseAction;
 
-    fn init_states(&self) -> Vec<State> {
-        self.0.init_states()
+    fn init_states(&self) -> Vec<Actors> {
+        vec![self.0.initial_actors()]
     }
 
-    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
-        self.0.actions(state, actions);
+    fn actions(&self, state: &Actors, actions: &mut Vec<BaseAction>) {
+        self.0.base_candidates(state, actions);
     }
 
-    fn next_state(&self, state: &State, action: Action) -> Option<State> {
+    fn next_state(&self, state: &Actors, action: BaseAction) -> Option<Actors> {
         self.1(&self.0, state, action)
     }
 }
 
 /// The properties that are violated with this step function.
-pub(crate) fn broken_with(world: World, step: Box<Step>) -> Vec<String> {
+pub(crate) fn broken_with(world: System, step: Box<Step>) -> Vec<String> {
     let checks = Checks::new(
         NAMES.iter().copied(),
-        |it: &Patched, state| u64::from(violated(&it.0, state)),
-        |it: &Patched, state| u64::from(violated_terminally(&it.0, state)),
+        |it: &Patched, state| u64::from(it.0.violated_by_actors(state)),
+        |it: &Patched, state| u64::from(it.0.violated_terminally_by_actors(state)),
     );
     let checks = checks.expect("there are fewer than 64 properties");
     let outcome = run_bfs(&Patched(world, step), &checks, &Options::default());
@@ -41,10 +41,10 @@ pub(crate) fn broken_with(world: World, step: Box<Step>) -> Vec<String> {
 }
 
 /// The properties that are violated if only the steps that `allows` accepts can be taken.
-pub(crate) fn broken_if(world: &World, allows: fn(&State, &Action) -> bool) -> Vec<String> {
-    let step = move |world: &World, state: &State, action| {
+pub(crate) fn broken_if(world: &System, allows: fn(&Actors, &BaseAction) -> bool) -> Vec<String> {
+    let step = move |world: &System, state: &Actors, action| {
         world
-            .take(state, &action)
+            .take_base(state, &action)
             .filter(|_| allows(state, &action))
     };
     broken_with(world.clone(), Box::new(step))

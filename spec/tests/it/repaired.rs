@@ -3,15 +3,15 @@
 use super::search::{broken, search, world};
 use fencepost_search::{Checks, Options, run_bfs};
 use fencepost_spec::query::QueryModel;
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::{RuleSet, find};
-use fencepost_spec::world::World;
+use fencepost_spec::system::System;
 
-fn breaks(name: &str, set: RuleSet, repair: fn(&mut Rules)) -> Vec<String> {
+fn breaks(name: &str, set: RuleSet, repair: fn(&mut ProtocolRules)) -> Vec<String> {
     let entry = find(name).expect("a scenario of the catalogue");
-    let mut rules = entry.rules(set);
+    let mut rules = entry.protocol_rules(set);
     repair(&mut rules);
-    broken(&search(&World::new(entry.scenario(set), rules)))
+    broken(&search(&System::new(entry.scenario(set), rules)))
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn a_delayed_copy_or_an_expiry_fails_a_healthy_tv1_producer_only_without_its_rep
                 RuleSet::Tv1,
             );
             let query = QueryModel::new(world, &symptom.parse().unwrap()).unwrap();
-            let holds = |query: &QueryModel, state: &_| u64::from(query.holds(state));
+            let holds = |query: &QueryModel<System>, state: &_| u64::from(query.holds(state));
             let checks = Checks::new(["symptom"], holds, |_, _| 0).unwrap();
             let outcome = run_bfs(&query, &checks, &Options::default());
             assert_eq!(!outcome.violations.is_empty(), is_found, "{repair}={value}");

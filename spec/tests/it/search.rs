@@ -1,37 +1,36 @@
-//! Exhaustive search of a world.
+//! Exhaustive search of a system.
 
 use fencepost_search::{Checks, Options, Outcome, run_bfs};
-use fencepost_spec::properties;
+use fencepost_spec::properties::NAMES;
 use fencepost_spec::scenario::{RuleSet, named};
-use fencepost_spec::world::{Action, State, World};
+use fencepost_spec::system::{Action, State, System};
 
-/// The checks of a world, in the order of the properties' bits.
-pub(crate) fn checks() -> Checks<World> {
+/// The checks of the actors' properties, in the order of their bits.
+pub(crate) fn checks() -> Checks<System> {
     Checks::new(
-        properties::NAMES.iter().copied(),
-        |w: &World, s| u64::from(properties::violated(w, s)),
-        |w: &World, s| u64::from(properties::violated_terminally(w, s)),
+        NAMES.iter().copied(),
+        |system: &System, state: &State| u64::from(system.violated_by_actors(&state.world)),
+        |system: &System, state: &State| u64::from(system.violated_terminally(state)),
     )
     .expect("there are fewer than 64 properties")
-    .stepping(|w: &World, from, action, to| w.take_into(from, &action, to, |_| ()))
+    .stepping(|system: &System, from, action, to| system.take_into(from, &action, to))
 }
 
-/// Searches `world` exhaustively.
-pub(crate) fn search(world: &World) -> Outcome<State, Action> {
+/// Searches `system` exhaustively.
+pub(crate) fn search(system: &System) -> Outcome<State, Action> {
     let options = Options {
         threads: 2,
         ..Options::default()
     };
-    run_bfs(world, &checks(), &options)
+    run_bfs(system, &checks(), &options)
 }
 
-/// The world of a scenario's name or text.
-pub(crate) fn world(scenario: &str, rules: RuleSet) -> World {
-    let entry = named(scenario).expect("a scenario");
-    World::new(entry.scenario(rules), entry.rules(rules))
+/// The system of a scenario's name or text.
+pub(crate) fn world(scenario: &str, rules: RuleSet) -> System {
+    System::of(named(scenario).expect("a scenario"), rules)
 }
 
 /// The names of the properties that a run violated.
-pub(crate) fn broken(outcome: &Outcome<State, Action>) -> Vec<String> {
+pub(crate) fn broken<S, A>(outcome: &Outcome<S, A>) -> Vec<String> {
     outcome.violations.iter().map(|v| v.name.clone()).collect()
 }

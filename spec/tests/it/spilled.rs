@@ -3,12 +3,12 @@
 use super::search::checks;
 use fencepost_search::{Options, Spill, Storage, run_bfs, run_bfs_stored};
 use fencepost_spec::scenario::{RuleSet, find};
-use fencepost_spec::world::{State, World};
+use fencepost_spec::system::{State, System};
 use std::collections::HashSet;
 
-fn world(name: &str, rules: RuleSet) -> World {
+fn world(name: &str, rules: RuleSet) -> System {
     let entry = find(name).expect("a scenario of the catalogue");
-    World::new(entry.scenario(rules), entry.rules(rules))
+    System::of(entry, rules)
 }
 
 /// Together these cover every part of the state: two instances, two brokers, offsets, consumers, a replica and prepared

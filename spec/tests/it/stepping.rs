@@ -2,19 +2,19 @@
 
 use fencepost_search::{Checks, Fingerprint, Observer, Options, run_bfs_observed};
 use fencepost_spec::scenario::{CATALOGUE, RuleSet};
-use fencepost_spec::world::{Action, State, World};
+use fencepost_spec::system::{Action, State, System};
 
 /// Compares every step.
 struct Compare;
 
-impl Observer<World> for Compare {
+impl Observer<System> for Compare {
     fn fork(&self) -> Self {
         Self
     }
 
     fn join(&mut self, Self: Self) {}
 
-    fn edge(&mut self, world: &World, from: &State, action: &Action, to: &State, _is_new: bool) {
+    fn edge(&mut self, world: &System, from: &State, action: &Action, to: &State, _is_new: bool) {
         let made = world.take(from, action);
         assert_eq!(made.as_ref(), Some(to), "{action:?}");
         assert_eq!(Fingerprint::of(&forgetful(to)), Fingerprint::of(to));
@@ -24,11 +24,23 @@ impl Observer<World> for Compare {
 /// The same state with its cached digests invalidated.
 fn forgetful(state: &State) -> State {
     let mut state = state.clone();
-    state.producers.iter_mut().for_each(|p| p.txn += 0);
-    state.coordinators.iter_mut().for_each(|c| c.epoch.0 += 0);
-    state.log.epoch.0 += 0;
-    state.partitions.iter_mut().for_each(|p| p.log_end.0 += 0);
-    state.group.iter_mut().for_each(|g| g.generation.0 += 0);
+    state.world.producers.iter_mut().for_each(|p| p.txn += 0);
+    state
+        .world
+        .coordinators
+        .iter_mut()
+        .for_each(|c| c.epoch.0 += 0);
+    state.world.log.epoch.0 += 0;
+    state
+        .world
+        .partitions
+        .iter_mut()
+        .for_each(|p| p.log_end.0 += 0);
+    state
+        .world
+        .group
+        .iter_mut()
+        .for_each(|g| g.generation.0 += 0);
     state
 }
 
@@ -46,11 +58,10 @@ fn in_place_stepping_matches_next_state_in_every_scenario() {
             ..Options::default()
         };
         for rules in [RuleSet::Tv1, RuleSet::Tv2, RuleSet::Upgrade] {
-            let world = World::new(entry.scenario(rules), entry.rules(rules));
+            let world = System::of(entry, rules);
             let plain = fencepost_search::run_bfs(&world, &Checks::none(), &options);
-            let checks = Checks::none().stepping(|world: &World, from, action, to| {
-                world.take_into(from, &action, to, |_| ())
-            });
+            let checks = Checks::none()
+                .stepping(|world: &System, from, action, to| world.take_into(from, &action, to));
             let (written, _) = run_bfs_observed(&world, &checks, &options, Compare);
             assert_eq!(
                 (plain.distinct, plain.generated, plain.digest),

@@ -5,23 +5,23 @@ use fencepost_search::{Observer, Options, run_bfs, run_bfs_observed};
 use fencepost_spec::mutants::MUTANTS;
 use fencepost_spec::properties;
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, RuleSet, find};
-use fencepost_spec::world::symmetry::{Renaming, canonical};
-use fencepost_spec::world::{Action, State, World};
+use fencepost_spec::system::symmetry::{Renaming, canonical};
+use fencepost_spec::system::{Actors, State, System};
 use std::collections::HashSet;
 
-fn world(entry: &Entry, set: RuleSet) -> World {
-    World::new(entry.scenario(set), entry.rules(set))
+fn world(entry: &Entry, set: RuleSet) -> System {
+    System::of(entry, set)
 }
 
 /// Checks that permutations commute with steps and properties, and collects the orbits.
 #[derive(Clone)]
 struct Equivariant {
     symmetries: Vec<Renaming>,
-    orbits: HashSet<State>,
+    orbits: HashSet<Actors>,
     stood_for: u64,
 }
 
-impl Observer<World> for Equivariant {
+impl Observer<System> for Equivariant {
     fn fork(&self) -> Self {
         Self {
             orbits: HashSet::new(),
@@ -34,8 +34,9 @@ impl Observer<World> for Equivariant {
         self.orbits.extend(other.orbits);
     }
 
-    fn state(&mut self, world: &World, state: &State) {
-        let after = |state: &State| world.enabled(state).into_iter().map(|(_, next)| next);
+    fn state(&mut self, world: &System, state: &State) {
+        let state = &state.world;
+        let after = |state: &Actors| world.enabled_base(state).into_iter().map(|(_, next)| next);
         for renaming in &self.symmetries {
             let renamed = renaming.state(state);
             let (next, other): (HashSet<_>, HashSet<_>) = (
@@ -44,10 +45,10 @@ impl Observer<World> for Equivariant {
             );
             assert!(next == other, "{} from {state:?}", renaming.says());
             assert_eq!(
-                properties::violated(world, &renamed),
-                properties::violated(world, state)
+                world.violated_by_actors(&renamed),
+                world.violated_by_actors(state)
             );
-            let terminal = |state| properties::violated_terminally(world, state);
+            let terminal = |state| world.violated_terminally_by_actors(state);
             assert_eq!(terminal(&renamed), terminal(state));
         }
         let (representative, size) = canonical(&self.symmetries, state);
@@ -79,7 +80,7 @@ fn renamed_states_have_renamed_successors_and_the_same_verdicts() {
         let (whole, seen) = run_bfs_observed(&world, &checks(), &Options::default(), observer);
         // The orbits of the whole graph are exactly what a search with symmetry visits.
         let symmetries = world.symmetries();
-        let reduced = checks().symmetry(move |_, state| canonical(&symmetries, state).0);
+        let reduced = checks().symmetry(move |_, state| state.canonical(&symmetries).0);
         let reduced = run_bfs(&world, &reduced, &Options::default());
         assert_eq!(reduced.distinct, seen.orbits.len() as u64, "{name}");
         assert_eq!(seen.stood_for, whole.distinct, "{name}");
@@ -98,18 +99,18 @@ fn scripts_that_differ_have_no_symmetry() {
 }
 
 /// The violations found with symmetry reduction. The search stops once all of `wanted` are violated.
-fn with_symmetry(world: &World, wanted: u32) -> (u64, Vec<(String, usize)>) {
+fn with_symmetry(world: &System, wanted: u32) -> (u64, Vec<(String, usize)>) {
     let symmetries = world.symmetries();
     let mut checks = checks();
     if !symmetries.is_empty() {
-        checks = checks.symmetry(move |_, state| canonical(&symmetries, state).0);
+        checks = checks.symmetry(move |_, state| state.canonical(&symmetries).0);
     }
     check_world(world, &checks, wanted)
 }
 
 fn check_world(
-    world: &World,
-    checks: &fencepost_search::Checks<World>,
+    world: &System,
+    checks: &fencepost_search::Checks<System>,
     wanted: u32,
 ) -> (u64, Vec<(String, usize)>) {
     let options = Options {
@@ -117,7 +118,7 @@ fn check_world(
         stop_when: u64::from(wanted),
         ..Options::default()
     };
-    let outcome: fencepost_search::Outcome<State, Action> = run_bfs(world, checks, &options);
+    let outcome = run_bfs(world, checks, &options);
     let hits = outcome.violations.iter();
     let hits = hits.map(|hit| (hit.name.clone(), hit.trace.len()));
     (outcome.distinct, hits.collect())
@@ -133,7 +134,7 @@ fn every_mutant_has_the_same_verdict_with_symmetry() {
                 find(plan.scenario).expect("a scenario of the catalogue"),
                 plan.rules,
             );
-            (mutant.edit)(&mut world.rules);
+            mutant.apply(&mut world.rules);
             if world.symmetries().is_empty() {
                 // Without symmetries the two searches are identical.
                 continue;

@@ -3,10 +3,12 @@
 //! SOURCE: KIP-98; `CompletedFetch` (the consumer tracks aborted transactions by producer ID); KAFKA-5376 and
 //! KAFKA-9807 for races between the steps.
 
+pub(crate) mod actor;
+
 use crate::actors::Step;
 use crate::actors::partition::{Bound, Partition, Record, read_committed_view};
 use crate::protocol::types::*;
-use crate::rules::FetchRules;
+use crate::rules::groups::FetchRules;
 use serde::{Deserialize, Serialize};
 
 /// The phase of a fetch.
@@ -57,13 +59,13 @@ impl Reader {
     }
 
     /// The leader computes the bound of the fetch; a fetch with nothing to return is delayed.
-    pub fn take_bound(&mut self, partition: &Partition, rules: &FetchRules) -> Step {
+    pub fn read_bound(&mut self, partition: &Partition, rules: &FetchRules) -> Step {
         let parked = match self.stage {
             ReaderStage::Idle => false,
             ReaderStage::Parked => true,
             ReaderStage::Bounded { .. } | ReaderStage::HasData { .. } => return Step::NotEnabled,
         };
-        let Some(bound) = partition.fetch_bound(rules, self.isolation) else {
+        let Some(bound) = partition.upper_bound(rules, self.isolation) else {
             return Step::NotEnabled;
         };
         if bound.upper > self.position {
@@ -81,7 +83,7 @@ impl Reader {
     }
 
     /// The leader reads the data below the bound.
-    pub fn take_data(&mut self, partition: &Partition, rules: &FetchRules) -> Step {
+    pub fn read_data(&mut self, partition: &Partition, rules: &FetchRules) -> Step {
         let ReaderStage::Bounded { bound, delayed } = self.stage else {
             return Step::NotEnabled;
         };
@@ -98,7 +100,7 @@ impl Reader {
     }
 
     /// The leader adds the aborted list; the consumer filters and delivers.
-    pub fn take_aborted(
+    pub fn read_aborted(
         &mut self,
         partition: &Partition,
         rules: &FetchRules,

@@ -6,7 +6,7 @@
 //! epoch).
 
 use super::{Coordinator, Slot, Then, TransactionState};
-use crate::actors::{Context, Out, RequestContext, Step};
+use crate::actors::{Context, Out, Step};
 use crate::protocol::coverage::{Cell, CellRequest};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::guard::AddGuard;
@@ -25,9 +25,9 @@ enum Row {
 
 impl Coordinator {
     /// Handles AddPartitionsToTxn and AddOffsetsToTxn of clients.
-    pub(crate) fn handle_add_partitions_to_txn(
+    pub fn handle_add_partitions_to_txn(
         &mut self,
-        ctx: &RequestContext<'_>,
+        ctx: &Context<'_>,
         request: &AddPartitionsToTxn,
         kind: RequestKind,
         out: &mut Out,
@@ -75,9 +75,9 @@ impl Coordinator {
     }
 
     /// Handles AddPartitionsToTxn of a partition leader: verify only, or implicit add.
-    pub(crate) fn handle_verify_partition(
+    pub fn handle_verify_partition(
         &mut self,
-        ctx: &RequestContext<'_>,
+        ctx: &Context<'_>,
         request: &VerifyPartition,
         out: &mut Out,
     ) -> Step {
@@ -134,14 +134,14 @@ impl Coordinator {
     /// Checks the guards in order, then the state.
     fn add_row(
         &self,
-        ctx: &RequestContext<'_>,
+        ctx: &Context<'_>,
         id: TransactionalId,
         identity: Identity,
         partition: PartitionIndex,
     ) -> Row {
         use TransactionState::*;
         let slot = &self.slots[usize::from(id.0)];
-        if let Some(error) = first_refusal(ctx.guards.add_partitions_to_txn, slot, identity) {
+        if let Some(error) = first_refusal(ctx.rules.add_guards(), slot, identity) {
             return Row::Reject(error);
         }
         let Some(metadata) = slot.metadata else {
@@ -165,13 +165,13 @@ impl Coordinator {
     /// Verify only: never writes, and deliberately ignores a pending transition.
     fn verify_row(
         &self,
-        ctx: &RequestContext<'_>,
+        ctx: &Context<'_>,
         id: TransactionalId,
         identity: Identity,
         partition: PartitionIndex,
     ) -> Row {
         let slot = &self.slots[usize::from(id.0)];
-        let guards = of_verification(ctx.guards.add_partitions_to_txn);
+        let guards = of_verification(ctx.rules.add_guards());
         if let Some(error) = first_refusal(guards, slot, identity) {
             return Row::Reject(error);
         }

@@ -13,7 +13,7 @@ use crate::protocol::types::*;
 
 impl Coordinator {
     /// Handles the result of one of this coordinator's appends.
-    pub fn append_finished(
+    pub fn on_append_response(
         &mut self,
         ctx: &Context<'_>,
         response: &AppendTxnRecordAnswer,
@@ -44,9 +44,9 @@ impl Coordinator {
         } else {
             self.append_failed(ctx, id, &pending, then, append_error(response.error), out);
             if response.error == ErrorCode::NotLeaderOrFollower
-                && ctx.rules.repairs().follower_rejects_requests
+                && ctx.rules.later.follower_rejects_requests
             {
-                self.resign(ctx, out);
+                self.on_resignation(ctx, out);
             }
         }
         Step::Handled
@@ -270,7 +270,7 @@ pub(super) fn logged(
     if !ctx.rules.log.log_last_epoch {
         record.last_producer_epoch = None;
     }
-    let overflow = ctx.rules.overflow();
+    let overflow = &ctx.rules.overflow;
     if !overflow.log_prev_producer_id {
         // The model has no -1. The current ID likewise matches no request from before an overflow.
         record.prev_producer_id = record.producer_id;

@@ -5,23 +5,18 @@
 //! KAFKA-18464 and KAFKA-18660 (order of the guards); KIP-939 (the client's producer ID and epoch).
 
 use super::{Coordinator, Prepared, Role, Slot, Then, TransactionMetadata, TransactionState};
-use crate::actors::{Context, Out, RequestContext, Step};
+use crate::actors::{Context, Out, Step};
 use crate::protocol::coverage::{Cell, CellRequest};
 use crate::protocol::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::guard::EndTxnGuard;
 use crate::protocol::message::{Correlation, EndTxn, RequestKind};
 use crate::protocol::types::*;
-use crate::rules::{EpochRule, Rules};
+use crate::rules::{EpochRule, ProtocolRules};
 
 impl Coordinator {
     /// Handles EndTxn.
-    pub(crate) fn handle_end_txn(
-        &mut self,
-        ctx: &RequestContext<'_>,
-        request: &EndTxn,
-        out: &mut Out,
-    ) -> Step {
+    pub fn handle_end_txn(&mut self, ctx: &Context<'_>, request: &EndTxn, out: &mut Out) -> Step {
         let id = request.transactional_id;
         let slot = *self.slot(id);
         let row = end_txn_row(ctx, request, &slot);
@@ -69,7 +64,7 @@ impl Coordinator {
     /// handler of EndTxn. Returns the error for the thread's caller, unless `then` responds.
     pub(crate) fn abort_after_lost_fence(
         &mut self,
-        ctx: &RequestContext<'_>,
+        ctx: &Context<'_>,
         (id, fence): (TransactionalId, Identity),
         then: Then,
         out: &mut Out,
@@ -113,14 +108,14 @@ impl Coordinator {
 
     /// Whether these rules take the request for a retry, and `repair.retry_needs_tv2` would reject it.
     #[doc(hidden)]
-    pub fn mistakes_for_retry(&self, rules: &Rules, request: &EndTxn) -> bool {
+    pub fn mistakes_for_retry(&self, rules: &ProtocolRules, request: &EndTxn) -> bool {
         let slot = &self.slots[usize::from(request.transactional_id.0)];
         let is_served = self.role == Role::Leader && slot.pending.is_none();
         let is_mistaken = |metadata: TransactionMetadata| {
             wrong_producer_id(rules, request, &metadata).is_none()
                 && is_false_retry(&metadata, request)
         };
-        is_served && slot.metadata.is_some_and(is_mistaken) && !rules.repairs().retry_needs_tv2
+        is_served && slot.metadata.is_some_and(is_mistaken) && !rules.repair.retry_needs_tv2
     }
 
     fn begin_end(
@@ -154,7 +149,7 @@ impl Coordinator {
             ..metadata.prepared(request.result, end)
         };
         if let Some(next) = to.next
-            && !ctx.rules.overflow().defer_next_producer_id
+            && !ctx.rules.overflow.defer_next_producer_id
         {
             // The injected bug: the markers will carry a producer ID that has written no record.
             to.producer_id = next.producer_id;
@@ -195,10 +190,10 @@ impl Coordinator {
 }
 
 /// Checks the guards in order, then looks up the decision table.
-fn end_txn_row(ctx: &RequestContext<'_>, request: &EndTxn, slot: &Slot) -> EndTxnRow {
+fn end_txn_row(ctx: &Context<'_>, request: &EndTxn, slot: &Slot) -> EndTxnRow {
     let guards = match request.version {
-        TransactionVersion::Tv1 => &ctx.guards.end_txn_tv1,
-        TransactionVersion::Tv2 => &ctx.guards.end_txn_tv2,
+        TransactionVersion::Tv1 => &ctx.rules.end_txn.guards_tv1,
+        TransactionVersion::Tv2 => &ctx.rules.end_txn.guards_tv2,
     };
     for guard in guards {
         if let Some(error) = rejection(ctx, *guard, request, slot) {
@@ -224,7 +219,15 @@ fn end_txn_row(ctx: &RequestContext<'_>, request: &EndTxn, slot: &Slot) -> EndTx
         // Observed on Kafka 4.4.0: there is no epoch left for the marker of a commit.
         return EndTxnRow::Refuse(ErrorCode::UnknownServerError);
     }
-    let overridden = ctx.rules.end_txn.overridden_row(cell);
+    // A TV1 marker has no epoch of its own, so it could not tell the kept transaction from the next one.
+    let is_kept = metadata.state == TransactionState::Ongoing && metadata.next.is_some();
+    if is_kept
+        && request.version == TransactionVersion::Tv1
+        && ctx.rules.repair.keep_prepared_needs_tv2
+    {
+        return EndTxnRow::Refuse(ErrorCode::InvalidTxnState);
+    }
+    let overridden = ctx.rules.end_txn.cell.get(&cell).copied();
     overridden.unwrap_or_else(|| table_row(ctx, cell))
 }
 
@@ -243,7 +246,7 @@ fn table_row(ctx: &Context<'_>, cell: EndTxnCell) -> EndTxnRow {
         ..cell
     };
     match as_abort.row() {
-        EndTxnRow::BeginEmpty if ctx.rules.repairs().empty_commit => EndTxnRow::BeginEmpty,
+        EndTxnRow::BeginEmpty if ctx.rules.later.empty_commit => EndTxnRow::BeginEmpty,
         EndTxnRow::BeginEmpty
         | EndTxnRow::Begin
         | EndTxnRow::AlreadyDone
@@ -291,14 +294,14 @@ fn rejection(
 }
 
 fn wrong_producer_id(
-    rules: &Rules,
+    rules: &ProtocolRules,
     request: &EndTxn,
     metadata: &TransactionMetadata,
 ) -> Option<ErrorCode> {
     let same = request.identity.producer_id == metadata.client_identity().producer_id;
     let retry = request.version == TransactionVersion::Tv2
         && retry_on_overflow(metadata, request.identity)
-        && rules.overflow().retry_by_prev_producer_id;
+        && rules.overflow.retry_by_prev_producer_id;
     (!same && !retry).then_some(ErrorCode::InvalidProducerIdMapping)
 }
 
@@ -324,7 +327,7 @@ fn wrong_epoch(
             CompleteCommit | CompleteAbort => equal || is_retry(metadata, request.identity),
         },
     };
-    let is_fenced = is_false_retry(metadata, request) && ctx.rules.repairs().retry_needs_tv2;
+    let is_fenced = is_false_retry(metadata, request) && ctx.rules.repair.retry_needs_tv2;
     (!valid || is_fenced).then_some(ErrorCode::ProducerFenced)
 }
 

@@ -9,7 +9,7 @@ use crate::protocol::types::TransactionalId;
 
 impl Coordinator {
     /// Expires the idle transactional ID `id`.
-    pub fn expire(&mut self, ctx: &Context<'_>, id: TransactionalId, out: &mut Out) -> Step {
+    pub fn expire_id(&mut self, ctx: &Context<'_>, id: TransactionalId, out: &mut Out) -> Step {
         let slot = *self.slot(id);
         let Some(metadata) = slot.metadata else {
             return Step::NotEnabled;

@@ -6,7 +6,7 @@
 use super::{
     Coordinator, Pending, Prepared, Slot, Stage, Then, TransactionMetadata, TransactionState,
 };
-use crate::actors::{Context, Out, RequestContext, Step};
+use crate::actors::{Context, Out, Step};
 use crate::protocol::coverage::{Cell, CellRequest, CellState};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::guard::{INIT_GUARDS, InitGuard};
@@ -31,9 +31,9 @@ enum Row {
 
 impl Coordinator {
     /// Handles InitProducerId.
-    pub(crate) fn handle_init_producer_id(
+    pub fn handle_init_producer_id(
         &mut self,
-        ctx: &RequestContext<'_>,
+        ctx: &Context<'_>,
         request: &InitProducerId,
         out: &mut Out,
     ) -> Step {
@@ -50,7 +50,7 @@ impl Coordinator {
         };
         let state = self.cell_state(id);
         let slot = *self.slot(id);
-        if let Some(error) = first_refusal(&ctx.guards.init_producer_id, ctx, request, &slot) {
+        if let Some(error) = first_refusal(&ctx.rules.precedence.init, ctx, request, &slot) {
             return self.init_response(ctx, request, state, error, None, out);
         }
         let Some(metadata) = slot.metadata else {
@@ -65,7 +65,7 @@ impl Coordinator {
             Row::Retry => {
                 let mut to = metadata.unincremented();
                 // Kafka overwrites it, although the next retry of a rotation needs it too.
-                if ctx.rules.repairs().last_bump_can_be_retried {
+                if ctx.rules.repair.last_bump_can_be_retried {
                     to.prev_producer_id = metadata.prev_producer_id;
                 }
                 self.init_append(ctx, request, id, to, out)
@@ -89,8 +89,7 @@ impl Coordinator {
                 });
                 out.messages.extend(again);
                 let own = request.expected.filter(|_| {
-                    is_current(request, &metadata)
-                        && ctx.rules.repairs().aborting_bump_can_be_retried
+                    is_current(request, &metadata) && ctx.rules.repair.aborting_bump_can_be_retried
                 });
                 let (then, bumps) = (
                     Then::Fence { correlation },
@@ -334,7 +333,11 @@ fn request_rejection(
         }
         InitGuard::KeepsOrExpects => {
             let both = request.keep_prepared_txn && request.expected.is_some();
-            (both, ErrorCode::InvalidRequest)
+            // `ErrorCode` lacks UNSUPPORTED_VERSION, which is as fatal, and also precedes every check of the state.
+            let is_unsupported = request.keep_prepared_txn
+                && ctx.version == TransactionVersion::Tv1
+                && ctx.rules.repair.keep_prepared_needs_tv2;
+            (both || is_unsupported, ErrorCode::InvalidRequest)
         }
         InitGuard::TimeoutInRange => {
             let wrong = !request.timeout_in_range && !request.enable_2pc;
@@ -370,7 +373,7 @@ fn rejection(
             expected.map(|_| ErrorCode::ProducerFenced)
         }
         (InitGuard::SameProducerId, None) => {
-            let rejects = request.expected.is_some() && ctx.rules.repairs().bump_needs_mapping;
+            let rejects = request.expected.is_some() && ctx.rules.repair.bump_needs_mapping;
             rejects.then_some(ErrorCode::ProducerFenced)
         }
         (InitGuard::NothingDecided, Some(m)) => {
@@ -410,7 +413,7 @@ fn keeps_outcome(
     metadata.state != TransactionState::Empty
         && metadata.two_phase == request.enable_2pc
         && metadata.client_version == TransactionVersion::Tv1
-        && ctx.rules.repairs().retried_bump_keeps_outcome
+        && ctx.rules.repair.retried_bump_keeps_outcome
 }
 
 /// Whether the expected epoch, if any, is the client's stored epoch.
@@ -423,7 +426,7 @@ fn is_current(request: &InitProducerId, metadata: &TransactionMetadata) -> bool 
 fn settled_row(ctx: &Context<'_>, request: &InitProducerId, metadata: &TransactionMetadata) -> Row {
     let stored = metadata.producer_epoch;
     let rotates = stored.is_exhausted() && ctx.rules.init.init_rotates;
-    let is_repaired = || ctx.rules.repairs().last_bump_can_be_retried;
+    let is_repaired = || ctx.rules.repair.last_bump_can_be_retried;
     match request.expected.map(|e| e.producer_epoch) {
         None if rotates => Row::Rotate(None),
         None => Row::Bump(None),

@@ -11,7 +11,7 @@ use crate::protocol::types::{CoordinatorEpoch, TransactionalId};
 
 impl Coordinator {
     /// Becomes the leader at `epoch` and starts loading.
-    pub fn elected(&mut self, ctx: &Context<'_>, epoch: CoordinatorEpoch) {
+    pub fn on_election(&mut self, ctx: &Context<'_>, epoch: CoordinatorEpoch) {
         self.role = Role::Loading;
         self.epoch = epoch;
         if ctx.rules.log.load_replaces_cache {
@@ -21,7 +21,7 @@ impl Coordinator {
 
     /// Reads the replicated part of the log; the last record of each transactional ID wins. Prepared transactions
     /// resume, with markers for every partition in the record.
-    pub fn load(&mut self, ctx: &Context<'_>, log: &TransactionLog, out: &mut Out) -> Step {
+    pub fn load_log(&mut self, ctx: &Context<'_>, log: &TransactionLog, out: &mut Out) -> Step {
         if self.role != Role::Loading || self.epoch != log.epoch {
             return Step::NotEnabled;
         }
@@ -51,7 +51,7 @@ impl Coordinator {
     }
 
     /// Resigns as leader. Requests waiting for an append fail with NOT_COORDINATOR.
-    pub fn resign(&mut self, ctx: &Context<'_>, out: &mut Out) {
+    pub fn on_resignation(&mut self, ctx: &Context<'_>, out: &mut Out) {
         self.role = Role::Follower;
         out.coordinator_epoch = self.epoch;
         for i in 0..self.slots.len() {

@@ -68,7 +68,7 @@ impl Coordinator {
     }
 
     /// Requeues a marker whose request or response was lost in a disconnect.
-    pub fn marker_lost(&mut self, ctx: &Context<'_>, marker: &WriteTxnMarkers) {
+    pub fn on_marker_lost(&mut self, ctx: &Context<'_>, marker: &WriteTxnMarkers) {
         if marker.coordinator_epoch != self.epoch || !ctx.rules.markers.resend_lost {
             return;
         }
@@ -89,7 +89,7 @@ impl Coordinator {
 
     /// Handles a partition with no leader in the metadata. Kafka 4.4.0 drops the marker, as it does for a deleted
     /// topic; under a rule that distinguishes the two cases, the marker is resent.
-    pub fn no_leader(
+    pub fn on_no_leader(
         &mut self,
         ctx: &Context<'_>,
         marker: &WriteTxnMarkers,
@@ -108,11 +108,11 @@ impl Coordinator {
             partition: marker.partition,
             error,
         };
-        self.marker_answered(ctx, &response, true, out)
+        self.on_marker_response(ctx, &response, true, out)
     }
 
     /// Handles a WriteTxnMarkers response. `test` is false only to inject the bug of KAFKA-9777.
-    pub fn marker_answered(
+    pub fn on_marker_response(
         &mut self,
         ctx: &Context<'_>,
         response: &MarkerAnswer,

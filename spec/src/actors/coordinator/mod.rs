@@ -3,14 +3,19 @@
 //! A step is pure: it takes a message or a tick, updates the coordinator and outputs the messages to send. Each request
 //! has its own file, with its documentation, ordered guards, decision table and effect.
 
+pub(crate) mod actor;
 mod add_partitions_to_txn;
 mod append;
+pub(crate) mod broker;
 mod end_txn;
+mod errors;
+mod exceptions;
 mod expiry;
 mod init_producer_id;
 mod load;
 mod markers;
 mod precedence;
+mod threads;
 mod timeout;
 
 pub use crate::actors::transaction_log::TransactionLog;
@@ -22,7 +27,7 @@ pub use crate::protocol::transaction_metadata::{Prepared, TransactionMetadata, T
 pub(crate) use load::reject_then;
 
 use crate::actors::producer::{ErrorClass, classify};
-use crate::actors::{Context, Out, RequestContext, Step};
+use crate::actors::{Context, Out, Step};
 use crate::protocol::clone_in_place::clone_in_place;
 use crate::protocol::coverage::{Cell, CellRequest, CellState};
 use crate::protocol::error_code::ErrorCode;
@@ -198,12 +203,7 @@ impl Coordinator {
     }
 
     /// Handles a message addressed to the coordinator role.
-    pub(crate) fn receive(
-        &mut self,
-        ctx: &RequestContext<'_>,
-        message: &Message,
-        out: &mut Out,
-    ) -> Step {
+    pub fn receive(&mut self, ctx: &Context<'_>, message: &Message, out: &mut Out) -> Step {
         out.coordinator_epoch = self.epoch;
         match message {
             Message::InitProducerId(m) if init_producer_id::is_before_lookup(ctx, m) => {
@@ -224,8 +224,8 @@ impl Coordinator {
             Message::EndTxn(m) => {
                 self.serving(ctx, message, out, |c, out| c.handle_end_txn(ctx, m, out))
             }
-            Message::WriteTxnMarkersAnswer(m) => self.marker_answered(ctx, m, true, out),
-            Message::AppendTxnRecordAnswer(m) => self.append_finished(ctx, m, out),
+            Message::WriteTxnMarkersAnswer(m) => self.on_marker_response(ctx, m, true, out),
+            Message::AppendTxnRecordAnswer(m) => self.on_append_response(ctx, m, out),
             Message::Produce(_)
             | Message::TxnOffsetCommit(_)
             | Message::OffsetFetch(_)

@@ -6,11 +6,15 @@
 use super::{Coordinator, Role, Then, TransactionMetadata, TransactionState};
 use crate::actors::{Context, Out, Step};
 use crate::protocol::types::TransactionalId;
-use crate::rules::Rules;
+use crate::rules::ProtocolRules;
 
 impl Coordinator {
     /// The open transaction of `id` that a timeout would end, if there is one.
-    pub fn may_time_out(&self, rules: &Rules, id: TransactionalId) -> Option<&TransactionMetadata> {
+    pub fn can_time_out(
+        &self,
+        rules: &ProtocolRules,
+        id: TransactionalId,
+    ) -> Option<&TransactionMetadata> {
         let slot = &self.slots[usize::from(id.0)];
         let metadata = slot.metadata.as_ref()?;
         let skipped = metadata.two_phase && rules.log.timer_skips_2pc;
@@ -21,7 +25,7 @@ impl Coordinator {
     }
 
     /// Times out the open transaction of `id`.
-    pub fn timeout(&mut self, ctx: &Context<'_>, id: TransactionalId, out: &mut Out) -> Step {
+    pub fn time_out(&mut self, ctx: &Context<'_>, id: TransactionalId, out: &mut Out) -> Step {
         if self.find_overdue(ctx.rules, id).is_none() {
             return Step::NotEnabled;
         }
@@ -32,10 +36,10 @@ impl Coordinator {
     /// The first half of a timeout, which takes no lock. S7 excuses errors only for the transaction that it finds.
     pub(crate) fn find_overdue(
         &mut self,
-        rules: &Rules,
+        rules: &ProtocolRules,
         id: TransactionalId,
     ) -> Option<TransactionMetadata> {
-        let overdue = *self.may_time_out(rules, id)?;
+        let overdue = *self.can_time_out(rules, id)?;
         if !self.ghost_timed_out.contains(&overdue.ghost) {
             self.ghost_timed_out.push(overdue.ghost);
             self.ghost_timed_out.sort_unstable();

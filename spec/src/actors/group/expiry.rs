@@ -5,11 +5,11 @@
 use super::Group;
 use crate::actors::Step;
 use crate::protocol::types::Payload;
-use crate::rules::GroupRules;
+use crate::rules::groups::GroupRules;
 
 impl Group {
     /// Whether any offsets may expire, which requires that no transactional offset is pending (KAFKA-19163).
-    pub fn may_expire_offsets(&self, rules: &GroupRules) -> bool {
+    pub fn can_expire_offsets(&self, rules: &GroupRules) -> bool {
         if self.staged.is_empty() {
             self.committed != Payload(0)
         } else {
@@ -18,8 +18,8 @@ impl Group {
     }
 
     /// The group's offsets expire.
-    pub fn expire_offsets(&mut self, rules: &GroupRules) -> Step {
-        if !self.may_expire_offsets(rules) {
+    pub fn remove_expired_offsets(&mut self, rules: &GroupRules) -> Step {
+        if !self.can_expire_offsets(rules) {
             return Step::NotEnabled;
         }
         self.committed = Payload(0);

@@ -9,7 +9,7 @@ use crate::actors::partition::{Partition, Record, RecordKind, marker_response};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{Message, WriteTxnMarkers};
 use crate::protocol::types::*;
-use crate::rules::GroupRules;
+use crate::rules::groups::GroupRules;
 
 impl Group {
     /// Drops all in-memory state and fails unacknowledged markers, so that they are resent.
@@ -36,7 +36,7 @@ impl Group {
     }
 
     /// Replays the offsets partition: transactional offset commits and their markers.
-    pub fn load(&mut self, rules: &GroupRules, partition: &Partition) {
+    pub fn load_offsets(&mut self, rules: &GroupRules, partition: &Partition) {
         self.ghost_published.clear();
         for record in &partition.log {
             self.replay(rules, record);

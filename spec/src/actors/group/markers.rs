@@ -9,11 +9,11 @@ use crate::actors::{Context, Out, Step};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::WriteTxnMarkers;
 use crate::protocol::types::*;
-use crate::rules::GroupRules;
+use crate::rules::groups::GroupRules;
 
 impl Group {
     /// Handles WriteTxnMarkers: the marker is appended; applying it is a step of its own.
-    pub fn write_txn_markers(
+    pub fn handle_write_txn_markers(
         &mut self,
         partition: &mut Partition,
         ctx: &Context<'_>,
@@ -23,7 +23,7 @@ impl Group {
         if partition.recovering {
             return Step::NotEnabled;
         }
-        match partition.write_marker(ctx, request, out) {
+        match partition.append_marker(ctx, request, out) {
             Err(error) => out.send(marker_response(request, error)),
             Ok(_) => {
                 let ignored = self.state == GroupState::PreparingRebalance
@@ -53,6 +53,23 @@ impl Group {
         if ctx.rules.group.ack_after_apply && self.has_later_marker() {
             let own = self.offset_before_marker(&ctx.rules.group, partition);
             decided = own.into_iter().filter(|it| decided.contains(it)).collect();
+        }
+        self.complete(&decided, ctx, out)
+    }
+
+    /// Applies the oldest queued marker. Without the log, only its epoch can tell a duplicate marker from the next
+    /// transaction's, so under TV1 the result may differ from that of [`Self::apply_marker`].
+    #[doc(hidden)]
+    pub fn apply_marker_by_epoch(&mut self, ctx: &Context<'_>, out: &mut Out) -> Step {
+        let mut decided = self.decided_offsets();
+        if let Some(marker) = self.unapplied.first().map(|it| it.identity) {
+            let mut queued = self.unapplied.iter().map(|it| it.identity);
+            let is_superseded = queued.any(|it| {
+                it.producer_id == marker.producer_id && it.producer_epoch > marker.producer_epoch
+            });
+            if is_superseded && ctx.rules.group.ack_after_apply {
+                decided.retain(|it| it.identity.producer_epoch < marker.producer_epoch);
+            }
         }
         self.complete(&decided, ctx, out)
     }

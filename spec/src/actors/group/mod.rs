@@ -1,6 +1,8 @@
 //! The group coordinator: generations, and the pending and committed offsets that the offsets partition stores.
 
+pub(crate) mod actor;
 mod expiry;
+pub(crate) mod fail_over;
 mod generation;
 mod load;
 mod markers;
@@ -14,7 +16,7 @@ pub use membership::MemberSet;
 use crate::protocol::clone_in_place::clone_in_place;
 use crate::protocol::message::WriteTxnMarkers;
 use crate::protocol::types::*;
-use crate::rules::GroupRules;
+use crate::rules::groups::GroupRules;
 use serde::{Deserialize, Serialize};
 
 /// Whether the group serves its members.

@@ -11,7 +11,7 @@ use crate::protocol::message::{Correlation, Message};
 
 impl Group {
     /// Handles OffsetFetch of a member. A producer that does not own the input waits.
-    pub fn offset_fetch(
+    pub fn handle_offset_fetch(
         &mut self,
         partition: &Partition,
         ctx: &Context<'_>,

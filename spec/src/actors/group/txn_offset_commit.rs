@@ -5,7 +5,7 @@
 
 use super::{Group, GroupState, Staged};
 use crate::actors::partition::{ParkedRequest, Partition, Record, RecordKind, passed_error};
-use crate::actors::{Context, Out, RequestContext, Step};
+use crate::actors::{Context, Out, Step};
 use crate::protocol::coverage::{Cell, CellRequest, CellState};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::guard::StagingGuard;
@@ -14,17 +14,17 @@ use crate::protocol::types::*;
 
 impl Group {
     /// Handles TxnOffsetCommit.
-    pub(crate) fn handle_txn_offset_commit(
+    pub fn handle_txn_offset_commit(
         &mut self,
         partition: &mut Partition,
-        ctx: &RequestContext<'_>,
+        ctx: &Context<'_>,
         request: &TxnOffsetCommit,
         out: &mut Out,
     ) -> Step {
         if partition.recovering {
             return Step::NotEnabled;
         }
-        let (rules, guards) = (&ctx.rules.group, &ctx.guards.txn_offset_commit);
+        let (rules, guards) = (&ctx.rules.group, &ctx.rules.precedence.staging);
         if !rules.staging_atomic
             && let Some(error) = self.staging_rejection(guards, partition, ctx, (request, true))
         {
@@ -46,10 +46,10 @@ impl Group {
     }
 
     /// Resumes a TxnOffsetCommit after its verification.
-    pub(crate) fn txn_offset_commit_verified(
+    pub fn txn_offset_commit_verified(
         &mut self,
         partition: &mut Partition,
-        ctx: &RequestContext<'_>,
+        ctx: &Context<'_>,
         (request, guard_stands): (&TxnOffsetCommit, bool),
         error: ErrorCode,
         out: &mut Out,
@@ -64,12 +64,12 @@ impl Group {
     fn stage(
         &mut self,
         partition: &mut Partition,
-        ctx: &RequestContext<'_>,
+        ctx: &Context<'_>,
         request: &TxnOffsetCommit,
         guard_stands: bool,
         out: &mut Out,
     ) -> Step {
-        let (rules, guards) = (&ctx.rules.group, &ctx.guards.txn_offset_commit);
+        let (rules, guards) = (&ctx.rules.group, &ctx.rules.precedence.staging);
         if rules.staging_atomic
             && let Some(error) =
                 self.staging_rejection(guards, partition, ctx, (request, guard_stands))

@@ -4,11 +4,11 @@ use super::{Partition, Record, RecordKind, Waiting};
 use crate::actors::Out;
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
-use crate::rules::Rules;
+use crate::rules::ProtocolRules;
 
 impl Partition {
     /// Appends a record and updates the producer state.
-    pub(crate) fn append(&mut self, rules: &Rules, record: Record) -> Offset {
+    pub(crate) fn append(&mut self, rules: &ProtocolRules, record: Record) -> Offset {
         let offset = self.log_end;
         let record = Record { offset, ..record };
         self.log_end = Offset(offset.0 + 1);
@@ -29,7 +29,7 @@ impl Partition {
     /// Sends a response once `offset` is replicated.
     pub(crate) fn respond_when_replicated(
         &mut self,
-        rules: &Rules,
+        rules: &ProtocolRules,
         offset: Offset,
         response: Message,
         out: &mut Out,

@@ -5,11 +5,11 @@
 
 use super::{Partition, Record, RecordKind};
 use crate::actors::Step;
-use crate::rules::StorageRules;
+use crate::rules::groups::StorageRules;
 
 impl Partition {
     /// One step of the cleaner on the oldest aborted transaction.
-    pub fn compact(&mut self, rules: &StorageRules) -> Step {
+    pub fn run_cleaner(&mut self, rules: &StorageRules) -> Step {
         let Some(aborted) = self.aborted.first().copied() else {
             return Step::NotEnabled;
         };

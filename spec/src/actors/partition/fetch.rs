@@ -5,7 +5,7 @@
 
 use super::{AbortedTxn, Partition, Record, RecordKind};
 use crate::protocol::types::*;
-use crate::rules::FetchRules;
+use crate::rules::groups::FetchRules;
 use serde::{Deserialize, Serialize};
 
 /// The upper bound of a fetch, and whether no transaction was open when it was computed.
@@ -19,7 +19,7 @@ pub struct Bound {
 
 impl Partition {
     /// Computes the upper bound of a fetch; `None` while the leader is not serving.
-    pub fn fetch_bound(&self, rules: &FetchRules, level: IsolationLevel) -> Option<Bound> {
+    pub fn upper_bound(&self, rules: &FetchRules, level: IsolationLevel) -> Option<Bound> {
         if self.deleted || (self.recovering && rules.serve_after_recovery) {
             return None;
         }

@@ -2,6 +2,7 @@
 //! index. The offsets partition is one of them, with a [`crate::actors::group::Group`] beside it.
 
 mod aborted_index;
+pub(crate) mod actor;
 mod append;
 mod compaction;
 mod expiry;
@@ -162,7 +163,7 @@ impl Partition {
     /// Puts a record into the log of a seeded start.
     pub(crate) fn seed_record(
         &mut self,
-        rules: &crate::rules::Rules,
+        rules: &crate::rules::ProtocolRules,
         identity: Identity,
         sequence: Sequence,
         transactional: bool,
@@ -187,7 +188,7 @@ impl Partition {
 
     /// KIP-664: an operator writes an abort marker for the first open transaction at the producer's current epoch,
     /// bypassing the coordinator.
-    pub fn operator_marker(&mut self, ctx: &Context<'_>) -> Step {
+    pub fn write_operator_marker(&mut self, ctx: &Context<'_>) -> Step {
         let open = self.producers.iter().find(|e| e.open.is_some());
         let Some((identity, first, coordinator_epoch)) = open.and_then(|e| {
             let identity = Identity::new(e.producer_id, e.epoch);

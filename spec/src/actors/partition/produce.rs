@@ -5,7 +5,7 @@
 //! The append checks run in Kafka's order: duplicate, epoch (KAFKA-19690), verification, sequence, transactional flag.
 
 use super::{Parked, ParkedRequest, Partition, Record, RecordKind};
-use crate::actors::{Context, Out, RequestContext, Step};
+use crate::actors::{Context, Out, Step};
 use crate::protocol::coverage::{Cell, CellRequest, CellState};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::guard::ProduceGuard;
@@ -14,12 +14,7 @@ use crate::protocol::types::*;
 
 impl Partition {
     /// Handles Produce. The first batch of a transaction is verified with the coordinator.
-    pub(crate) fn handle_produce(
-        &mut self,
-        ctx: &RequestContext<'_>,
-        request: &Produce,
-        out: &mut Out,
-    ) -> Step {
+    pub fn handle_produce(&mut self, ctx: &Context<'_>, request: &Produce, out: &mut Out) -> Step {
         if self.recovering {
             return Step::NotEnabled;
         }
@@ -62,13 +57,13 @@ impl Partition {
         transactional
             && on
             && ctx.rules.produce.ask_coordinator
-            && !self.has_open(ctx.rules, identity)
+            && !self.has_open_transaction(ctx.rules, identity)
     }
 
     /// Resumes a Produce request after its verification.
     pub(crate) fn produce_verified(
         &mut self,
-        ctx: &RequestContext<'_>,
+        ctx: &Context<'_>,
         parked: &Parked,
         request: &Produce,
         error: ErrorCode,
@@ -82,12 +77,13 @@ impl Partition {
 
     fn append_batch(
         &mut self,
-        ctx: &RequestContext<'_>,
+        ctx: &Context<'_>,
         request: &Produce,
         guard_stands: bool,
         out: &mut Out,
     ) -> Step {
-        let error = self.append_rejection(&ctx.guards.produce, ctx, (request, guard_stands));
+        let error =
+            self.append_rejection(&ctx.rules.precedence.produce, ctx, (request, guard_stands));
         if error == Some(ErrorCode::None)
             && let Some(offset) = self.duplicate(request.identity, request.sequence)
         {
@@ -163,7 +159,7 @@ impl Partition {
         // SOURCE: `UnifiedLog.batchMissingRequiredVerification`.
         let compares = ctx.rules.verification && ctx.rules.produce.compare_guard;
         let is_waived =
-            || version == TransactionVersion::Tv2 && ctx.rules.repairs().guard_only_for_tv1;
+            || version == TransactionVersion::Tv2 && ctx.rules.repair.guard_only_for_tv1;
         (verifying && compares && !guard_stands && !is_waived())
             .then_some(ErrorCode::InvalidTxnState)
     }
@@ -182,7 +178,7 @@ impl Partition {
         });
         let known = self.producer(request.identity.producer_id);
         let verifying_lower =
-            verifying_lower && !(known.is_some() && ctx.rules.repairs().sequence_follows_state);
+            verifying_lower && !(known.is_some() && ctx.rules.repair.sequence_follows_state);
         let remembers_nothing = known.is_none_or(|entry| entry.batches.is_empty());
         let starts_at_0 =
             remembers_nothing && self.is_verifying_under_tv2(request.identity.producer_id);
@@ -192,7 +188,7 @@ impl Partition {
         }
         if self.log_end == Offset(0)
             && request.sequence != Sequence::FIRST
-            && ctx.rules.repairs().empty_log_starts_at_0
+            && ctx.rules.later.empty_log_starts_at_0
         {
             return gap;
         }

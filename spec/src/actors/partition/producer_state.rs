@@ -6,7 +6,7 @@
 use super::{Partition, Record, RecordKind};
 use crate::protocol::clone_in_place::clone_in_place;
 use crate::protocol::types::*;
-use crate::rules::{OpenRule, Rules};
+use crate::rules::{OpenRule, ProtocolRules};
 use serde::{Deserialize, Serialize};
 
 /// A cached batch, for duplicate detection.
@@ -70,7 +70,7 @@ impl Partition {
     }
 
     /// Whether `identity` has an open transaction here.
-    pub fn has_open(&self, rules: &Rules, identity: Identity) -> bool {
+    pub fn has_open_transaction(&self, rules: &ProtocolRules, identity: Identity) -> bool {
         self.producer(identity.producer_id).is_some_and(|e| {
             e.open.is_some()
                 && match rules.produce.open_rule {
@@ -81,7 +81,7 @@ impl Partition {
     }
 
     /// Applies a log record to the producer state, at append and again during recovery.
-    pub(crate) fn remember(&mut self, rules: &Rules, record: &Record) {
+    pub(crate) fn remember(&mut self, rules: &ProtocolRules, record: &Record) {
         let window = usize::from(rules.produce.window);
         let entry = self.producer_mut(record.identity.producer_id, record.identity.producer_epoch);
         if entry.epoch != record.identity.producer_epoch {

@@ -9,7 +9,7 @@ use crate::protocol::clone_in_place::clone_in_place;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
-use crate::rules::Rules;
+use crate::rules::ProtocolRules;
 use serde::{Deserialize, Serialize};
 
 /// The producer state as of an offset.
@@ -29,12 +29,12 @@ clone_in_place!(Snapshot {
 
 impl Partition {
     /// Writes a snapshot of the producer state.
-    pub fn take_snapshot(&mut self, rules: &Rules) -> Step {
+    pub fn write_snapshot(&mut self, rules: &ProtocolRules) -> Step {
         if self.recovering || self.log_end == Offset(0) {
             return Step::NotEnabled;
         }
         let mut producers = self.producers.clone();
-        if !rules.repairs().snapshot_keeps_batches {
+        if !rules.repair.snapshot_keeps_batches {
             for entry in &mut producers {
                 let older = entry.batches.len().saturating_sub(1);
                 entry.batches.drain(..older);
@@ -128,24 +128,25 @@ impl Partition {
     }
 
     /// Rebuilds the producer state: the snapshot, then the log from its offset on.
-    pub fn recover(&mut self, rules: &Rules) -> Step {
+    pub fn recover_state(&mut self, rules: &ProtocolRules) -> Step {
         if !self.recovering {
             return Step::NotEnabled;
         }
         self.recovering = false;
-        let from = match &self.snapshot {
-            Some(snapshot) => {
-                self.producers = snapshot.producers.clone();
-                snapshot.offset
-            }
-            None => Offset(0),
-        };
+        let mut from = Offset(0);
+        if let Some(snapshot) = &self.snapshot
+            && (snapshot.offset <= self.high_watermark
+                || !rules.repair.recovery_ignores_unreplicated_snapshot)
+        {
+            self.producers = snapshot.producers.clone();
+            from = snapshot.offset;
+        }
         self.rebuild(rules, from);
         Step::Handled
     }
 
-    fn rebuild(&mut self, rules: &Rules, from: Offset) {
-        let index = Self::replayed(rules, self);
+    fn rebuild(&mut self, rules: &ProtocolRules, from: Offset) {
+        let index = Self::from_log(rules, self);
         let (records, aborted) = (self.log.clone(), index.aborted);
         for record in records.iter().filter(|r| r.offset >= from) {
             self.remember(rules, record);
@@ -156,7 +157,7 @@ impl Partition {
 
     /// Rebuilds a partition from its whole log, without a snapshot. Recovery takes the aborted index from here, because
     /// that index is a separate file and survives a restart.
-    pub fn replayed(rules: &Rules, partition: &Partition) -> Partition {
+    pub fn from_log(rules: &ProtocolRules, partition: &Partition) -> Partition {
         let mut fresh = Partition::new(partition.index, partition.pace);
         fresh.high_watermark = partition.high_watermark;
         for record in &partition.log {

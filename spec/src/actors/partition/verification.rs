@@ -7,7 +7,7 @@
 use super::{Partition, Record, RecordKind};
 use crate::protocol::message::{Produce, TxnOffsetCommit, VerifyPartition};
 use crate::protocol::types::*;
-use crate::rules::Rules;
+use crate::rules::ProtocolRules;
 use serde::{Deserialize, Serialize};
 
 /// A request that needs verification.
@@ -64,7 +64,7 @@ impl Partition {
     /// Holds a request for verification and returns the verification request to send.
     pub(crate) fn park(
         &mut self,
-        rules: &Rules,
+        rules: &ProtocolRules,
         request: ParkedRequest,
         transactional_id: TransactionalId,
         version: TransactionVersion,
@@ -98,7 +98,7 @@ impl Partition {
 
     /// Clears a producer's guards when its data or marker is appended. A TV2 marker keeps a guard at its own epoch,
     /// which belongs to the next transaction.
-    pub(super) fn wipe_guards(&mut self, rules: &Rules, record: &Record) {
+    pub(super) fn wipe_guards(&mut self, rules: &ProtocolRules, record: &Record) {
         let id = record.identity.producer_id;
         let is_next = self.verification.iter().any(|v| {
             v.producer_id == id
@@ -119,7 +119,7 @@ impl Partition {
 
     fn note_verification(
         &mut self,
-        rules: &Rules,
+        rules: &ProtocolRules,
         identity: Identity,
         sequence: Sequence,
         version: TransactionVersion,
@@ -135,7 +135,7 @@ impl Partition {
             Some(entry) if entry.epoch < identity.producer_epoch => {
                 entry.epoch = identity.producer_epoch;
                 entry.lowest_sequence = sequence;
-                if rules.repairs().entry_version_follows_epoch {
+                if rules.repair.entry_version_follows_epoch {
                     entry.version = version;
                 }
             }

@@ -13,7 +13,7 @@ use crate::protocol::types::*;
 
 impl Partition {
     /// Handles WriteTxnMarkers: appends the marker and returns its offset, or returns the error.
-    pub fn write_marker(
+    pub fn append_marker(
         &mut self,
         ctx: &Context<'_>,
         request: &WriteTxnMarkers,
@@ -47,7 +47,7 @@ impl Partition {
     }
 
     /// A marker on a data partition: append, then acknowledge once replicated.
-    pub fn write_txn_markers(
+    pub fn handle_write_txn_markers(
         &mut self,
         ctx: &Context<'_>,
         request: &WriteTxnMarkers,
@@ -56,7 +56,7 @@ impl Partition {
         if self.recovering {
             return Step::NotEnabled;
         }
-        match self.write_marker(ctx, request, out) {
+        match self.append_marker(ctx, request, out) {
             Ok(offset) => {
                 let response = marker_response(request, ErrorCode::None);
                 self.respond_when_replicated(ctx.rules, offset, response, out);

@@ -2,14 +2,14 @@
 //!
 //! SOURCE: KIP-98; KAFKA-5449 (EndTxn after every acknowledgement); KIP-939 (prepare, take-over).
 
-use super::{ClientContext, InFlight, Outcome, Phase, Producer};
+use super::{InFlight, Outcome, Phase, Producer, ProducerContext};
 use crate::actors::{Out, Step};
 use crate::protocol::message::{Message, RequestKind};
 use crate::protocol::types::*;
 
 impl Producer {
     /// Whether the application may end its transaction now.
-    pub fn may_end(&self, ctx: &ClientContext<'_>) -> bool {
+    pub fn can_end(&self, ctx: &ProducerContext<'_>) -> bool {
         let rules = &ctx.rules.client;
         let acked = self.in_flight.is_empty() || !rules.end_waits_for_acks;
         let sent = acked && self.request.is_none() && self.current_item(ctx).is_none();
@@ -18,13 +18,13 @@ impl Producer {
             && ctx.workload.transactional_id.is_some()
             && (self.ends_unregistered(ctx)
                 || (sent && !ctx.workload.two_phase)
-                || !self.unwritten(ctx).is_empty())
+                || !self.unwritten_batches(ctx).is_empty())
     }
 
     /// Whether the application may abort without waiting for its batches.
-    pub(crate) fn may_abort_in_flight(&self, ctx: &ClientContext<'_>) -> bool {
+    pub(crate) fn may_abort_in_flight(&self, ctx: &ProducerContext<'_>) -> bool {
         !self.in_flight.is_empty()
-            && ctx.rules.repairs().abort_in_flight
+            && ctx.rules.allow.abort_in_flight
             && self.phase == Phase::InTransaction
             && self.request.is_none()
             && !self.has_aborted()
@@ -32,13 +32,13 @@ impl Producer {
     }
 
     /// The application ends the transaction.
-    pub fn end(
+    pub fn end_transaction(
         &mut self,
-        ctx: &ClientContext<'_>,
+        ctx: &ProducerContext<'_>,
         result: TransactionResult,
         out: &mut Out,
     ) -> Step {
-        if !self.may_end(ctx) {
+        if !self.can_end(ctx) {
             if result == TransactionResult::Commit || !self.may_abort_in_flight(ctx) {
                 return Step::NotEnabled;
             }
@@ -51,7 +51,7 @@ impl Producer {
             self.end_locally(ctx, result, out);
             return Step::Handled;
         }
-        if self.unwritten(ctx).is_empty() {
+        if self.unwritten_batches(ctx).is_empty() {
             self.in_flight.clear();
         }
         self.send_end(ctx, result, out);
@@ -62,7 +62,7 @@ impl Producer {
     /// kafka-clients 4.4.0: the sender thread checks for remaining batches, the application then sends and ends the
     /// transaction, and EndTxn becomes the next request (docs/results/kafka-violations.md). Under TV2 the first batch adds its
     /// partition.
-    pub fn unwritten(&self, ctx: &ClientContext<'_>) -> Vec<Message> {
+    pub fn unwritten_batches(&self, ctx: &ProducerContext<'_>) -> Vec<Message> {
         let waits = ctx.rules.client.end_waits_for_registration;
         if waits
             || self.resent
@@ -83,7 +83,7 @@ impl Producer {
     }
 
     /// An EndTxn that overtook its batches got a retriable error. The sender has seen them by now, so the race cannot recur.
-    pub(super) fn write_first(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+    pub(super) fn write_first(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) {
         if self.phase == Phase::Ending(TransactionResult::Abort) {
             // `RecordAccumulator.abortUndrainedBatches`.
             self.in_flight.clear();
@@ -100,7 +100,12 @@ impl Producer {
 
     /// Sends the batches that an abort has overtaken. The sender assigns the epoch only now, so they join the next transaction. The
     /// model's application begins that once they are acknowledged.
-    fn write_after_abort(&mut self, ctx: &ClientContext<'_>, batches: &[InFlight], out: &mut Out) {
+    fn write_after_abort(
+        &mut self,
+        ctx: &ProducerContext<'_>,
+        batches: &[InFlight],
+        out: &mut Out,
+    ) {
         self.phase = Phase::InTransaction;
         for batch in batches {
             self.send_record(ctx, batch.partition, out);
@@ -115,21 +120,21 @@ impl Producer {
     }
 
     /// SeaTunnel's bug: it reads the transaction as not started before AddPartitionsToTxn returns.
-    fn ends_unregistered(&self, ctx: &ClientContext<'_>) -> bool {
+    fn ends_unregistered(&self, ctx: &ProducerContext<'_>) -> bool {
         let registering = self.request == Some(RequestKind::AddPartitionsToTxn);
         registering && !ctx.rules.client.end_waits_for_registration && self.registered.is_empty()
     }
 
     /// KIP-939: whether everything is flushed, so that the application may prepare.
-    pub fn may_prepare(&self, ctx: &ClientContext<'_>) -> bool {
+    pub fn can_prepare(&self, ctx: &ProducerContext<'_>) -> bool {
         let flushed =
             self.in_flight.is_empty() && self.request.is_none() && self.current_item(ctx).is_none();
         self.phase == Phase::InTransaction && ctx.workload.two_phase && flushed
     }
 
     /// KIP-939: everything is flushed; the manager may record it and decide.
-    pub fn prepare(&mut self, ctx: &ClientContext<'_>) -> Step {
-        if !self.may_prepare(ctx) {
+    pub fn prepare_transaction(&mut self, ctx: &ProducerContext<'_>) -> Step {
+        if !self.can_prepare(ctx) {
             return Step::NotEnabled;
         }
         self.phase = Phase::Prepared;
@@ -137,7 +142,7 @@ impl Producer {
     }
 
     /// KIP-939: delivers the manager's decision to the instance that prepared.
-    pub fn decided(&mut self, ctx: &ClientContext<'_>, out: &mut Out) -> Step {
+    pub fn complete_transaction(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) -> Step {
         let Some((_, Some(result))) = ctx.prepared else {
             return Step::NotEnabled;
         };
@@ -150,7 +155,12 @@ impl Producer {
 
     /// KIP-939: a new instance ends its predecessor's transaction. It applies the manager's decision if this is the
     /// prepared transaction, and aborts otherwise.
-    pub(super) fn take_over(&mut self, ctx: &ClientContext<'_>, ongoing: Identity, out: &mut Out) {
+    pub(super) fn take_over(
+        &mut self,
+        ctx: &ProducerContext<'_>,
+        ongoing: Identity,
+        out: &mut Out,
+    ) {
         let result = match ctx.prepared {
             Some((prepared, Some(result))) if prepared == ongoing => result,
             Some(_) | None => TransactionResult::Abort,
@@ -161,7 +171,7 @@ impl Producer {
         self.emit_request(ctx, out);
     }
 
-    pub(super) fn end_ghost(&self, ctx: &ClientContext<'_>) -> Ghost {
+    pub(super) fn end_ghost(&self, ctx: &ProducerContext<'_>) -> Ghost {
         match (self.takeover, ctx.workload.takes_over) {
             (Outcome::CommitAsked | Outcome::AbortAsked, Some(earlier)) => {
                 Ghost::of(earlier, 0, ctx.ghost_key)
@@ -177,7 +187,7 @@ impl Producer {
     }
 
     /// Aborts after an abortable error or at the application's request, once nothing is in flight.
-    pub(super) fn abort_if_possible(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+    pub(super) fn abort_if_possible(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) {
         let is_idle = self.request.is_none() && self.in_flight.is_empty();
         let must_abort = self.phase == Phase::AbortableError || self.is_draining();
         if !must_abort || !is_idle {
@@ -192,7 +202,7 @@ impl Producer {
     }
 
     /// Reports `result` to the application without the coordinator's confirmation.
-    fn end_locally(&mut self, ctx: &ClientContext<'_>, result: TransactionResult, out: &mut Out) {
+    fn end_locally(&mut self, ctx: &ProducerContext<'_>, result: TransactionResult, out: &mut Out) {
         self.set_outcome(match result {
             TransactionResult::Commit => Outcome::CommitTold,
             TransactionResult::Abort => Outcome::AbortTold,
@@ -201,7 +211,7 @@ impl Producer {
         self.next_txn(ctx, out);
     }
 
-    fn send_end(&mut self, ctx: &ClientContext<'_>, result: TransactionResult, out: &mut Out) {
+    fn send_end(&mut self, ctx: &ProducerContext<'_>, result: TransactionResult, out: &mut Out) {
         // `TransactionManager.nextRequest` drops the EndTxn of an empty transaction.
         if !ctx.workload.writes() {
             return self.end_locally(ctx, result, out);
@@ -216,7 +226,7 @@ impl Producer {
     /// Handles a successful EndTxn response.
     pub(super) fn ended(
         &mut self,
-        ctx: &ClientContext<'_>,
+        ctx: &ProducerContext<'_>,
         identity: Option<Identity>,
         out: &mut Out,
     ) {
@@ -249,7 +259,7 @@ impl Producer {
     /// Handles a non-retriable EndTxn error.
     pub(super) fn on_end_rejected(
         &mut self,
-        ctx: &ClientContext<'_>,
+        ctx: &ProducerContext<'_>,
         definite: bool,
         out: &mut Out,
     ) {
@@ -280,7 +290,7 @@ impl Producer {
         }
     }
 
-    pub(super) fn next_txn(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+    pub(super) fn next_txn(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) {
         self.txn += 1;
         if self.continues(ctx) {
             self.position = Payload(self.position.0 + 1);

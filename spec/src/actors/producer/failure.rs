@@ -2,7 +2,7 @@
 //!
 //! SOURCE: KIP-360; `TransactionManager.handleFailedBatch`.
 
-use super::{ClientContext, InFlight, Phase, Producer};
+use super::{InFlight, Phase, Producer, ProducerContext};
 use crate::actors::{Out, Step};
 use crate::protocol::message::RequestKind;
 use crate::protocol::types::*;
@@ -10,7 +10,7 @@ use crate::protocol::types::*;
 impl Producer {
     /// Expires a batch at its delivery timeout; whether it was written remains unknown.
     /// In a transaction only an abort may follow (KIP-360, KAFKA-9279).
-    pub fn give_up(&mut self, ctx: &ClientContext<'_>, at: usize, out: &mut Out) -> Step {
+    pub fn expire_write(&mut self, ctx: &ProducerContext<'_>, at: usize, out: &mut Out) -> Step {
         if self.is_finished() || self.is_ending() {
             return Step::NotEnabled;
         }
@@ -37,13 +37,13 @@ impl Producer {
     }
 
     /// Kafka's TV1 producer decides on an epoch bump when the application calls abort, so a later failure gets none.
-    pub(super) fn has_missed_bump(&self, ctx: &ClientContext<'_>) -> bool {
+    pub(super) fn has_missed_bump(&self, ctx: &ProducerContext<'_>) -> bool {
         self.is_draining()
             && self.version == TransactionVersion::Tv1
-            && !ctx.rules.repairs().late_failure_bumps
+            && !ctx.rules.repair.late_failure_bumps
     }
 
-    fn expire_during_abort(&mut self, ctx: &ClientContext<'_>, batch: InFlight, out: &mut Out) {
+    fn expire_during_abort(&mut self, ctx: &ProducerContext<'_>, batch: InFlight, out: &mut Out) {
         self.fail_without_bump(ctx, batch, out);
         // For a retried batch, `maybeResolveSequences` demands the bump that nothing has queued. The producer waits for it in
         // INITIALIZING, whatever the response to EndTxn, so the application cannot begin again.
@@ -56,7 +56,7 @@ impl Producer {
     /// `adjustSequencesDueToFailedBatch` frees the sequence numbers of the failed batches, although they may have been written.
     pub(super) fn fail_without_bump(
         &mut self,
-        ctx: &ClientContext<'_>,
+        ctx: &ProducerContext<'_>,
         batch: InFlight,
         out: &mut Out,
     ) {
@@ -68,7 +68,7 @@ impl Producer {
     }
 
     /// The same for TxnOffsetCommit: only an abort may follow.
-    fn give_up_staging(&mut self, ctx: &ClientContext<'_>, out: &mut Out) -> Step {
+    fn give_up_staging(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) -> Step {
         self.ghost_gave_up = true;
         self.request = None;
         self.needs_bump |=
@@ -78,7 +78,7 @@ impl Producer {
     }
 
     /// Enters the abortable error state after a failed send. The other batches in flight expire with it.
-    pub(super) fn fail_transaction(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+    pub(super) fn fail_transaction(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) {
         if ctx.rules.client.error_latch {
             self.in_flight.clear();
         }
@@ -86,7 +86,7 @@ impl Producer {
     }
 
     /// Forbids a commit.
-    pub(super) fn enter_abortable_error(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+    pub(super) fn enter_abortable_error(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) {
         if !ctx.rules.client.error_latch {
             self.proceed(ctx, out);
             return;

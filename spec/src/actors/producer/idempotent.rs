@@ -3,10 +3,10 @@
 //! SOURCE: KIP-360; `TransactionManager.markSequenceUnresolved`, `maybeResolveSequences`, `canRetry` and `handleFailedBatch` of
 //! kafka-clients 4.4.0.
 
-use super::{ClientContext, InFlight, Item, Producer};
+use super::{InFlight, Item, Producer, ProducerContext};
 use crate::actors::Out;
 use crate::protocol::types::*;
-use crate::rules::ClientRules;
+use crate::rules::groups::ClientRules;
 
 /// What precedes the epoch bump after a batch has expired.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -32,7 +32,7 @@ impl Producer {
     /// Continues after the expiry of a batch, whose sequence must not be reused.
     pub(super) fn idempotent_batch_expired(
         &mut self,
-        ctx: &ClientContext<'_>,
+        ctx: &ProducerContext<'_>,
         partition: PartitionIndex,
         out: &mut Out,
     ) {
@@ -49,7 +49,7 @@ impl Producer {
     /// Continues after a non-retriable error. Kafka then renumbers the partition's other batches at once (KAFKA-14034).
     pub(super) fn idempotent_batch_rejected(
         &mut self,
-        ctx: &ClientContext<'_>,
+        ctx: &ProducerContext<'_>,
         partition: PartitionIndex,
         out: &mut Out,
     ) {
@@ -62,7 +62,7 @@ impl Producer {
     /// Continues after an acknowledgement.
     pub(super) fn idempotent_batch_acknowledged(
         &mut self,
-        ctx: &ClientContext<'_>,
+        ctx: &ProducerContext<'_>,
         batch: &InFlight,
         out: &mut Out,
     ) {
@@ -75,12 +75,20 @@ impl Producer {
     }
 
     /// Whether an idempotent producer does not know yet if an expired batch of this partition was written.
-    pub(super) fn is_unresolved(&self, ctx: &ClientContext<'_>, partition: PartitionIndex) -> bool {
+    pub(super) fn is_unresolved(
+        &self,
+        ctx: &ProducerContext<'_>,
+        partition: PartitionIndex,
+    ) -> bool {
         ctx.workload.transactional_id.is_none() && self.registered.contains(partition)
     }
 
     /// Whether this batch directly follows its partition's last expired one, so that a sequence gap proves that one unwritten.
-    pub(super) fn follows_expired_batch(&self, ctx: &ClientContext<'_>, batch: &InFlight) -> bool {
+    pub(super) fn follows_expired_batch(
+        &self,
+        ctx: &ProducerContext<'_>,
+        batch: &InFlight,
+    ) -> bool {
         let is_in_flight = |payload| self.in_flight.iter().any(|it| it.payload == payload);
         let newest_first = self.sent_to(ctx, batch.partition).rev();
         let unexpired = newest_first.take_while(|it| self.is_acked(*it) || is_in_flight(*it));
@@ -88,7 +96,7 @@ impl Producer {
     }
 
     /// Whether a later batch for the same partition has been acknowledged.
-    pub(super) fn is_overtaken(&self, ctx: &ClientContext<'_>, batch: &InFlight) -> bool {
+    pub(super) fn is_overtaken(&self, ctx: &ProducerContext<'_>, batch: &InFlight) -> bool {
         let mut sent = self.sent_to(ctx, batch.partition);
         sent.any(|it| it > batch.payload && self.is_acked(it))
     }
@@ -96,7 +104,7 @@ impl Producer {
     /// Once a partition has no batch in flight, its sequence is resolved: by the last batch's acknowledgement, or else by a bump.
     fn resolve_sequence(
         &mut self,
-        ctx: &ClientContext<'_>,
+        ctx: &ProducerContext<'_>,
         partition: PartitionIndex,
         out: &mut Out,
     ) {
@@ -114,7 +122,7 @@ impl Producer {
     /// The payloads sent to a partition so far, oldest first.
     fn sent_to(
         &self,
-        ctx: &ClientContext<'_>,
+        ctx: &ProducerContext<'_>,
         partition: PartitionIndex,
     ) -> impl DoubleEndedIterator<Item = Payload> {
         let is_to_it = move |at: &u8| ctx.workload.items[usize::from(*at)] == Item::Send(partition);
@@ -128,7 +136,7 @@ impl Producer {
     /// Bumps the epoch, and renumbers and resends the batches in flight: those of `only`, or all.
     pub(super) fn bump_locally(
         &mut self,
-        ctx: &ClientContext<'_>,
+        ctx: &ProducerContext<'_>,
         only: Option<PartitionIndex>,
         out: &mut Out,
     ) {

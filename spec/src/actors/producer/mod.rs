@@ -3,6 +3,7 @@
 //! Pure, like the other actors. The application's script is a [`Workload`]; where it has a choice
 //! (commit or abort, give up, crash), the choice is an action of its own.
 
+pub(crate) mod actor;
 mod end;
 mod errors;
 mod failure;
@@ -19,7 +20,7 @@ pub use workload::{Item, Workload};
 use crate::protocol::clone_in_place::clone_in_place;
 use crate::protocol::message::{Correlation, RequestKind};
 use crate::protocol::types::*;
-use crate::rules::Rules;
+use crate::rules::ProtocolRules;
 use serde::{Deserialize, Serialize};
 
 /// The client's state.
@@ -204,11 +205,12 @@ clone_in_place!(Producer {
     lists: [ghost_former, in_flight],
 });
 
-/// What a client step reads.
+/// What a step of a producer reads.
 #[derive(Clone, Copy, Debug)]
-pub struct ClientContext<'a> {
+#[non_exhaustive]
+pub struct ProducerContext<'a> {
     /// The rules.
-    pub rules: &'a Rules,
+    pub rules: &'a ProtocolRules,
     /// The finalized `transaction.version` now.
     pub version: TransactionVersion,
     /// The script.
@@ -221,6 +223,14 @@ pub struct ClientContext<'a> {
     pub ghost_key: u8,
     /// KIP-939: the external manager's record of the prepared producer ID and epoch, and its decision.
     pub prepared: Option<(Identity, Option<TransactionResult>)>,
+    /// The only kind of request that the scenario lets it resend before a response; `None` for all.
+    pub resend_only: Option<RequestKind>,
+}
+
+impl ProducerContext<'_> {
+    fn may_resend(&self, request: Option<RequestKind>) -> bool {
+        request.is_some() && (self.resend_only.is_none() || self.resend_only == request)
+    }
 }
 
 impl Producer {
@@ -284,7 +294,7 @@ impl Producer {
         }
     }
 
-    fn ghost(&self, ctx: &ClientContext<'_>) -> Ghost {
+    fn ghost(&self, ctx: &ProducerContext<'_>) -> Ghost {
         if ctx.workload.transactional_id.is_none() {
             Ghost::NONE
         } else {

@@ -1,11 +1,11 @@
 //! Reconnection after a broker restart, which drops its connections and everything in flight on them.
 
-use super::{ClientContext, Producer};
+use super::{Producer, ProducerContext};
 use crate::actors::Out;
 
 impl Producer {
     /// Resends every outstanding request over new connections, with batches in their original order.
-    pub fn reconnect(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+    pub fn on_disconnect(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) {
         if !self.is_started() || self.is_finished() {
             return;
         }

@@ -1,7 +1,7 @@
 //! Response handling in the client. A response that matches no outstanding request is dropped, which also models a lost
 //! response.
 
-use super::{ClientContext, ErrorClass, Outcome, Phase, Producer, classify};
+use super::{ErrorClass, Outcome, Phase, Producer, ProducerContext, classify};
 use crate::actors::{Out, Step};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::*;
@@ -51,7 +51,12 @@ impl Producer {
     }
 
     /// Handles a response.
-    pub fn handle(&mut self, ctx: &ClientContext<'_>, message: &Message, out: &mut Out) -> Step {
+    pub fn on_response(
+        &mut self,
+        ctx: &ProducerContext<'_>,
+        message: &Message,
+        out: &mut Out,
+    ) -> Step {
         if !self.awaits(message) {
             return Step::Handled;
         }
@@ -102,7 +107,7 @@ impl Producer {
 
     fn on_coordinator_response(
         &mut self,
-        ctx: &ClientContext<'_>,
+        ctx: &ProducerContext<'_>,
         response: &CoordinatorAnswer,
         out: &mut Out,
     ) {
@@ -121,7 +126,7 @@ impl Producer {
 
     fn initialized(
         &mut self,
-        ctx: &ClientContext<'_>,
+        ctx: &ProducerContext<'_>,
         response: &CoordinatorAnswer,
         out: &mut Out,
     ) {
@@ -129,7 +134,7 @@ impl Producer {
             classify(Some(response.request), response.error),
             response.identity,
         ) {
-            (ErrorClass::Retriable, _) => self.retry_request(ctx, out),
+            (ErrorClass::Retriable, _) => self.repeat_request(ctx, out),
             (ErrorClass::Fine, Some(identity)) => {
                 let bumping = self.phase == Phase::Bumping;
                 self.request = None;
@@ -149,14 +154,14 @@ impl Producer {
 
     fn on_end_response(
         &mut self,
-        ctx: &ClientContext<'_>,
+        ctx: &ProducerContext<'_>,
         response: &CoordinatorAnswer,
         out: &mut Out,
     ) {
         match classify(Some(response.request), response.error) {
             ErrorClass::Fine => self.ended(ctx, response.identity, out),
             ErrorClass::Retriable if !self.in_flight.is_empty() => self.write_first(ctx, out),
-            ErrorClass::Retriable => self.retry_request(ctx, out),
+            ErrorClass::Retriable => self.repeat_request(ctx, out),
             // KIP-890: the application aborts the transaction that it could not commit, and continues.
             ErrorClass::Abortable if self.commits_own_transaction() => {
                 self.request = None;
@@ -174,13 +179,13 @@ impl Producer {
 
     fn on_registration_response(
         &mut self,
-        ctx: &ClientContext<'_>,
+        ctx: &ProducerContext<'_>,
         kind: RequestKind,
         error: ErrorCode,
         out: &mut Out,
     ) {
         match classify(Some(kind), error) {
-            ErrorClass::Retriable => self.retry_request(ctx, out),
+            ErrorClass::Retriable => self.repeat_request(ctx, out),
             ErrorClass::Fine => {
                 self.request = None;
                 self.attempt = 0;
@@ -206,7 +211,7 @@ impl Producer {
         }
     }
 
-    fn registered_now(&mut self, ctx: &ClientContext<'_>, kind: RequestKind) {
+    fn registered_now(&mut self, ctx: &ProducerContext<'_>, kind: RequestKind) {
         match kind {
             RequestKind::AddPartitionsToTxn => {
                 if let Some(super::Item::Send(p)) = self.current_item(ctx) {
@@ -223,7 +228,7 @@ impl Producer {
 
     fn offset_fetched(
         &mut self,
-        ctx: &ClientContext<'_>,
+        ctx: &ProducerContext<'_>,
         error: ErrorCode,
         offset: Payload,
         generation: Generation,
@@ -231,7 +236,7 @@ impl Producer {
     ) {
         match classify(Some(RequestKind::OffsetFetch), error) {
             ErrorClass::Fine => {}
-            ErrorClass::Retriable => return self.retry_request(ctx, out),
+            ErrorClass::Retriable => return self.repeat_request(ctx, out),
             ErrorClass::Abortable | ErrorClass::Fatal => return self.finish(Phase::Fatal),
         }
         self.request = None;
@@ -250,7 +255,7 @@ impl Producer {
 
     fn on_batch_response(
         &mut self,
-        ctx: &ClientContext<'_>,
+        ctx: &ProducerContext<'_>,
         at: usize,
         error: ErrorCode,
         out: &mut Out,
@@ -303,7 +308,7 @@ impl Producer {
     }
 
     /// Fails a send. A transaction must then abort, while an idempotent producer continues with its next record.
-    fn batch_failed(&mut self, ctx: &ClientContext<'_>, at: usize, out: &mut Out) {
+    fn batch_failed(&mut self, ctx: &ProducerContext<'_>, at: usize, out: &mut Out) {
         let batch = self.in_flight.remove(at);
         self.record_rejection();
         if ctx.workload.transactional_id.is_none() {
@@ -321,13 +326,13 @@ impl Producer {
         self.ghost_refused |= 1 << self.txn;
     }
 
-    fn repeat_batch(&mut self, ctx: &ClientContext<'_>, at: usize, out: &mut Out) {
+    fn repeat_batch(&mut self, ctx: &ProducerContext<'_>, at: usize, out: &mut Out) {
         self.in_flight[at].answered = true;
         self.emit_batch(ctx, at, out);
     }
 
     /// Handles a fatal error.
-    fn fatal(&mut self, ctx: &ClientContext<'_>, error: ErrorCode, out: &mut Out) {
+    fn fatal(&mut self, ctx: &ProducerContext<'_>, error: ErrorCode, out: &mut Out) {
         let mapping = error == ErrorCode::InvalidProducerIdMapping;
         if mapping && !ctx.rules.client.mapping_error_is_fatal {
             // The bug of KAFKA-18019: a fenced instance obtains a new producer ID and epoch.
@@ -343,7 +348,7 @@ impl Producer {
     }
 
     /// Resends the request after a retriable error.
-    fn retry_request(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+    fn repeat_request(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) {
         self.resent = true;
         self.emit_request(ctx, out);
     }

@@ -3,14 +3,14 @@
 //! SOURCE: KIP-98 (registration before data), KIP-890 part 2 (none under TV2), KAFKA-18227 (the bump before the first
 //! TV2 transaction).
 
-use super::{ClientContext, InFlight, Item, Outcome, Phase, Producer};
+use super::{InFlight, Item, Outcome, Phase, Producer, ProducerContext};
 use crate::actors::{Out, Step};
 use crate::protocol::message::*;
 use crate::protocol::types::*;
 
 impl Producer {
     /// Starts the instance: InitProducerId without an expected producer ID and epoch.
-    pub fn start(&mut self, ctx: &ClientContext<'_>, out: &mut Out) -> Step {
+    pub fn on_start(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) -> Step {
         if self.phase != Phase::Unstarted {
             return Step::NotEnabled;
         }
@@ -25,13 +25,13 @@ impl Producer {
     }
 
     /// Sends InitProducerId: the first one, or a bump that carries the current producer ID and epoch (KIP-360).
-    pub(super) fn send_init(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+    pub(super) fn send_init(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) {
         self.start_request(ctx, RequestKind::InitProducerId);
         self.emit_request(ctx, out);
     }
 
     /// Notes a new request, to be sent by [`Self::emit_request`].
-    pub(super) fn start_request(&mut self, ctx: &ClientContext<'_>, kind: RequestKind) {
+    pub(super) fn start_request(&mut self, ctx: &ProducerContext<'_>, kind: RequestKind) {
         self.request = Some(kind);
         self.number = self
             .number
@@ -42,7 +42,7 @@ impl Producer {
     }
 
     /// Resends the outstanding request before any response; the first copy may still arrive.
-    pub fn resend_request(&mut self, ctx: &ClientContext<'_>, out: &mut Out) -> Step {
+    pub fn retry_request(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) -> Step {
         if self.request.is_none() || self.is_finished() {
             return Step::NotEnabled;
         }
@@ -56,7 +56,7 @@ impl Producer {
     }
 
     /// Resends an in-flight batch before any response.
-    pub fn resend_batch(&mut self, ctx: &ClientContext<'_>, at: usize, out: &mut Out) -> Step {
+    pub fn retry_batch(&mut self, ctx: &ProducerContext<'_>, at: usize, out: &mut Out) -> Step {
         if at >= self.in_flight.len() || self.is_finished() || self.is_ending() {
             return Step::NotEnabled;
         }
@@ -69,7 +69,7 @@ impl Producer {
     }
 
     /// Sends the outstanding request.
-    pub(super) fn emit_request(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+    pub(super) fn emit_request(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) {
         let correlation = self.correlation(self.number, self.attempt);
         let Some(kind) = self.request else {
             return;
@@ -138,7 +138,7 @@ impl Producer {
         }
     }
 
-    pub(super) fn emit_batch(&self, ctx: &ClientContext<'_>, at: usize, out: &mut Out) {
+    pub(super) fn emit_batch(&self, ctx: &ProducerContext<'_>, at: usize, out: &mut Out) {
         let batch = self.in_flight[at];
         out.send(Message::Produce(Produce {
             correlation: self.correlation(0, batch.attempt),
@@ -156,19 +156,19 @@ impl Producer {
         }));
     }
 
-    pub(super) fn current_item(&self, ctx: &ClientContext<'_>) -> Option<Item> {
+    pub(super) fn current_item(&self, ctx: &ProducerContext<'_>) -> Option<Item> {
         ctx.workload.steps().get(usize::from(self.item)).copied()
     }
 
     /// Whether the current transaction starts at the application's own position rather than at the committed offset.
-    pub(super) fn continues(&self, ctx: &ClientContext<'_>) -> bool {
+    pub(super) fn continues(&self, ctx: &ProducerContext<'_>) -> bool {
         let previous = self.outcome.iter().take(self.txn.into()).next_back();
         ctx.workload.reads_on()
             || (ctx.workload.keeps_position() && previous == Some(&Outcome::CommitTold))
     }
 
     /// Begins the next transaction, or finishes the script. The version is chosen here.
-    pub(super) fn begin(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+    pub(super) fn begin(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) {
         let read = self.continues(ctx) && self.position.0 >= ctx.workload.inputs;
         if self.txn >= ctx.workload.transactions || read {
             self.finish(Phase::Done);
@@ -191,7 +191,7 @@ impl Producer {
     }
 
     /// Runs the script until it must wait for a response.
-    pub(super) fn proceed(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+    pub(super) fn proceed(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) {
         while self.phase == Phase::InTransaction && self.request.is_none() {
             if self.in_flight.len() >= usize::from(ctx.workload.max_in_flight) {
                 return;
@@ -243,7 +243,7 @@ impl Producer {
         batches.any(|it| it.partition == partition && Some(it.identity) != self.identity)
     }
 
-    fn must_register(&self, ctx: &ClientContext<'_>, partition: PartitionIndex) -> bool {
+    fn must_register(&self, ctx: &ProducerContext<'_>, partition: PartitionIndex) -> bool {
         ctx.workload.transactional_id.is_some()
             && self.version == TransactionVersion::Tv1
             && !self.registered.contains(partition)
@@ -251,7 +251,7 @@ impl Producer {
 
     pub(super) fn send_record(
         &mut self,
-        ctx: &ClientContext<'_>,
+        ctx: &ProducerContext<'_>,
         partition: PartitionIndex,
         out: &mut Out,
     ) {
@@ -283,7 +283,7 @@ impl Producer {
         self.emit_batch(ctx, self.in_flight.len() - 1, out);
     }
 
-    fn finish_if_idempotent(&mut self, ctx: &ClientContext<'_>) {
+    fn finish_if_idempotent(&mut self, ctx: &ProducerContext<'_>) {
         if ctx.workload.transactional_id.is_none() && self.in_flight.is_empty() {
             self.finish(Phase::Done);
         }

@@ -3,6 +3,9 @@
 //! The committed part is kept compacted (the last record of each id), which loses nothing: load
 //! reads no more than that. An election truncates what is not replicated.
 
+pub(crate) mod actor;
+pub(crate) mod tail;
+
 use crate::actors::{Out, Step};
 use crate::protocol::clone_in_place::clone_in_place;
 use crate::protocol::error_code::ErrorCode;

@@ -3,7 +3,7 @@
 use crate::actors::Out;
 use crate::protocol::message::Message;
 use crate::protocol::types::ProducerIndex;
-use crate::system::{State, World};
+use crate::system::{Actors, System};
 
 /// The producer that sent a request or receives a response.
 pub(super) fn client_of(message: &Message) -> Option<ProducerIndex> {
@@ -29,12 +29,12 @@ pub(super) fn client_of(message: &Message) -> Option<ProducerIndex> {
 }
 
 /// Drops the responses to a producer, which retries its requests. A request that is still in flight stands for its retry.
-pub(super) fn disconnect(world: &World, state: &mut State, producer: ProducerIndex) {
+pub(super) fn disconnect(world: &System, state: &mut Actors, producer: ProducerIndex) {
     let is_lost = |m: &Message| m.is_answer_to_producer() && client_of(m) == Some(producer);
     state.network.retain(|m| !is_lost(m));
     let mut out = Out::default();
     let context = world.client_context(state, producer);
-    state.producers[usize::from(producer.0)].reconnect(&context, &mut out);
+    state.producers[usize::from(producer.0)].on_disconnect(&context, &mut out);
     out.messages.retain(|m| !state.network.contains(m));
     state.network.extend(out.messages);
     state.network.sort_unstable();

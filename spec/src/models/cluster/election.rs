@@ -8,10 +8,11 @@ use super::state::{Phase, State};
 use crate::actors::Out;
 use crate::actors::partition::{self, Partition};
 use crate::models::journal::{self, Record};
+use crate::protocol::base_action::BaseAction;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{CoordinatorAnswer, Message, RequestKind};
 use crate::protocol::types::{CoordinatorEpoch, ProducerIndex};
-use crate::system as world;
+use crate::system::Actors;
 
 impl Cluster {
     /// Begins a term whose leader has `retained` of the unapplied records.
@@ -51,7 +52,7 @@ impl Cluster {
     fn fail_over(
         &self,
         old: &journal::State,
-        world: &mut world::State,
+        world: &mut Actors,
         election: Election,
         producer: ProducerIndex,
     ) {
@@ -68,7 +69,7 @@ impl Cluster {
             world.network.push(response);
             return;
         }
-        disconnect(&self.leader.world, world, producer);
+        disconnect(&self.leader.system, world, producer);
     }
 
     /// The response that a resigning leader sends in place of a held one.
@@ -117,9 +118,9 @@ impl Cluster {
 
     /// Turns the sender's partition into that of the receiver, whose log was `stale`.
     fn install_snapshot(&self, partition: &mut Partition, mut stale: Vec<partition::Record>) {
-        let rules = &self.rules.journal.protocol;
-        partition.recover(rules);
-        partition.take_snapshot(rules);
+        let rules = &self.leader.system.rules;
+        partition.recover_state(rules);
+        partition.write_snapshot(rules);
         partition.restart(&mut Out::default());
         if !self.rules.snapshot_replaces_logs {
             let last = stale.last().map(|record| record.offset);
@@ -129,8 +130,8 @@ impl Cluster {
     }
 
     /// Delivers a request to the deposed leader. If its response needs a quorum, the client times out and retries.
-    pub(super) fn deliver_to_deposed(&self, state: &mut State, step: world::Action) -> Option<()> {
-        let world::Action::Deliver { message, .. } = step else {
+    pub(super) fn deliver_to_deposed(&self, state: &mut State, step: BaseAction) -> Option<()> {
+        let BaseAction::Deliver { message, .. } = step else {
             return None;
         };
         let (mut before, world) = (*state.deposed.take()?, &mut state.leader.world);
@@ -164,7 +165,7 @@ impl Cluster {
                 world.network.push(*response);
                 world.network.sort_unstable();
             }
-            Some(_) | None => disconnect(&self.leader.world, world, client_of(&message)?),
+            Some(_) | None => disconnect(&self.leader.system, world, client_of(&message)?),
         }
         state.deposed = Some(Box::new(without_clients(after)));
         state.faults.stale_requests -= 1;

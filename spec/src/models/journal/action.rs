@@ -1,12 +1,11 @@
 //! The actions of the journal model.
-
-use crate::system as world;
+use crate::protocol::base_action::BaseAction;
 
 /// One step of a node and its clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Action {
     /// An actor's step, with the internal steps that it triggers.
-    Step(world::Action),
+    Step(BaseAction),
     /// The node handles a consumer's fetch.
     Fetch(u8),
     /// A block of producer ids is recorded.

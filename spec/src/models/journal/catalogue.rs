@@ -38,7 +38,7 @@ impl Entry {
     }
 
     /// The node under a rule set, optionally with a mutant.
-    pub fn node(&self, rules: RuleSet, mutant: Option<&Mutant>) -> Node {
+    pub fn model(&self, rules: RuleSet, mutant: Option<&Mutant>) -> Node {
         let mut rules = Rules::right(match rules {
             Tv1 | Upgrade => TransactionVersion::Tv1,
             Tv2 => TransactionVersion::Tv2,

@@ -71,8 +71,8 @@ impl Node {
         let mut out = Out::default();
         let world = &mut state.world;
         for producer in (0..world.producers.len() as u8).map(ProducerIndex) {
-            let client = self.world.client_context(world, producer);
-            world.producers[usize::from(producer.0)].reconnect(&client, &mut out);
+            let client = self.system.client_context(world, producer);
+            world.producers[usize::from(producer.0)].on_disconnect(&client, &mut out);
         }
         world.network.extend(out.messages);
         world.network.sort_unstable();
@@ -93,10 +93,10 @@ impl Node {
 
     fn abort_open(&self, state: &mut State) {
         let mut out = Out::default();
-        let context = self.world.context(state.world.version);
+        let context = self.system.context(state.world.version);
         let coordinator = &mut state.world.coordinators[0];
         for id in (0..coordinator.slots.len() as u8).map(TransactionalId) {
-            coordinator.timeout(&context, id, &mut out);
+            coordinator.time_out(&context, id, &mut out);
         }
         state.world.network.extend(out.messages);
         state.world.network.sort_unstable();
@@ -104,11 +104,11 @@ impl Node {
 
     /// S10: the records below a consumer's position still exist and are still stable.
     fn check_consumers(&self, state: &mut State) {
-        let rules = &self.rules.protocol;
+        let rules = &self.system.rules;
         for reader in &state.world.readers {
             let mut recovered = state.world.partitions[usize::from(reader.partition.0)].clone();
-            recovered.recover(rules);
-            let bound = recovered.fetch_bound(&rules.fetch, reader.isolation);
+            recovered.recover_state(rules);
+            let bound = recovered.upper_bound(&rules.fetch, reader.isolation);
             if bound.is_none_or(|bound| bound.upper < reader.position) {
                 state.world.ghost_broken |= Id::S10.bit();
             }

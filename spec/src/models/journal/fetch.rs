@@ -4,8 +4,8 @@
 use super::rules::FetchRule;
 use super::{Node, Record, State};
 use crate::actors::consumer::ReaderStage;
+use crate::protocol::base_action::BaseAction;
 use crate::protocol::types::{List, Offset, PartitionIndex};
-use crate::system::Action;
 
 impl Node {
     /// Handles a consumer's fetch, if there is data to return.
@@ -15,16 +15,22 @@ impl Node {
             return false;
         }
         let before = state.world.readers[at].position;
-        let Some(bounded) = self.world.take(&state.world, &Action::TakeBound(reader)) else {
+        let Some(bounded) = self
+            .system
+            .take_base(&state.world, &BaseAction::TakeBound(reader))
+        else {
             return false;
         };
         if !matches!(bounded.readers[at].stage, ReaderStage::Bounded { .. }) {
             return false;
         }
-        let steps = [Action::TakeData(reader), Action::TakeAborted(reader)];
+        let steps = [
+            BaseAction::TakeData(reader),
+            BaseAction::TakeAborted(reader),
+        ];
         let Some(mut taken) = steps
             .iter()
-            .try_fold(bounded, |world, step| self.world.take(&world, step))
+            .try_fold(bounded, |world, step| self.system.take_base(&world, step))
         else {
             return false;
         };

@@ -1,7 +1,7 @@
 //! One broker whose state machines run ahead of the disk. All logs share one ordered journal, an fsync makes a prefix of it
 //! durable, and each response waits for the records that it may depend on. A crash truncates all logs at one journal position.
 //!
-//! The actors are those of [`World`]. A step's journal records are the difference between the logs before and after it.
+//! The actors are those of [`System`]. A step's journal records are the difference between the logs before and after it.
 
 mod action;
 pub mod catalogue;
@@ -25,16 +25,17 @@ pub(crate) use step::error_of;
 pub(crate) use text::held;
 pub use text::{facts, facts_in};
 
-use crate::properties;
+use crate::protocol::base_action::BaseAction;
 use crate::protocol::types::TransactionVersion;
-use crate::system::{self as world, World};
+use crate::system::System;
 use stateright::{Model, Property};
 
 /// A node: a scenario under rules, as a stateright [`Model`].
 #[derive(Clone, Debug)]
+#[non_exhaustive]
 pub struct Node {
     /// The actors, under the rules of the protocol.
-    pub world: World,
+    pub system: System,
     /// The faults and the granularity of steps.
     pub scenario: Scenario,
     /// The rules of the journal.
@@ -45,7 +46,7 @@ impl Node {
     /// The model of `scenario` under `rules`.
     pub fn new(scenario: Scenario, rules: Rules) -> Self {
         Self {
-            world: World::new(scenario.actors.clone(), rules.protocol.clone()),
+            system: System::new(scenario.actors.clone(), (&rules.protocol).into()),
             scenario,
             rules,
         }
@@ -68,9 +69,9 @@ impl Node {
             Action::CutPower => {
                 self.scenario.fsync == Fsync::Never && !state.journal.unflushed.is_empty()
             }
-            Action::Step(world::Action::Deliver { message, .. }) => {
+            Action::Step(BaseAction::Deliver { message, .. }) => {
                 state.world.version == TransactionVersion::Tv1
-                    && self.world.lateness(&state.world, message).is_some()
+                    && self.system.lateness(&state.world, message).is_some()
             }
             _ => false,
         }
@@ -78,12 +79,12 @@ impl Node {
 
     /// The safety properties that `state` violates, as a mask of bits.
     pub fn violated(&self, state: &State) -> u32 {
-        properties::violated(&self.world, &state.world)
+        self.system.violated_by_actors(&state.world)
     }
 
     /// The properties that `state` violates if it is terminal.
     pub fn violated_terminally(&self, state: &State) -> u32 {
-        properties::violated_terminally(&self.world, &state.world)
+        self.system.violated_terminally_by_actors(&state.world)
     }
 }
 

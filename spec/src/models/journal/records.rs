@@ -5,7 +5,7 @@ use crate::actors::group::MemberSet;
 use crate::protocol::clone_in_place::clone_in_place;
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
-use crate::system as world;
+use crate::system::Actors;
 use serde::{Deserialize, Serialize};
 
 /// A record of the journal.
@@ -35,7 +35,7 @@ pub struct Membership {
 }
 
 impl Membership {
-    fn of(world: &world::State) -> Option<Self> {
+    fn of(world: &Actors) -> Option<Self> {
         let group = world.group.as_ref()?;
         Some(Self {
             generation: group.generation,
@@ -82,7 +82,7 @@ clone_in_place!(Journal {
 
 impl Journal {
     /// A fully flushed journal with a first block of producer IDs.
-    pub(super) fn new(world: &world::State, block: u8) -> Self {
+    pub(super) fn new(world: &Actors, block: u8) -> Self {
         Self {
             transactions: world.log.committed.clone(),
             membership: Membership::of(world),
@@ -100,7 +100,7 @@ impl Journal {
     }
 
     /// Journals the records that a step has appended to the logs.
-    pub(super) fn append_difference(&mut self, before: &world::State, after: &world::State) {
+    pub(super) fn append_difference(&mut self, before: &Actors, after: &Actors) {
         for (old, new) in before.partitions.iter().zip(&after.partitions) {
             let appended = new.log_end.0 - old.log_end.0;
             let record = Record::Partition(new.index);

@@ -1,7 +1,7 @@
 //! The journal's rules as a value, which mutants edit.
 
+use crate::compat::rules;
 use crate::protocol::types::TransactionVersion;
-use crate::rules;
 
 /// When the journal is flushed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

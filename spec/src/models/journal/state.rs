@@ -2,14 +2,14 @@
 
 use super::{Journal, Node};
 use crate::protocol::clone_in_place::clone_in_place;
-use crate::system as world;
+use crate::system::Actors;
 use serde::{Deserialize, Serialize};
 
 /// The global state.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct State {
     /// The actors' in-memory state and the network, which includes held responses.
-    pub world: world::State,
+    pub world: Actors,
     /// The journal.
     pub journal: Journal,
     /// How often the power may still fail.
@@ -41,7 +41,7 @@ impl State {
 impl Node {
     /// The initial state, in which everything is durable.
     pub fn initial(&self) -> State {
-        let world = self.world.initial();
+        let world = self.system.initial_actors();
         State {
             journal: Journal::new(&world, self.scenario.producer_ids),
             world,

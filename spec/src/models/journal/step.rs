@@ -1,21 +1,22 @@
 //! The next-state relation of the journal model.
 
 use super::{Action, AnswerRule, Fsync, Node, ProducerIdRule, Record, State, Waiting};
+use crate::protocol::base_action::BaseAction;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::Message;
 use crate::protocol::types::ProducerId;
-use crate::system as world;
+use crate::system::Actors;
 
 impl Node {
     /// Every candidate action in `state`, in a fixed order.
     pub fn candidates(&self, state: &State, actions: &mut Vec<Action>) {
         let mut steps = Vec::new();
-        self.world.candidates(&state.world, &mut steps);
+        self.system.base_candidates(&state.world, &mut steps);
         steps.retain(|step| match step {
-            world::Action::TakeBound(_)
-            | world::Action::TakeData(_)
-            | world::Action::TakeAborted(_) => false,
-            world::Action::Deliver { message, .. } if message.is_answer_to_producer() => {
+            BaseAction::TakeBound(_) | BaseAction::TakeData(_) | BaseAction::TakeAborted(_) => {
+                false
+            }
+            BaseAction::Deliver { message, .. } if message.is_answer_to_producer() => {
                 state.may_leave(message)
             }
             step => !self.follows_at_once(step),
@@ -91,7 +92,7 @@ impl Node {
     }
 
     /// A step of an actor, and what follows it at once.
-    fn step(&self, state: &State, step: &world::Action, next: &mut State) -> bool {
+    fn step(&self, state: &State, step: &BaseAction, next: &mut State) -> bool {
         if !self.may_take(state, step, &mut next.world) {
             return false;
         }
@@ -110,7 +111,7 @@ impl Node {
         let mut scratch = None;
         loop {
             steps.clear();
-            self.world.candidates(&state.world, &mut steps);
+            self.system.base_candidates(&state.world, &mut steps);
             steps.retain(|step| self.follows_at_once(step));
             if steps.is_empty() {
                 return;
@@ -126,14 +127,13 @@ impl Node {
 
     /// Overwrites `next` with the world after an actor's step. Returns false if the step is disabled or would issue a
     /// producer ID too early.
-    fn may_take(&self, state: &State, step: &world::Action, next: &mut world::State) -> bool {
+    fn may_take(&self, state: &State, step: &BaseAction, next: &mut Actors) -> bool {
         let free = match self.rules.producer_ids {
             ProducerIdRule::Durable => self.durable_ids(state),
             ProducerIdRule::Recorded => state.journal.reserved,
             ProducerIdRule::Unrecorded => ProducerId(u8::MAX),
         };
-        self.world
-            .take_unordered_into(&state.world, step, next, |_| ())
+        self.system.take_unordered_into(&state.world, step, next)
             && next.coordinators[0].next_producer_id <= free
     }
 
@@ -146,7 +146,7 @@ impl Node {
     }
 
     /// Journals the records that an actor's step appended, and holds its responses.
-    fn note(&self, before: &world::State, state: &mut State, from: u8) {
+    fn note(&self, before: &Actors, state: &mut State, from: u8) {
         let State { world, journal, .. } = state;
         journal.append_difference(before, world);
         let end = journal.end();
@@ -179,19 +179,19 @@ impl Node {
     }
 
     /// Whether this is an internal step, which the node takes before the next request.
-    fn follows_at_once(&self, step: &world::Action) -> bool {
+    fn follows_at_once(&self, step: &BaseAction) -> bool {
         let between_cores = |m: &Message| !m.is_from_producer() && !m.is_answer_to_producer();
         match step {
-            world::Action::Deliver { message, .. } => match message {
+            BaseAction::Deliver { message, .. } => match message {
                 Message::AppendTxnRecord(_) | Message::AppendTxnRecordAnswer(_) => true,
                 message => between_cores(message) && !self.scenario.stepwise,
             },
-            world::Action::CommitRecord => true,
-            world::Action::SendMarker(..)
-            | world::Action::LearnElected(_)
-            | world::Action::Load(_)
-            | world::Action::Recover(_)
-            | world::Action::Materialise => !self.scenario.stepwise,
+            BaseAction::CommitRecord => true,
+            BaseAction::SendMarker(..)
+            | BaseAction::LearnElected(_)
+            | BaseAction::Load(_)
+            | BaseAction::Recover(_)
+            | BaseAction::Materialise => !self.scenario.stepwise,
             _ => false,
         }
     }
@@ -250,6 +250,6 @@ pub(crate) fn error_of(response: &Message) -> ErrorCode {
 }
 
 /// How many copies of a message are in flight.
-fn copies(world: &world::State, message: &Message) -> usize {
+fn copies(world: &Actors, message: &Message) -> usize {
     world.network.iter().filter(|m| *m == message).count()
 }

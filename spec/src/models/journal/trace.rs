@@ -2,7 +2,7 @@
 
 use super::catalogue::{self, Entry};
 use super::mutants::{self, Mutant};
-use super::{Action, Node, State};
+use super::{Action, State};
 use crate::properties::Id;
 use crate::scenario::RuleSet;
 use crate::trace::{Expect, Parts, Unreadable};
@@ -84,17 +84,12 @@ impl TraceFile {
         })
     }
 
-    /// The node on which it runs.
-    pub fn node(&self) -> Node {
-        self.scenario.node(self.rules, self.mutant)
-    }
-
     /// Replays it: each line must be the text of an action that is enabled.
     ///
     /// # Errors
     /// [`NotEnabled`] for the first line that is not.
     pub fn replay(&self) -> Result<Replayed, NotEnabled> {
-        let node = self.node();
+        let node = self.scenario.model(self.rules, self.mutant);
         let mut state = node.initial();
         let (mut actions, mut states) = (Vec::new(), Vec::new());
         for (step, (line, wanted)) in (1..).zip(&self.lines) {

@@ -47,7 +47,7 @@ impl Log for Partition {
             log_end: end,
             applied: end,
             known_coordinator: self.known_coordinator,
-            ..Self::replayed(&rules.protocol, self)
+            ..Self::from_log(&rules.protocol, self)
         };
     }
 

@@ -32,7 +32,7 @@ pub use txn_log::TxnLog;
 
 use crate::protocol::types::TransactionVersion;
 use crate::scenario::RuleSet;
-use crate::system::World;
+use crate::system::System;
 use rules::Rules;
 use stateright::Model;
 
@@ -41,7 +41,7 @@ use stateright::Model;
 #[non_exhaustive]
 pub struct Replicas {
     /// The clients and the leaders.
-    pub world: World,
+    pub system: System,
     /// The bounds.
     pub scenario: Scenario,
     rules: Rules,
@@ -60,7 +60,7 @@ impl Replicas {
         }
         let scenario = entry.scenario();
         Self {
-            world: World::new(scenario.actors.clone(), rules.protocol.clone()),
+            system: System::new(scenario.actors.clone(), rules.protocol.clone()),
             scenario,
             rules,
         }
@@ -71,7 +71,7 @@ impl Replicas {
     #[must_use]
     pub fn compacting_after_replicas(mut self) -> Self {
         self.rules.protocol.storage.compact_after_replicas = true;
-        self.world = World::new(self.scenario.actors.clone(), self.rules.protocol.clone());
+        self.system = System::new(self.scenario.actors.clone(), self.rules.protocol.clone());
         self
     }
 }
@@ -81,7 +81,7 @@ impl Model for Replicas {
     type Action = Action;
 
     fn init_states(&self) -> Vec<State> {
-        vec![State::new(self.world.initial(), &self.scenario)]
+        vec![State::new(self.system.initial_actors(), &self.scenario)]
     }
 
     fn actions(&self, state: &State, actions: &mut Vec<Action>) {

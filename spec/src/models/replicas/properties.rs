@@ -5,24 +5,26 @@ use super::action::Topic;
 use super::state::State;
 use crate::actors::partition::{Record, RecordKind, decided};
 use crate::actors::producer::{Outcome, Phase, Producer};
-use crate::properties::{self, Id};
+use crate::properties::Id;
 use crate::protocol::error_code::ErrorCode::InvalidProducerIdMapping;
 use crate::protocol::message::Message;
 use crate::protocol::types::{Ghost, TransactionResult};
-use crate::system as world;
+use crate::system::Actors;
 use crate::system::exemptions::is_rejected_without_cause;
 
 impl Replicas {
     /// The safety properties that `state` violates, as a mask of bits.
     pub fn violated(&self, state: &State) -> u32 {
-        let mut violated = properties::violated(&self.world, &state.world);
+        let mut violated = self.system.violated_by_actors(&state.world);
         if state.ghost_excused != 0 {
-            violated &= properties::violated(&self.world, &without_excused(state)) | !Id::S7.bit();
+            violated &= self.system.violated_by_actors(&without_excused(state)) | !Id::S7.bit();
         }
         let is_compacted =
             self.scenario.topic == Topic::Data && self.scenario.faults.compactions > 0;
         if is_compacted && violated & Id::S1.bit() != 0 {
-            return properties::violated(&self.world, &self.without_overwritten(&state.world));
+            return self
+                .system
+                .violated_by_actors(&self.without_overwritten(&state.world));
         }
         violated
     }
@@ -39,7 +41,7 @@ impl Replicas {
         for (at, producer) in before.world.producers.iter().enumerate() {
             let mut stopped = Producer::clone(producer);
             stopped.phase = Phase::Fatal;
-            let is_unjustified = |state| is_rejected_without_cause(&self.world, state, &stopped);
+            let is_unjustified = |state| is_rejected_without_cause(&self.system, state, &stopped);
             if (producer.phase == Phase::Fatal || is_rejection_in_flight)
                 && !is_unjustified(&before.world)
                 && is_unjustified(&after.world)
@@ -51,13 +53,13 @@ impl Replicas {
 
     /// The properties that `state` violates if it is terminal.
     pub fn violated_terminally(&self, state: &State) -> u32 {
-        properties::violated_terminally(&self.world, &state.world)
+        self.system.violated_terminally_by_actors(&state.world)
     }
 
     /// A compacted topic owes its consumers only the last committed value of a key. So S1 treats a commit as unacknowledged
     /// once its record is gone and a later transaction has committed.
-    fn without_overwritten(&self, state: &world::State) -> world::State {
-        let key = self.world.scenario.ghost_key;
+    fn without_overwritten(&self, state: &Actors) -> Actors {
+        let key = self.system.scenario.ghost_key;
         let log = &state.partitions[0].log;
         let data = || log.iter().filter(|it| it.kind == RecordKind::Data);
         let is_committed = |it: &&Record| decided(log, it) == Some(TransactionResult::Commit);
@@ -77,7 +79,7 @@ impl Replicas {
 }
 
 /// The state as if the excused producers had finished without an error.
-fn without_excused(state: &State) -> world::State {
+fn without_excused(state: &State) -> Actors {
     let mut world = state.world.clone();
     for (at, producer) in world.producers.iter_mut().enumerate() {
         if state.ghost_excused & (1 << at) != 0 {

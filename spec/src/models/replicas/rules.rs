@@ -1,11 +1,11 @@
 //! The rules of replication. A [mutant](super::Mutant) is an edit of them.
 
 use crate::protocol::types::TransactionVersion;
-use crate::rules;
+use crate::rules::ProtocolRules;
 
 #[derive(Clone, Debug)]
 pub(super) struct Rules {
-    pub protocol: rules::Rules,
+    pub protocol: ProtocolRules,
     /// The high watermark advances only past records that every member of the ISR has.
     pub high_watermark_waits_for_isr: bool,
     /// A follower joins the ISR only once it has reached the high watermark.
@@ -27,7 +27,7 @@ pub(super) struct Rules {
 impl Rules {
     pub(super) fn kafka(version: TransactionVersion) -> Self {
         Self {
-            protocol: rules::Rules::kafka(version),
+            protocol: ProtocolRules::kafka(version),
             high_watermark_waits_for_isr: true,
             join_at_high_watermark: true,
             followers_truncate: true,

@@ -6,16 +6,17 @@ use super::state::State;
 use super::txn_log::TxnLog;
 use crate::actors::coordinator::{TransactionMetadata, TransactionState};
 use crate::actors::partition::Partition;
+use crate::protocol::base_action::BaseAction;
 use crate::protocol::coverage::Cell;
 use crate::protocol::property_id::Id;
 use crate::protocol::types::{BrokerId, PartitionIndex, TransactionalId};
-use crate::system as world;
+use crate::system::Actors;
 
 impl Replicas {
     /// The actions that may be enabled, in a fixed order.
     pub(super) fn candidates(&self, state: &State, actions: &mut Vec<Action>) {
         let mut steps = Vec::new();
-        self.world.candidates(&state.world, &mut steps);
+        self.system.base_candidates(&state.world, &mut steps);
         actions.extend(steps.into_iter().map(Action::Step));
         let topic = self.scenario.topic;
         let add = |number, event| {
@@ -43,9 +44,9 @@ impl Replicas {
         next.clone_from(state);
         let is_enabled = match *action {
             Action::Step(step) => {
-                let is_enabled = self
-                    .world
-                    .take_into(&state.world, &step, &mut next.world, note);
+                let is_enabled =
+                    self.system
+                        .take_base_into(&state.world, &step, &mut next.world, note);
                 if is_enabled {
                     self.replicate(state, step, next);
                 }
@@ -62,12 +63,12 @@ impl Replicas {
     }
 
     /// Copies what a protocol step has committed to the members of the ISR.
-    fn replicate(&self, state: &State, step: world::Action, next: &mut State) {
+    fn replicate(&self, state: &State, step: BaseAction, next: &mut State) {
         let leader: &Partition = &next.world.partitions[0];
         if leader.high_watermark != state.world.partitions[0].high_watermark {
             next.data.replicate(leader, &self.rules);
         }
-        if step == world::Action::CommitRecord && !state.txn.followers.is_empty() {
+        if step == BaseAction::CommitRecord && !state.txn.followers.is_empty() {
             let record = state.world.log.appended[0];
             next.txn_leader
                 .append(record.transactional_id, record.value);
@@ -89,17 +90,14 @@ impl Replicas {
                 let mut leader = Partition::clone(&state.world.partitions[0]);
                 next.data.apply(&mut leader, step, &self.rules)?;
                 if is_election {
-                    self.stop_leader(&mut next.world, world::Action::Restart(PartitionIndex(0)))?;
+                    self.stop_leader(&mut next.world, BaseAction::Restart(PartitionIndex(0)))?;
                 }
                 *next.world.partitions[0] = leader;
             }
             Topic::TransactionState => {
                 next.txn.apply(&mut next.txn_leader, step, &self.rules)?;
                 if is_election {
-                    self.stop_leader(
-                        &mut next.world,
-                        world::Action::CrashCoordinator(BrokerId(0)),
-                    )?;
+                    self.stop_leader(&mut next.world, BaseAction::CrashCoordinator(BrokerId(0)))?;
                     for (id, committed) in (0..).zip(&mut next.world.log.committed) {
                         let loaded = next.txn_leader.latest(TransactionalId(id));
                         if reopens_transaction(*committed, loaded) {
@@ -112,7 +110,8 @@ impl Replicas {
         }
         // S5's monitors would take the new leader's records for new appends.
         let monitored = Id::S10.bit() | Id::S12.bit();
-        next.world.ghost_broken |= self.world.broken_between(&state.world, &next.world) & monitored;
+        next.world.ghost_broken |=
+            self.system.broken_between(&state.world, &next.world) & monitored;
         next.world.seal();
         // Only an election can expose what a follower has.
         if next.faults.elections == 0 && next.faults.unclean_elections == 0 {
@@ -124,10 +123,10 @@ impl Replicas {
     }
 
     /// Fails the requests that wait at the old leader, with the protocol model's own fault, outside its budget.
-    fn stop_leader(&self, world: &mut world::State, stop: world::Action) -> Option<()> {
+    fn stop_leader(&self, world: &mut Actors, stop: BaseAction) -> Option<()> {
         let fault = stop.fault()?;
         world.budgets = world.budgets.with(fault, world.budgets.left(fault) + 1);
-        *world = self.world.take(world, &stop)?;
+        *world = self.system.take_base(world, &stop)?;
         Some(())
     }
 }

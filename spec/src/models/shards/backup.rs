@@ -10,7 +10,7 @@ use crate::actors::producer::Outcome;
 use crate::properties::Id;
 use crate::properties::outcome::outcome;
 use crate::protocol::types::{Ghost, TransactionResult};
-use crate::system::{self as world, World};
+use crate::system::{Actors, System};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -70,8 +70,8 @@ impl OnlineBackup {
         &mut self,
         shard: usize,
         journal: Committed,
-        world: &World,
-        state: &world::State,
+        world: &System,
+        state: &Actors,
     ) {
         if self.stages == [Stage::Requested; 2] {
             for producer in state.producers.iter().map(|producer| producer.index) {
@@ -106,7 +106,7 @@ impl OnlineBackup {
 
     /// The violations once a restored cluster has ended its transactions. In these scenarios, each transaction writes to every
     /// partition, including that of the group's offsets.
-    pub(super) fn violated(&self, state: &world::State) -> u32 {
+    pub(super) fn violated(&self, state: &Actors) -> u32 {
         let all = Vec::from_iter(state.partitions.iter().map(|it| committed(it)));
         let checks = [
             (

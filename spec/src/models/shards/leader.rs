@@ -7,18 +7,19 @@ use super::rules::Rules;
 use super::shard::{Committed, Envelope, Shard, Token};
 use super::state::State;
 use crate::actors::Out;
+use crate::protocol::base_action::BaseAction;
 use crate::protocol::coverage::Cell;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{MarkerAnswer, Message, WriteTxnMarkers};
 use crate::protocol::types::{PartitionIndex, TransactionResult, TransactionVersion};
-use crate::system::{self as world, World, is_to_coordinator_role};
+use crate::system::{Actors, System, is_to_coordinator_role};
 use std::mem::take;
 
 /// Sees each protocol step within a step of the shards, with the state before it and its decision-table cell.
-pub(super) type Observer<'a> = dyn FnMut(&world::State, &world::Action, Option<Cell>) + 'a;
+pub(super) type Observer<'a> = dyn FnMut(&Actors, &BaseAction, Option<Cell>) + 'a;
 
 pub(super) struct Leader<'a, 'b> {
-    pub world: &'a World,
+    pub system: &'a System,
     pub rules: &'a Rules,
     pub placement: Placement,
     pub state: &'a mut State,
@@ -50,7 +51,7 @@ impl Leader<'_, '_> {
     }
 
     /// Takes a step of the protocol model; `None`, with nothing changed, if it must wait.
-    pub(super) fn step(&mut self, step: &world::Action) -> Option<()> {
+    pub(super) fn step(&mut self, step: &BaseAction) -> Option<()> {
         let serves_deleted = self
             .lookup(PartitionIndex(0))
             .is_some_and(|it| it.shard == self.shard && self.state.is_set_aside(it));
@@ -59,7 +60,7 @@ impl Leader<'_, '_> {
         }
         self.state.world.seal();
         let taken = self
-            .world
+            .system
             .take_with_cell(&self.state.world, step)
             .map(|(next, cell)| {
                 (self.observer)(&self.state.world, step, cell);
@@ -121,7 +122,7 @@ impl Leader<'_, '_> {
 
     /// Runs the state machines until they rest. `token` is that of the verification that the coordinator is handling.
     fn run(&mut self, token: Option<Token>) {
-        use world::Action::{CommitRecord, LearnElected, Load, Materialise, SendMarker};
+        use BaseAction::{CommitRecord, LearnElected, Load, Materialise, SendMarker};
         loop {
             let network = &mut self.state.world.network;
             if let Some(at) = network.iter().position(|it| !it.is_from_producer()) {
@@ -130,7 +131,7 @@ impl Leader<'_, '_> {
                 continue;
             }
             let mut steps = Vec::new();
-            self.world.candidates(&self.state.world, &mut steps);
+            self.system.base_candidates(&self.state.world, &mut steps);
             steps.retain(|it| {
                 matches!(
                     it,

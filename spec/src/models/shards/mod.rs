@@ -30,10 +30,10 @@ pub use faults::Faults;
 pub use mutants::{MUTANTS, Mutant};
 pub use state::State;
 
-use crate::properties::{self, Id};
+use crate::properties::Id;
 use crate::protocol::types::TransactionVersion;
 use crate::scenario::RuleSet;
-use crate::system::World;
+use crate::system::System;
 use operator::Fencing;
 use placement::Position;
 use rules::Rules;
@@ -44,7 +44,7 @@ use stateright::Model;
 #[non_exhaustive]
 pub struct Shards {
     /// The clients, and the state machines of both leaders.
-    pub world: World,
+    pub system: System,
     /// The bounds.
     pub scenario: Scenario,
     rules: Rules,
@@ -62,7 +62,7 @@ impl Shards {
         }
         let scenario = entry.scenario();
         Self {
-            world: World::new(scenario.actors.clone(), rules.protocol.clone()),
+            system: System::new(scenario.actors.clone(), rules.protocol.clone()),
             scenario,
             rules,
         }
@@ -71,7 +71,7 @@ impl Shards {
     /// The only initial state.
     #[doc(hidden)]
     pub fn initial(&self) -> State {
-        State::new(self.world.initial(), &self.scenario)
+        State::new(self.system.initial_actors(), &self.scenario)
     }
 
     /// The safety properties that `state` violates, as a mask of bits.
@@ -99,7 +99,7 @@ impl Shards {
         use Id::*;
         // A TV1 marker does not identify its transaction (KIP-890).
         let aborted_reads =
-            (self.world.rules.transaction_version == TransactionVersion::Tv1).then_some(S2);
+            (self.system.rules.transaction_version == TransactionVersion::Tv1).then_some(S2);
         let skipped_input = (!self.scenario.procedures.has_consumer).then_some(S6);
         let waived = [S1, S3, S4, S5, S7, S10, S12, S13, L4]
             .into_iter()
@@ -117,12 +117,12 @@ impl Shards {
 
     fn violated_by_protocol(&self, state: &State) -> u32 {
         if state.controller == Position::Created {
-            return properties::violated(&self.world, &state.world);
+            return self.system.violated_by_actors(&state.world);
         }
         // Records may have gone with the deleted topic. Those of the new one must still have the right outcome.
         let mut world = state.world.clone();
         world.partitions[0].deleted = true;
-        properties::violated(&self.world, &world)
+        self.system.violated_by_actors(&world)
     }
 
     /// The properties that `state` violates if it is terminal.
@@ -134,7 +134,7 @@ impl Shards {
                 0
             };
         }
-        properties::violated_terminally(&self.world, &state.world) & self.promised(state)
+        self.system.violated_terminally_by_actors(&state.world) & self.promised(state)
     }
 }
 

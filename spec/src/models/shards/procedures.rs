@@ -27,7 +27,7 @@ pub(super) fn hold(leader: &mut Leader<'_, '_>) {
     state
         .operator
         .online
-        .hold(leader.shard, journal, leader.world, &state.world);
+        .hold(leader.shard, journal, leader.system, &state.world);
 }
 
 /// No message of the original reaches the new cluster, and none of the rules of a recovery applies to it.
@@ -42,7 +42,7 @@ pub(super) fn restore(leader: &mut Leader<'_, '_>) {
 }
 
 pub(super) fn abort_undecided(leader: &mut Leader<'_, '_>) -> Option<()> {
-    coordinator_step(leader, Coordinator::timeout)
+    coordinator_step(leader, Coordinator::time_out)
 }
 
 fn coordinator_step(
@@ -51,7 +51,7 @@ fn coordinator_step(
 ) -> Option<()> {
     let world = &mut leader.state.world;
     let context = Context {
-        rules: &leader.world.rules,
+        rules: &leader.system.rules,
         version: world.version,
         blocking: false,
     };
@@ -126,7 +126,7 @@ pub(super) fn fence_producers(leader: &mut Leader<'_, '_>) -> Option<()> {
         leader.state.operator.fencing = Fencing::Below(coordinator.next_producer_id);
         return Some(());
     }
-    abort_undecided(leader).or_else(|| coordinator_step(leader, Coordinator::expire))
+    abort_undecided(leader).or_else(|| coordinator_step(leader, Coordinator::expire_id))
 }
 
 /// A partition aborts a transaction that no coordinator knows any more.

@@ -1,11 +1,11 @@
 //! The rules of the design. A [mutant](super::Mutant) is an edit of them.
 
 use crate::protocol::types::TransactionVersion;
-use crate::rules;
+use crate::rules::ProtocolRules;
 
 #[derive(Clone, Debug)]
 pub(super) struct Rules {
-    pub protocol: rules::Rules,
+    pub protocol: ProtocolRules,
     /// A marker leaves once its prepare record is committed.
     pub gate_markers: bool,
     /// A marker is acknowledged once it is committed.
@@ -54,7 +54,7 @@ pub(super) struct Rules {
 
 impl Rules {
     pub(super) fn design(version: TransactionVersion) -> Self {
-        let mut protocol = rules::Rules::kafka(version);
+        let mut protocol = ProtocolRules::kafka(version);
         // Ordered streams do the guard's work under both versions: no successful verification arrives after a later marker.
         protocol.produce.compare_guard = false;
         Self {

@@ -8,7 +8,7 @@ use super::placement::{Assignment, COORDINATOR, Placement, Position, REMOTE};
 use super::shard::{Committed, Envelope, Shard};
 use crate::actors::partition::Partition;
 use crate::protocol::message::Message;
-use crate::system::{self as world, Part};
+use crate::system::{Actors, Part};
 use crate::trace::{self, Fact, Line, Wording};
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use std::sync::Arc;
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct State {
     /// The clients with their requests in flight, and the leaders' state machines. Partition 0 is that of the newest topic.
-    pub world: world::State,
+    pub world: Actors,
     /// The remaining budgets.
     pub faults: Faults,
     pub(super) shards: [Shard; 2],
@@ -28,7 +28,7 @@ pub struct State {
 }
 
 impl State {
-    pub(super) fn new(world: world::State, scenario: &Scenario) -> Self {
+    pub(super) fn new(world: Actors, scenario: &Scenario) -> Self {
         let mut state = Self {
             faults: scenario.faults,
             shards: Default::default(),

@@ -10,25 +10,25 @@ use super::state::State;
 use crate::actors::Out;
 use crate::actors::coordinator::Coordinator;
 use crate::actors::partition::{Partition, RecordKind};
+use crate::protocol::base_action::BaseAction;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::fault::Fault;
 use crate::protocol::message::{MarkerAnswer, Message, WriteTxnMarkers};
 use crate::protocol::property_id::Id;
 use crate::protocol::types::{PartitionIndex, TransactionalId};
-use crate::system as world;
 
 impl Shards {
     /// The actions that may be enabled, in a fixed order.
     pub(super) fn candidates(&self, state: &State, actions: &mut Vec<Action>) {
         let mut steps = Vec::new();
         if !state.operator.online.is_restored() {
-            self.world.candidates(&state.world, &mut steps);
+            self.system.base_candidates(&state.world, &mut steps);
         }
         for step in steps {
             match step {
-                world::Action::DeleteTopic(PartitionIndex(0)) => actions.push(Action::DeleteTopic),
-                world::Action::DeleteTopic(_) => {}
-                world::Action::Deliver {
+                BaseAction::DeleteTopic(PartitionIndex(0)) => actions.push(Action::DeleteTopic),
+                BaseAction::DeleteTopic(_) => {}
+                BaseAction::Deliver {
                     message: message @ Message::Produce(request),
                     ..
                 } if request.partition.0 == 0 && state.controller != Position::Created => {
@@ -96,7 +96,7 @@ impl Shards {
         let shard = self.shard_of(state, action)?;
         let mut next = state.clone();
         let mut leader = Leader {
-            world: &self.world,
+            system: &self.system,
             rules: &self.rules,
             placement: self.scenario.placement,
             state: &mut next,
@@ -104,7 +104,7 @@ impl Shards {
             observer,
         };
         match *action {
-            Action::Step(world::Action::Deliver { message, .. })
+            Action::Step(BaseAction::Deliver { message, .. })
             | Action::ProduceToDeleted(message)
                 if leader.holds(&message) =>
             {
@@ -154,7 +154,7 @@ impl Shards {
             (known_to(it.shard, partition) == Some(it)).then_some(it.shard)
         };
         match *action {
-            Action::Step(world::Action::Deliver { message, .. }) => match message {
+            Action::Step(BaseAction::Deliver { message, .. }) => match message {
                 Message::Produce(it) => leader(state.controller, it.partition),
                 Message::AddPartitionsToTxn(it) => {
                     known_to(COORDINATOR, it.partition).map(|_| COORDINATOR)

@@ -14,10 +14,21 @@ mod overflow;
 mod partition;
 mod storage;
 
-use super::Mutant;
+use super::plan::Plan;
+use crate::rules::ProtocolRules;
 
-/// Every mutant.
-pub const MUTANTS: &[Mutant] = &[
+/// A mutant as the catalogue states it.
+pub(super) struct Definition {
+    pub id: &'static str,
+    /// The public bug that it reproduces.
+    pub bug: &'static str,
+    /// The bug, in one sentence.
+    pub says: &'static str,
+    pub edit: fn(&mut ProtocolRules),
+    pub plans: &'static [Plan],
+}
+
+crate::compat::mutants::catalogue![
     end_txn::M01A,
     end_txn::M01B,
     end_txn::M01C,

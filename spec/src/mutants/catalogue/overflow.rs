@@ -1,38 +1,38 @@
 //! Mutants of PrevProducerId and NextProducerId.
 
-use super::super::Mutant;
 use super::super::plan::killed;
+use super::Definition;
 use crate::properties::Id::*;
 use crate::scenario::RuleSet::*;
 
-pub(super) const M19E: Mutant = Mutant {
+pub(super) const M19E: Definition = Definition {
     id: "M19e",
     bug: "-",
     says: "EndTxn ignores PrevProducerId, so it rejects a retry after an epoch overflow.",
-    edit: |r| r.edit_overflow(|overflow| overflow.retry_by_prev_producer_id = false),
+    edit: |r| r.overflow.retry_by_prev_producer_id = false,
     plans: &[killed(Tv2, "rotation", S7)],
 };
 
-pub(super) const M19F: Mutant = Mutant {
+pub(super) const M19F: Definition = Definition {
     id: "M19f",
     bug: "B19b",
     says: "The transaction log omits PrevProducerId (PreviousProducerId) at an epoch overflow.",
-    edit: |r| r.edit_overflow(|overflow| overflow.log_prev_producer_id = false),
+    edit: |r| r.overflow.log_prev_producer_id = false,
     plans: &[killed(Tv2, "rotation-restart", S7)],
 };
 
-pub(super) const M19G: Mutant = Mutant {
+pub(super) const M19G: Definition = Definition {
     id: "M19g",
     bug: "-",
     says: "At an epoch overflow, NextProducerId replaces the producer ID before the markers are written.",
-    edit: |r| r.edit_overflow(|overflow| overflow.defer_next_producer_id = false),
+    edit: |r| r.overflow.defer_next_producer_id = false,
     plans: &[killed(Tv2, "rotation", S1), killed(Tv2, "rotation", L1)],
 };
 
-pub(super) const M19H: Mutant = Mutant {
+pub(super) const M19H: Definition = Definition {
     id: "M19h",
     bug: "B19b",
     says: "The transaction log omits NextProducerId at an epoch overflow.",
-    edit: |r| r.edit_overflow(|overflow| overflow.log_next_producer_id = false),
+    edit: |r| r.overflow.log_next_producer_id = false,
     plans: &[killed(Tv2, "rotation-restart", S14)],
 };

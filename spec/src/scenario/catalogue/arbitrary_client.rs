@@ -8,7 +8,6 @@ use crate::protocol::fault::Fault;
 use crate::protocol::property_id::Id::*;
 use crate::protocol::types::{Identity, ProducerEpoch, ProducerId};
 use crate::scenario::Scenario;
-use crate::scenario::entry::Extension;
 use crate::scenario::seed::Seed;
 
 pub(super) const ANY_CLIENT: Entry = Entry {
@@ -37,7 +36,7 @@ pub(super) const ANY_CLIENT_LAST_EPOCH: Entry = Entry {
         (Tv1, &[S1, S2, S4, S6, S7, L1, L2, L4]),
         (Tv2, &[S1, S2, S4, S6, S7, L1, L2, L4]),
     ],
-    build: Build::Extended(
+    build: Build::AlsoViolating(
         |_| {
             Scenario::plain(vec![Workload::sending(&[0], 2)], 1)
                 .from(Seed::LAST_EPOCH)
@@ -46,10 +45,7 @@ pub(super) const ANY_CLIENT_LAST_EPOCH: Entry = Entry {
                 .eager()
         },
         // InitProducerId throws at the last epoch (defect 14).
-        &Extension {
-            faults: &[],
-            violates: THROWS,
-        },
+        THROWS,
     ),
 };
 

@@ -1,16 +1,16 @@
-//! Scenarios with a fault of [`crate::extended`].
+//! Scenarios with a fault that is a [variation](Fault::is_variation).
 
 use super::RuleSet::*;
-use super::{Build, Entry, Extension, Profile, RuleSet};
+use super::{Build, Entry, Profile, RuleSet};
 use crate::actors::producer::Workload;
-use crate::protocol::fault::ExtendedFault::*;
 use crate::protocol::fault::Fault;
 use crate::protocol::property_id::Id::*;
 use crate::protocol::property_id::extended;
 use crate::protocol::types::ProducerIndex;
 use crate::scenario::Scenario;
 
-pub(crate) const EXTENDED: &[Entry] = &[
+/// The named scenarios that the released `World` cannot run, and that [`CATALOGUE`](super::CATALOGUE) therefore omits.
+pub const EXTENDED: &[Entry] = &[
     UNCOMMITTED_LOAD,
     UNCOMMITTED_ADD,
     PAUSED_TIMEOUT,
@@ -30,18 +30,13 @@ const UNCOMMITTED_LOAD: Entry = Entry {
     says: "A new coordinator loads a decision above the high watermark, and a second election truncates it.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1, S3, S7, L1, L2]), (Tv2, &[S1, S3, S7, L1])],
-    build: Build::Extended(
-        |_| {
-            Scenario::plain(vec![Workload::sending(&[0, 1], 1)], 2)
-                .fault(Fault::Election, 2)
-                .fault(Fault::Timer, 1)
-                .eager()
-        },
-        &Extension {
-            faults: &[UnreplicatedTail],
-            violates: &[],
-        },
-    ),
+    build: Build::Coded(|_| {
+        Scenario::plain(vec![Workload::sending(&[0, 1], 1)], 2)
+            .fault(Fault::Election, 2)
+            .fault(Fault::Timer, 1)
+            .fault(Fault::UnreplicatedTail, 1)
+            .eager()
+    }),
 };
 
 const UNCOMMITTED_ADD: Entry = Entry {
@@ -49,23 +44,18 @@ const UNCOMMITTED_ADD: Entry = Entry {
     says: "A new coordinator verifies a write with a record that a second election truncates, and another instance takes over.",
     profile: Profile::Default,
     runs: &[(Tv2, &[S1, S2, S4, S5, S7, L1])],
-    build: Build::Extended(
-        |_| {
-            let first = Workload::sending(&[0], 1);
-            let second = Workload {
-                starts_after_crash_of: Some(ProducerIndex(0)),
-                ..first.clone()
-            };
-            Scenario::plain(vec![first, second], 1)
-                .fault(Fault::Election, 2)
-                .fault(Fault::ProducerCrash, 1)
-                .eager()
-        },
-        &Extension {
-            faults: &[UnreplicatedTail],
-            violates: &[],
-        },
-    ),
+    build: Build::Coded(|_| {
+        let first = Workload::sending(&[0], 1);
+        let second = Workload {
+            starts_after_crash_of: Some(ProducerIndex(0)),
+            ..first.clone()
+        };
+        Scenario::plain(vec![first, second], 1)
+            .fault(Fault::Election, 2)
+            .fault(Fault::ProducerCrash, 1)
+            .fault(Fault::UnreplicatedTail, 1)
+            .eager()
+    }),
 };
 
 const PAUSED_TIMEOUT: Entry = Entry {
@@ -73,16 +63,14 @@ const PAUSED_TIMEOUT: Entry = Entry {
     says: "The timer pauses while it aborts a transaction, and the producer carries on.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S7, L1, L2, L4]), (Tv2, &[S7])],
-    build: Build::Extended(
+    build: Build::AlsoViolating(
         |_| {
             Scenario::plain(vec![Workload::sending(&[0], 2)], 1)
                 .fault(Fault::Timer, 1)
+                .fault(Fault::PausedHandler, 1)
                 .eager()
         },
-        &Extension {
-            faults: &[PausedHandler],
-            violates: THROWS,
-        },
+        THROWS,
     ),
 };
 
@@ -91,18 +79,16 @@ const PAUSED_FENCE: Entry = Entry {
     says: "InitProducerId pauses while it fences an older instance, which carries on.",
     profile: Profile::Default,
     runs: &[(Tv1, &[L1, L2, L4]), (Tv2, &[])],
-    build: Build::Extended(
+    build: Build::AlsoViolating(
         |_| {
             Scenario::plain(
                 vec![Workload::sending(&[0], 2), Workload::sending(&[0], 1)],
                 1,
             )
+            .fault(Fault::PausedHandler, 1)
             .eager()
         },
-        &Extension {
-            faults: &[PausedHandler],
-            violates: THROWS,
-        },
+        THROWS,
     ),
 };
 
@@ -111,17 +97,15 @@ const LOST_FENCE: Entry = Entry {
     says: "TV1: a paused timer aborts the next transaction without an epoch bump, and a restart sends its markers.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1, S3, S7, L1, L2, L4])],
-    build: Build::Extended(
+    build: Build::AlsoViolating(
         |_| {
             Scenario::plain(vec![Workload::sending(&[0, 1], 2)], 2)
                 .fault(Fault::Timer, 1)
                 .fault(Fault::CoordinatorCrash, 1)
+                .fault(Fault::PausedHandler, 1)
                 .eager()
         },
-        &Extension {
-            faults: &[PausedHandler],
-            violates: &[(Tv1, extended::Id::S15)],
-        },
+        &[(Tv1, extended::Id::S15)],
     ),
 };
 
@@ -130,16 +114,14 @@ const LATE_CALLBACK: Entry = Entry {
     says: "A callback or load of one coordinator epoch runs in the next.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S9, L1, L2, L4]), (Tv2, &[S9, L1, L2, L4])],
-    build: Build::Extended(
+    build: Build::AlsoViolating(
         |_| {
             Scenario::plain(vec![Workload::sending(&[0], 1)], 1)
                 .fault(Fault::Election, 1)
                 .fault(Fault::IdExpiry, 1)
+                .fault(Fault::LateCallback, 1)
         },
-        &Extension {
-            faults: &[LateCallback],
-            violates: THROWS,
-        },
+        THROWS,
     ),
 };
 
@@ -148,17 +130,12 @@ const LATE_LOAD: Entry = Entry {
     says: "A load or callback of one coordinator epoch ends after two elections.",
     profile: Profile::Default,
     runs: &[(Tv2, &[L2])],
-    build: Build::Extended(
-        |_| {
-            Scenario::plain(vec![Workload::sending(&[0], 1)], 1)
-                .fault(Fault::Election, 2)
-                .eager()
-        },
-        &Extension {
-            faults: &[LateCallback],
-            violates: &[],
-        },
-    ),
+    build: Build::Coded(|_| {
+        Scenario::plain(vec![Workload::sending(&[0], 1)], 1)
+            .fault(Fault::Election, 2)
+            .fault(Fault::LateCallback, 1)
+            .eager()
+    }),
 };
 
 const OFFSETS_FAIL_OVER: Entry = Entry {
@@ -166,19 +143,16 @@ const OFFSETS_FAIL_OVER: Entry = Entry {
     says: "A member processes two inputs while the group coordinator moves.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S6]), (Tv2, &[S6])],
-    build: Build::Extended(
-        |_| {
-            let member = Workload {
-                transactions: 2,
-                ..Workload::processing(0, 2)
-            };
-            Scenario::plain(vec![member], 1).replica_behind().eager()
-        },
-        &Extension {
-            faults: &[OffsetsFailOver],
-            violates: &[],
-        },
-    ),
+    build: Build::Coded(|_| {
+        let member = Workload {
+            transactions: 2,
+            ..Workload::processing(0, 2)
+        };
+        Scenario::plain(vec![member], 1)
+            .replica_behind()
+            .fault(Fault::OffsetsFailOver, 1)
+            .eager()
+    }),
 };
 
 const UNEXPECTED_ERROR: Entry = Entry {
@@ -189,16 +163,14 @@ const UNEXPECTED_ERROR: Entry = Entry {
         (Tv1, &[S1, S7, S9, S12, L1, L2, L4]),
         (Tv2, &[S1, S7, S9, S12, L1, L2, L4]),
     ],
-    build: Build::Extended(
+    build: Build::AlsoViolating(
         |_| {
             Scenario::plain(vec![Workload::sending(&[0, 1], 1)], 2)
                 .fault(Fault::Timer, 1)
                 .fault(Fault::CoordinatorCrash, 1)
+                .fault(Fault::UnexpectedError, 1)
                 .eager()
         },
-        &Extension {
-            faults: &[UnexpectedError],
-            violates: THROWS,
-        },
+        THROWS,
     ),
 };

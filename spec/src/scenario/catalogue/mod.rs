@@ -13,8 +13,8 @@ mod offsets;
 mod requests;
 mod unverified;
 
-use super::entry::{Build, Entry, Extension, Profile, RuleSet};
-pub(crate) use extended::EXTENDED;
+use super::entry::{Build, Entry, Profile, RuleSet};
+pub use extended::EXTENDED;
 
 /// Every scenario of [`World`](crate::system::World).
 pub const CATALOGUE: &[Entry] = &[

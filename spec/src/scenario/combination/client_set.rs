@@ -2,7 +2,7 @@
 
 use super::Faults;
 use crate::actors::producer::Workload;
-use crate::protocol::fault::{ExtendedFault, Fault};
+use crate::protocol::fault::Fault;
 use crate::scenario::Scenario;
 
 /// The faults that affect only group members.
@@ -59,15 +59,15 @@ impl ClientSet {
 
     /// Whether these faults apply to it.
     pub(crate) fn is_affected_by(self, faults: Faults) -> bool {
-        let of_group = faults.iter().any(|fault| OF_GROUP.contains(&fault))
-            || faults.has(ExtendedFault::OffsetsFailOver);
+        let of_group = faults.members().any(|fault| OF_GROUP.contains(&fault))
+            || faults.has(Fault::OffsetsFailOver);
         // A fault inside a broker multiplies the state space, so its pairs get the larger sets only if they need them.
-        let is_large = faults.is_extended() && faults.count() > 1;
-        let anybody = faults.contains(Fault::Stranger);
+        let is_large = faults.has_variation() && faults.count() > 1;
+        let anybody = faults.has(Fault::Stranger);
         match self {
             Self::Alone => !of_group,
 
-            Self::Two if is_large && !faults.has(ExtendedFault::PausedHandler) => false,
+            Self::Two if is_large && !faults.has(Fault::PausedHandler) => false,
             Self::Two if needs_new_leader(faults) => false,
             Self::Group if is_large => of_group,
             Self::Gone | Self::Two => !of_group && !anybody,
@@ -80,14 +80,14 @@ impl ClientSet {
     pub(super) fn scenario(self, faults: Faults) -> Scenario {
         let p = Workload::sending(&[0], 1);
         match self {
-            Self::Alone if needs_new_leader(faults) && faults.contains(Fault::Stranger) => {
+            Self::Alone if needs_new_leader(faults) && faults.has(Fault::Stranger) => {
                 Scenario::plain(vec![p], 1)
             }
             Self::Group if needs_new_leader(faults) => {
                 let mut members = vec![Workload::processing(0, 1)];
                 members.extend(
                     faults
-                        .contains(Fault::StaticReplacement)
+                        .has(Fault::StaticReplacement)
                         .then(|| Workload::sending(&[0], 0)),
                 );
                 Scenario::plain(members, 1)
@@ -98,7 +98,7 @@ impl ClientSet {
                 .fault(Fault::ProducerCrash, 1)
                 .fault(Fault::Timer, 2),
             Self::Two => Scenario::plain(vec![p.clone(), p], 1),
-            Self::Group if faults.iter().any(|fault| OF_MEMBERS.contains(&fault)) => {
+            Self::Group if faults.members().any(|fault| OF_MEMBERS.contains(&fault)) => {
                 let members = vec![Workload::processing(0, 1), Workload::processing(1, 1)];
                 Scenario::plain(members, 1)
             }
@@ -119,7 +119,7 @@ impl ClientSet {
 
 /// Whether [`prepared_for`] adds changes of the coordinator. The larger scenarios then keep one transaction, to stay below a million states.
 fn needs_new_leader(faults: Faults) -> bool {
-    faults.has(ExtendedFault::UnreplicatedTail) || faults.has(ExtendedFault::LateCallback)
+    faults.has(Fault::UnreplicatedTail) || faults.has(Fault::LateCallback)
 }
 
 /// Adds a budget for `fault`, and whatever the fault needs to have an effect.
@@ -141,13 +141,13 @@ pub(super) fn with(scenario: Scenario, fault: Fault) -> Scenario {
 }
 
 /// Adds whatever `fault` needs to have an effect.
-pub(super) fn prepared_for(scenario: Scenario, fault: ExtendedFault) -> Scenario {
+pub(super) fn prepared_for(scenario: Scenario, fault: Fault) -> Scenario {
     let elections = scenario.budgets.left(Fault::Election);
     match fault {
         // One change of the leader keeps the records, and the next truncates them. A restart has fewer states than an election.
-        ExtendedFault::UnreplicatedTail => scenario.fault(Fault::CoordinatorCrash, 2 - elections),
-        ExtendedFault::LateCallback => with(scenario, Fault::Election),
-        ExtendedFault::OffsetsFailOver => scenario.replica_behind(),
-        ExtendedFault::PausedHandler | ExtendedFault::UnexpectedError => scenario,
+        Fault::UnreplicatedTail => scenario.fault(Fault::CoordinatorCrash, 2 - elections),
+        Fault::LateCallback => with(scenario, Fault::Election),
+        Fault::OffsetsFailOver => scenario.replica_behind(),
+        _ => scenario,
     }
 }

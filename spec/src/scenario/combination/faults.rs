@@ -1,6 +1,6 @@
 //! The set of faults injected in one run: one, a pair, or more.
 
-use crate::protocol::fault::{AllBudgets, AnyFault, ExtendedBudgets, Fault};
+use crate::protocol::fault::Fault;
 use std::cmp::Ordering;
 use std::fmt;
 
@@ -8,41 +8,33 @@ use std::fmt;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Faults(u64);
 
+impl FromIterator<Fault> for Faults {
+    fn from_iter<I: IntoIterator<Item = Fault>>(faults: I) -> Self {
+        Self(faults.into_iter().fold(0, |set, fault| set | bit(fault)))
+    }
+}
+
+fn bit(fault: Fault) -> u64 {
+    1 << fault as u8
+}
+
 impl Faults {
-    /// These faults, in any order.
-    pub fn of(faults: impl IntoIterator<Item = Fault>) -> Self {
-        Self::of_any(faults.into_iter().map(AnyFault::from))
-    }
-
-    #[doc(hidden)]
-    pub fn of_any(faults: impl IntoIterator<Item = AnyFault>) -> Self {
-        Self(
-            faults
-                .into_iter()
-                .fold(0, |set, fault| set | 1 << fault.index()),
-        )
-    }
-
     /// Every fault of the protocol model.
-    #[doc(hidden)]
     pub fn every() -> Self {
-        Self::of_any(AnyFault::all())
+        Fault::ALL.iter().copied().collect()
     }
 
-    /// Its faults, including those that [`Self::iter`] cannot name.
-    #[doc(hidden)]
-    pub fn members(self) -> impl Iterator<Item = AnyFault> {
-        AnyFault::all().filter(move |fault| self.has(*fault))
+    /// Its faults, in the order of [`Fault::ALL`].
+    pub fn members(self) -> impl Iterator<Item = Fault> {
+        Fault::ALL
+            .iter()
+            .copied()
+            .filter(move |fault| self.has(*fault))
     }
 
-    #[doc(hidden)]
-    pub fn has(self, fault: impl Into<AnyFault>) -> bool {
-        self.0 & 1 << fault.into().index() != 0
-    }
-
-    /// Every set of `size` [`Fault`]s.
-    pub fn sets(size: usize) -> Vec<Self> {
-        Self::of(Fault::ALL.iter().copied()).subsets(size)
+    /// Whether this fault is among them.
+    pub fn has(self, fault: Fault) -> bool {
+        self.0 & bit(fault) != 0
     }
 
     /// Every subset of `size` faults.
@@ -50,10 +42,7 @@ impl Faults {
         let mut sets = vec![Self(0)];
         for _ in 0..size {
             let after = |set: Self| {
-                let later = self
-                    .members()
-                    .map(|fault| 1 << fault.index())
-                    .filter(move |bit| *bit > set.0);
+                let later = self.members().map(bit).filter(move |bit| *bit > set.0);
                 later.map(move |bit| Self(set.0 | bit))
             };
             sets = sets.into_iter().flat_map(after).collect();
@@ -61,35 +50,14 @@ impl Faults {
         sets
     }
 
-    /// The faults, in the order of [`Fault::ALL`].
-    pub fn iter(self) -> impl Iterator<Item = Fault> {
-        Fault::ALL
-            .iter()
-            .copied()
-            .filter(move |fault| self.contains(*fault))
-    }
-
-    /// A budget of one for each fault that `World` lacks.
-    pub(crate) fn extended(self) -> ExtendedBudgets {
-        self.members()
-            .fold(AllBudgets::default(), |budgets, fault| {
-                budgets.with(fault, 1)
-            })
-            .extended
-    }
-
-    pub(crate) fn is_extended(self) -> bool {
-        self.0 >> Fault::ALL.len() != 0
+    /// Whether one of them is a [variation](Fault::is_variation).
+    pub(crate) fn has_variation(self) -> bool {
+        self.members().any(Fault::is_variation)
     }
 
     /// The number of faults.
     pub fn count(self) -> usize {
         self.0.count_ones() as usize
-    }
-
-    /// Whether this fault is among them.
-    pub fn contains(self, fault: Fault) -> bool {
-        self.has(fault)
     }
 
     /// Whether all of these are among them.
@@ -101,9 +69,9 @@ impl Faults {
     pub fn parse(text: &str) -> Option<Self> {
         let faults: Vec<_> = text
             .split(['.', ' '])
-            .map(AnyFault::parse)
+            .map(Fault::parse)
             .collect::<Option<_>>()?;
-        let set = Self::of_any(faults.iter().copied());
+        let set = Self::from_iter(faults.iter().copied());
         (set.count() == faults.len()).then_some(set)
     }
 }
@@ -123,7 +91,7 @@ impl PartialOrd for Faults {
 
 impl fmt::Display for Faults {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let names: Vec<_> = self.members().map(AnyFault::name).collect();
+        let names: Vec<_> = self.members().map(Fault::name).collect();
         f.write_str(&names.join("."))
     }
 }

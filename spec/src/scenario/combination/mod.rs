@@ -7,7 +7,7 @@ pub use client_set::ClientSet;
 pub use faults::Faults;
 
 use super::Scenario;
-use crate::protocol::fault::{ExtendedFault, Fault};
+use crate::protocol::fault::Fault;
 use std::fmt;
 
 /// A fault combination with the clients that it runs against.
@@ -22,19 +22,18 @@ pub struct FaultCombination {
 impl FaultCombination {
     /// The scenario. An upgrade comes from its rule set.
     pub(super) fn scenario(self) -> Scenario {
-        let faults = self.faults.iter();
+        let faults = self.faults.members().filter(|fault| !fault.is_variation());
         let mut scenario = faults.fold(self.cast.scenario(self.faults), client_set::with);
         // A crashed member's open transaction blocks the next member until it times out.
-        if self.cast == ClientSet::Group && self.faults.contains(Fault::ProducerCrash) {
+        if self.cast == ClientSet::Group && self.faults.has(Fault::ProducerCrash) {
             scenario = client_set::with(scenario, Fault::Timer);
         }
         // `late-callback` comes first, because its election also serves `unreplicated-tail`.
-        for fault in ExtendedFault::ALL
-            .iter()
+        for fault in Fault::variations()
             .rev()
-            .filter(|fault| self.faults.has(**fault))
+            .filter(|fault| self.faults.has(*fault))
         {
-            scenario = client_set::prepared_for(scenario, *fault);
+            scenario = client_set::prepared_for(scenario, fault).fault(fault, 1);
         }
         match self.has_late_responses() {
             true => scenario,
@@ -46,13 +45,13 @@ impl FaultCombination {
     /// the state space stays small enough.
     fn has_late_responses(self) -> bool {
         let by_cast = match self.cast {
-            ClientSet::Alone => !self.faults.contains(Fault::Stranger),
+            ClientSet::Alone => !self.faults.has(Fault::Stranger),
             ClientSet::Gone => true,
-            ClientSet::Two => self.faults.contains(Fault::Upgrade),
+            ClientSet::Two => self.faults.has(Fault::Upgrade),
             ClientSet::Group => false,
         };
         // Otherwise a lost marker would be resent immediately.
-        by_cast && !self.faults.is_extended() || self.faults.contains(Fault::LoseMarker)
+        by_cast && !self.faults.has_variation() || self.faults.has(Fault::LoseMarker)
     }
 }
 

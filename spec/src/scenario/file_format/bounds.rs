@@ -187,7 +187,7 @@ pub(super) fn within(scenario: &Scenario, purpose: Purpose) -> Result<(), Beyond
         "the coordinator would issue a producer id that is already in use",
         &format!("a next producer id that starts a range of {RESERVED} unused ids"),
     )?;
-    for (fault, count) in budgets.iter() {
+    for (fault, count) in budgets.faults() {
         let what = format!("the budget of {} is too large", fault.name());
         let expected = format!("at most {}", most_of(fault));
         check(count <= most_of(fault), &["faults"], &what, &expected)?;
@@ -215,21 +215,8 @@ fn most_of(fault: Fault) -> u8 {
         | Fault::Restart => 100,
         Fault::FailedVerification | Fault::LoseMarkerAnswer | Fault::Eviction => 50,
         Fault::ResendBatch | Fault::FailOver => 20,
-        Fault::Leaderless
-        | Fault::GiveUp
-        | Fault::ProducerCrash
-        | Fault::Snapshot
-        | Fault::Promotion
-        | Fault::Compaction
-        | Fault::TopicDeletion
-        | Fault::ClockBack
-        | Fault::IdExpiry
-        | Fault::OffsetExpiry
-        | Fault::Rebalance
-        | Fault::MemberExpiry
-        | Fault::StaticReplacement
-        | Fault::Upgrade
-        | Fault::OperatorMarker
-        | Fault::SkippedTest => 9,
+        // The records of appends that time out must fit a mask of 8 bits.
+        _ if fault.is_variation() => 4,
+        _ => 9,
     }
 }

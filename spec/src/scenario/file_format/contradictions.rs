@@ -23,7 +23,7 @@ impl Entry {
         found.extend(replaced_budgets(&lines));
         found.extend(ignored_brokers(&lines, &scenario));
         found.extend(impossible_clients(&scenario));
-        for (fault, _) in self.extended_faults().iter() {
+        for (fault, _) in scenario.budgets.faults() {
             let needed = scenario.lacks_for(fault);
             found.extend(
                 needed.map(|what| format!("`{}` never occurs without {what}", fault.name())),
@@ -34,12 +34,12 @@ impl Entry {
         {
             found.push("`resend` is ignored without the fault `resent-request`".to_owned());
         }
-        let rules = self.extended_rules();
-        let lifts_f3 = rules.older_coordinator
+        let rules = self.protocol_rules(RuleSet::Tv2);
+        let lifts_f3 = rules.allow.older_coordinator
             || lines
                 .iter()
                 .any(|line| line.key == "routing" && line.value.eq_ignore_ascii_case("stale"));
-        if self.is_fixed() && lifts_f3 && !rules.coordinator_confirms_leadership {
+        if self.is_fixed() && lifts_f3 && !rules.repair.coordinator_confirms_leadership {
             found.push("tv2-fixed assumes that routing avoids a deposed coordinator (F3); `rule: repair.coordinator_confirms_leadership=on` does without that assumption".to_owned());
         }
         let keys = self.settings().iter().map(|it| it.rule.key);

@@ -28,9 +28,8 @@ use bounds::Purpose;
 use super::entry::{Definition, Entry, RuleSet};
 use super::fixes::{TRUNK, TV2_FIXED, Variant};
 use super::lookup::find;
-use crate::protocol::fault::{AllBudgets, Budgets, Fault};
-use crate::protocol::types::TransactionVersion;
-use crate::rules::{Rules, Setting};
+use crate::protocol::fault::{Budgets, Fault};
+use crate::rules::Setting;
 use crate::syntax::{Unreadable, header_line, lines};
 
 /// Separates lines in the one-line form.
@@ -83,13 +82,6 @@ fn read(text: &str, purpose: Purpose) -> Result<&'static Entry, Unreadable> {
         true => Definition::read_file(&text, purpose)?,
         false => Definition::read(&text, purpose)?,
     };
-    // `Entry::rules` cannot return this error.
-    let rules = Rules::kafka(TransactionVersion::Tv2).with(&draft.settings);
-    rules.map_err(|error| Unreadable {
-        line: text.lines().count(),
-        what: error.to_string(),
-        expected: "at most one overridden cell until the process restarts".to_owned(),
-    })?;
     Ok(Definition { key, ..draft }.intern())
 }
 
@@ -110,25 +102,16 @@ impl Entry {
         Definition { key, ..draft }.intern()
     }
 
-    /// This scenario with its budget of each [`Fault`] replaced.
-    pub fn with_faults(&'static self, budgets: Budgets) -> &'static Self {
-        self.with_budgets(AllBudgets {
-            base: budgets,
-            extended: self.extended_faults(),
-        })
-    }
-
-    /// The same for any faults.
-    #[doc(hidden)]
-    pub fn with_budgets(&'static self, budgets: AllBudgets) -> &'static Self {
+    /// This scenario with other fault budgets.
+    pub fn with_budgets(&'static self, budgets: Budgets) -> &'static Self {
         // An upgrade comes with the rules of a run.
-        let budgets = budgets.with(Fault::Upgrade.into(), 0);
-        if self.budgets(RuleSet::Tv2) == budgets {
+        let budgets = budgets.with(Fault::Upgrade, 0);
+        if self.scenario(RuleSet::Tv2).budgets == budgets {
             return self;
         }
         let base = self.text_without(&[]);
         let none = format!("{base}{SEPARATOR}faults: none");
-        let text = match budgets.iter().next() {
+        let text = match budgets.faults().next() {
             Some(_) => format!("{none}{SEPARATOR}faults: {budgets}"),
             None => none,
         };

@@ -4,7 +4,7 @@ use super::bounds::{Purpose, within};
 use super::clauses::{self, Wrong, number, partition, producer};
 use super::fields::{Field, fields};
 use crate::actors::producer::{Item, Workload};
-use crate::protocol::fault::{Budgets, ExtendedBudgets, ExtendedFault, Fault};
+use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::property_id::extended::{Id, PROPERTIES};
 use crate::protocol::types::IsolationLevel;
 use crate::rules::{NoSetting, Setting};
@@ -31,7 +31,6 @@ impl Definition {
             runs: runs.collect(),
             // The rule set that adds nothing to it.
             scenario: entry.scenario(RuleSet::Tv2),
-            extended_faults: entry.extended_faults(),
             variant: entry.variant(),
             sender_pauses: entry.sender_pauses(),
             settings: entry.settings().to_vec(),
@@ -134,7 +133,6 @@ impl Definition {
                 description: "A user-defined scenario.".to_owned(),
                 runs: Vec::new(),
                 scenario: Scenario::plain(Vec::new(), 1),
-                extended_faults: ExtendedBudgets::default(),
                 variant: Variant::Release,
                 sender_pauses: false,
                 settings: Vec::new(),
@@ -323,43 +321,23 @@ impl Definition {
     fn faults(&mut self, value: &str) -> Result<(), Wrong> {
         if value.eq_ignore_ascii_case("none") {
             self.scenario.budgets = Budgets::default();
-            self.extended_faults = ExtendedBudgets::default();
             return Ok(());
         }
         for clause in clauses::split(value) {
             let (name, count) = clauses::budget(clause);
-            let mut extended = ExtendedFault::ALL.iter();
-            if let Some(fault) = extended.find(|fault| fault.name().eq_ignore_ascii_case(name)) {
-                self.extended_faults
-                    .set(*fault, extended_budget(*fault, number(count)?)?);
-                continue;
-            }
-            let is_it = |fault: &&Fault| fault.name().eq_ignore_ascii_case(name);
-            let fault = Fault::ALL.iter().find(is_it).ok_or_else(|| {
+            let fault = Fault::parse(name).ok_or_else(|| {
                 let known = Fault::ALL.iter().map(|fault| fault.name());
-                let known = known.chain(ExtendedFault::ALL.iter().map(|fault| fault.name()));
                 (
                     format!("no fault `{name}`"),
                     spelling::expected("a fault", name, known),
                 )
             })?;
+            let count = number(count)?;
             let brokers = self.scenario.brokers;
-            self.scenario = self.scenario.clone().fault(*fault, number(count)?);
+            self.scenario = self.scenario.clone().fault(fault, count);
             self.scenario.brokers = self.scenario.brokers.max(brokers);
         }
         Ok(())
-    }
-}
-
-fn extended_budget(fault: ExtendedFault, count: u8) -> Result<u8, Wrong> {
-    /// The records of appends that time out must fit a mask of 8 bits.
-    const MOST: u8 = 4;
-    match count <= MOST {
-        true => Ok(count),
-        false => Err((
-            format!("the budget of {} is too large", fault.name()),
-            format!("at most {MOST}"),
-        )),
     }
 }
 

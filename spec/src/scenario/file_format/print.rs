@@ -38,9 +38,6 @@ impl Entry {
             writeln!(text, "{}: {}", ProducerIndex(i), script(workload))?;
         }
         body(text, &scenario)?;
-        for (fault, count) in self.extended_faults().iter() {
-            writeln!(text, "faults: {} {count}", fault.name())?;
-        }
         let verified = self
             .settings()
             .iter()
@@ -122,9 +119,12 @@ mod tests {
                         ..entry.scenario(*set)
                     };
                     assert_eq!(read.scenario(*set), expected, "{file}");
-                    assert_eq!(read.rules(*set), entry.rules(*set), "{file}");
+                    assert_eq!(
+                        read.protocol_rules(*set),
+                        entry.protocol_rules(*set),
+                        "{file}"
+                    );
                     assert_eq!(read.known_violations(*set), entry.known_violations(*set));
-                    assert_eq!(read.extended_faults(), entry.extended_faults(), "{file}");
                 }
             }
         }

@@ -47,7 +47,7 @@ pub(super) fn known_violations(combination: FaultCombination, rules: RuleSet) ->
     let is_under = |set: RuleSet| set == rules || rules == RuleSet::Upgrade;
     // A pair lacks the clients that only a third fault needs.
     let is_of_cast = |pair: &FaultCombination| {
-        pair.cast == cast || !cast.is_affected_by(pair.faults) && pair.faults.is_extended()
+        pair.cast == cast || !cast.is_affected_by(pair.faults) && pair.faults.has_variation()
     };
     let of_two = TABLE.iter().filter(|((pair, set), _)| {
         is_of_cast(pair) && is_under(*set) && faults.include(pair.faults)

@@ -2,7 +2,8 @@
 //! finding.
 
 use super::Faults;
-use crate::protocol::fault::{AnyFault, ExtendedFault, Fault};
+use crate::compat::fault::Fault;
+use crate::protocol::fault;
 
 /// Faults that interact in no run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,11 +46,11 @@ impl Apart {
         // The type of `except` cannot name this one.
         if self.one == Fault::LoseMarker
             && faults.count() == 2
-            && faults.has(ExtendedFault::LateCallback)
+            && faults.has(fault::Fault::LateCallback)
         {
             return false;
         }
-        let is_other = |fault: AnyFault| match self.others.is_empty() {
+        let is_other = |fault: fault::Fault| match self.others.is_empty() {
             true => !Faults::of(self.except.iter().copied()).has(fault),
             false => Faults::of(self.others.iter().copied()).has(fault),
         };

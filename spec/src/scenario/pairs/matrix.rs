@@ -2,7 +2,7 @@
 
 use super::found;
 use super::{Apart, ClientSet, FaultCombination, Faults, apart, singles_and_pairs};
-use crate::protocol::fault::{AnyFault, Fault};
+use crate::protocol::fault::Fault;
 use crate::protocol::property_id::{self, extended::Id};
 use crate::scenario::RuleSet;
 
@@ -63,7 +63,7 @@ impl Square {
     pub fn all() -> impl Iterator<Item = Self> {
         singles_and_pairs()
             .into_iter()
-            .filter(|faults| !faults.is_extended())
+            .filter(|faults| !faults.has_variation())
             .map(Self::of)
     }
 }
@@ -137,11 +137,11 @@ fn breaks_alone(combination: FaultCombination, rules: RuleSet) -> Vec<Id> {
         // The upgrade is both a fault and a rule set, so the other fault's baseline is its violations under TV1 and
         // TV2.
         let sets = match (rules, fault) {
-            (RuleSet::Upgrade, AnyFault::Base(Fault::Upgrade)) => vec![RuleSet::Upgrade],
+            (RuleSet::Upgrade, Fault::Upgrade) => vec![RuleSet::Upgrade],
             (RuleSet::Upgrade, _) => vec![RuleSet::Tv1, RuleSet::Tv2],
             (rules, _) => vec![rules],
         };
-        let faults = Faults::of_any([fault]);
+        let faults = Faults::from_iter([fault]);
         let known = move |set| {
             found::recorded(
                 FaultCombination {

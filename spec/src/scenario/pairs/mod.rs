@@ -16,13 +16,13 @@ pub use matrix::{News, Square};
 pub use self::{ClientSet as Cast, FaultCombination as Strike};
 
 use super::entry::{Definition, Entry, RuleSet};
-use crate::protocol::fault::{AnyFault, Fault};
+use crate::protocol::fault::Fault;
 use std::sync::LazyLock;
 
 impl FaultCombination {
     /// The rule sets that it runs under.
     fn rules(self) -> &'static [RuleSet] {
-        match self.faults.contains(Fault::Upgrade) {
+        match self.faults.has(Fault::Upgrade) {
             true => &[RuleSet::Upgrade],
             false => &[RuleSet::Tv1, RuleSet::Tv2],
         }
@@ -30,14 +30,13 @@ impl FaultCombination {
 
     fn entry(self) -> &'static Entry {
         let run = |set: &RuleSet| (*set, found::known_violations(self, *set));
-        let faults: Vec<_> = self.faults.members().map(AnyFault::name).collect();
+        let faults: Vec<_> = self.faults.members().map(Fault::name).collect();
         let definition = Definition {
             key: self.to_string(),
             name: self.to_string(),
             description: format!("{}: {}.", self.cast.says(), faults.join(" and ")),
             runs: self.rules().iter().map(run).collect(),
             scenario: self.scenario(),
-            extended_faults: self.faults.extended(),
             variant: super::fixes::Variant::Release,
             sender_pauses: false,
             settings: Vec::new(),

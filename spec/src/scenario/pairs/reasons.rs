@@ -2,7 +2,8 @@
 //! violation in [`found`] has a reason, and that every reason is used.
 
 use super::{ClientSet, FaultCombination, Faults, found};
-use crate::protocol::fault::{AllBudgets, ExtendedFault, Fault};
+use crate::compat::fault::Fault;
+use crate::protocol::fault::{self, Budgets};
 use crate::protocol::property_id::Id::{self, *};
 use crate::protocol::property_id::{PROPERTIES, extended};
 use crate::scenario::RuleSet::{self, *};
@@ -297,12 +298,12 @@ pub fn of(combination: FaultCombination, rules: RuleSet, id: Id) -> Option<&'sta
         .find(|reason| reason.explains(combination, rules, id))
 }
 
-/// What goes wrong under a fault inside a broker, its upstream issue, and the rules that repair it.
+/// What goes wrong under a fault inside a broker, its upstream issue, and the rules that repair it; `None` for any other fault.
 fn inside_broker(
-    fault: ExtendedFault,
-) -> (&'static str, Option<&'static str>, &'static [&'static str]) {
-    match fault {
-        ExtendedFault::UnreplicatedTail => (
+    fault: fault::Fault,
+) -> Option<(&'static str, Option<&'static str>, &'static [&'static str])> {
+    Some(match fault {
+        fault::Fault::UnreplicatedTail => (
             "a new coordinator acts on records above the high watermark",
             Some("KAFKA-21349"),
             &[
@@ -311,7 +312,7 @@ fn inside_broker(
                 "rule: log.log_last_epoch=on",
             ],
         ),
-        ExtendedFault::PausedHandler => (
+        fault::Fault::PausedHandler => (
             "a thread releases the lock between its check, its fence, its abort and the completion",
             None,
             &[
@@ -320,22 +321,23 @@ fn inside_broker(
                 "rule: repair.prepare_stays_pending=on",
             ],
         ),
-        ExtendedFault::LateCallback => (
+        fault::Fault::LateCallback => (
             "a callback of an earlier coordinator epoch changes the new cache",
             None,
             &["rule: repair.callbacks_check_epoch=on"],
         ),
-        ExtendedFault::OffsetsFailOver => (
+        fault::Fault::OffsetsFailOver => (
             "a deposed group coordinator returns a stale committed offset",
             None,
             &["rule: repair.group_confirms_leadership=on"],
         ),
-        ExtendedFault::UnexpectedError => (
+        fault::Fault::UnexpectedError => (
             "the coordinator gives up after an error of an append, a marker or a load",
             None,
             &["rule: repair.errors_are_retried=on"],
         ),
-    }
+        _ => return None,
+    })
 }
 
 /// Why this run violates any property, with the upstream issue.
@@ -357,17 +359,16 @@ pub fn cause(
     };
     // A fault inside a broker brings in the elections or restarts that it needs.
     let needed = combination.scenario().budgets;
-    let all = Faults::of(
-        needed
-            .iter()
-            .map(|(fault, _)| fault)
-            .chain(combination.faults.iter()),
-    );
+    let all = needed
+        .faults()
+        .map(|(fault, _)| fault)
+        .chain(combination.faults.members());
+    let all = Faults::from_iter(all.filter(|fault| !fault.is_variation()));
     if let Some(reason) = listed(all) {
         return Some((reason.says, reason.reported));
     }
-    let suffices = |fault: &ExtendedFault| {
-        let faults = Faults::of_any([(*fault).into()]);
+    let suffices = |fault: &fault::Fault| {
+        let faults = Faults::from_iter([*fault]);
         found::known_violations(
             FaultCombination {
                 faults,
@@ -377,20 +378,20 @@ pub fn cause(
         )
         .contains(&id)
     };
-    let fault = combination
+    let variations = combination
         .faults
-        .extended()
-        .iter()
-        .map(|(fault, _)| fault)
-        .max_by_key(suffices)?;
-    let (cause, issue, _) = inside_broker(fault);
+        .members()
+        .filter(|fault| fault.is_variation());
+    let (cause, issue, _) = inside_broker(variations.max_by_key(suffices)?)?;
     Some((cause, issue))
 }
 
 /// The known violations of these faults under this rule set, of any property.
 #[doc(hidden)]
 pub fn known_violations(faults: Faults, rules: RuleSet) -> Vec<extended::Id> {
-    let casts = ClientSet::ALL.into_iter().filter(|_| faults.is_extended());
+    let casts = ClientSet::ALL
+        .into_iter()
+        .filter(|_| faults.has_variation());
     let recorded =
         casts.flat_map(|cast| found::known_violations(FaultCombination { cast, faults }, rules));
     breaks(faults, rules)
@@ -402,20 +403,17 @@ pub fn known_violations(faults: Faults, rules: RuleSet) -> Vec<extended::Id> {
 }
 
 /// The scenario lines that remove every known cause that these faults allow.
-pub(crate) fn remedy(budgets: AllBudgets, rules: RuleSet) -> Option<String> {
+pub(crate) fn remedy(budgets: Budgets, rules: RuleSet) -> Option<String> {
     let applies = |reason: &&Reason| {
         // An upgrade has the old rules before it and the new ones after.
         (rules == Upgrade || reason.rules.contains(&rules))
-            && reason
-                .faults
-                .iter()
-                .all(|fault| budgets.base.left(*fault) > 0)
+            && reason.faults.iter().all(|fault| budgets.left(*fault) > 0)
     };
     let reasons = REASONS.iter().chain(CROWDED).filter(applies);
     let internal = budgets
-        .extended
-        .iter()
-        .flat_map(|(fault, _)| inside_broker(fault).2);
+        .faults()
+        .filter_map(|(fault, _)| inside_broker(fault))
+        .flat_map(|(.., lines)| lines);
     let lines = reasons
         .flat_map(Reason::remedy)
         .chain(internal)

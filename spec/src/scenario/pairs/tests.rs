@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 #[test]
 fn every_pair_of_faults_has_its_scenarios() {
-    let faults = AnyFault::COUNT;
+    let faults = Fault::ALL.len();
     assert_eq!(Faults::every().subsets(2).len(), faults * (faults - 1) / 2);
     for faults in singles_and_pairs() {
         let name = faults.to_string();

@@ -4,9 +4,10 @@
 //! Two instances of one transactional ID with the same script are interchangeable. A script orders the partitions that
 //! it uses, so partitions can be swapped only together with producers whose scripts use them in opposite orders.
 
+mod effects;
 mod messages;
 
-use super::{State, World};
+use super::{Actors, System};
 use crate::actors::coordinator::{Pending, Slot, Stage, Then, TransactionLog, TransactionMetadata};
 use crate::actors::group::{Group, MemberSet};
 use crate::actors::partition::{ParkedRequest, Partition, Record};
@@ -27,10 +28,10 @@ pub struct Renaming {
     ghost_key: u8,
 }
 
-impl World {
+impl System {
     /// The permutations that preserve the scenario and its initial state, except the identity.
     pub fn symmetries(&self) -> Vec<Renaming> {
-        let start = self.initial();
+        let start = self.initial_actors();
         self.scenario
             .renamings()
             .filter(|renaming| !renaming.is_identity() && renaming.keeps(&self.scenario))
@@ -40,7 +41,7 @@ impl World {
 }
 
 /// The least state in the orbit of `state`, and the size of the orbit.
-pub fn canonical(symmetries: &[Renaming], state: &State) -> (State, usize) {
+pub fn canonical(symmetries: &[Renaming], state: &Actors) -> (Actors, usize) {
     let mut orbit = vec![state.clone()];
     for renamed in symmetries.iter().map(|renaming| renaming.state(state)) {
         if !orbit.contains(&renamed) {
@@ -182,7 +183,7 @@ impl Renaming {
     }
 
     /// The permuted state.
-    pub fn state(&self, old: &State) -> State {
+    pub fn state(&self, old: &Actors) -> Actors {
         let mut state = old.clone();
         for producer in &old.producers {
             let renamed = self.renamed_producer(producer);

@@ -8,8 +8,8 @@ use crate::search::world;
 use fencepost_search::{Checks, Fingerprint, Options, Random, run_bfs};
 use fencepost_spec::query::{Query, QueryModel};
 use fencepost_spec::scenario::RuleSet::{Tv1, Tv2};
+use fencepost_spec::system::System;
 use fencepost_spec::types::ProducerIndex;
-use fencepost_spec::world::World;
 use stateright::Model;
 
 /// A generated condition, compiled for a world.
@@ -18,7 +18,7 @@ struct Case {
     formula: Formula,
     /// The transactions that `it` may stand for.
     candidates: Vec<Transaction>,
-    model: QueryModel,
+    model: QueryModel<System>,
 }
 
 impl Case {
@@ -75,7 +75,7 @@ impl Case {
             if let Some(action) = action {
                 state = self
                     .model
-                    .next_state(&state, *action)
+                    .next_state(&state, fencepost_spec::system::Action::Step(*action))
                     .expect("the step is enabled");
             }
         }
@@ -86,8 +86,8 @@ impl Case {
     fn shortest(&self) -> Option<usize> {
         let checks = Checks::new(
             ["condition"],
-            |model: &QueryModel, state| u64::from(model.holds(state)),
-            |model: &QueryModel, state| u64::from(model.holds_at_end(state)),
+            |model: &QueryModel<System>, state| u64::from(model.holds(state)),
+            |model: &QueryModel<System>, state| u64::from(model.holds_at_end(state)),
         );
         let options = Options {
             threads: 1,
@@ -106,7 +106,7 @@ fn agree_on_random_paths(seed: u64, scenarios: u64) {
         let faults = entry.scenario(Tv2).budgets;
         let mut random = Random::new(seed, Fingerprint::of(&faults).bits() as u64);
         for (set, _) in entry.runs {
-            let world = World::new(entry.scenario(*set), entry.rules(*set));
+            let world = System::of(entry, *set);
             let run = Observed::of(&world, random_path(&world, &mut random));
             for depth in [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 2, 2, 3] {
                 Case::generate(&mut random, &run, depth)?.agrees_along(&run)?;

@@ -5,44 +5,44 @@ use super::scenario_text::{chance, pick};
 use fencepost_search::Random;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::Scenario;
+use fencepost_spec::system::{Actors, BaseAction, System};
 use fencepost_spec::types::ProducerIndex;
-use fencepost_spec::world::{Action, State, World};
 
 /// A producer and the number of one of its transactions.
 pub(super) type Transaction = (ProducerIndex, u8);
 
 #[derive(Clone)]
 pub(super) struct Path {
-    pub actions: Vec<Action>,
+    pub actions: Vec<BaseAction>,
     /// One more than there are actions.
-    pub states: Vec<State>,
+    pub states: Vec<Actors>,
     /// Whether no step is enabled at its end.
     pub is_complete: bool,
 }
 
 impl Path {
-    fn new(world: &World) -> Self {
+    fn new(world: &System) -> Self {
         Self {
             actions: Vec::new(),
-            states: vec![world.initial()],
+            states: vec![world.initial_actors()],
             is_complete: false,
         }
     }
 
-    fn steps(&mut self, world: &World) -> Vec<(Action, State)> {
-        let steps = world.enabled(&self.states[self.actions.len()]);
+    fn steps(&mut self, world: &System) -> Vec<(BaseAction, Actors)> {
+        let steps = world.enabled_base(&self.states[self.actions.len()]);
         self.is_complete = steps.is_empty();
         steps
     }
 
-    fn push(&mut self, (action, state): (Action, State)) {
+    fn push(&mut self, (action, state): (BaseAction, Actors)) {
         self.actions.push(action);
         self.states.push(state);
     }
 }
 
 /// Faults are rare steps, or they would all be spent before the first transaction.
-pub(super) fn random_path(world: &World, random: &mut Random) -> Path {
+pub(super) fn random_path(world: &System, random: &mut Random) -> Path {
     const LONGEST: usize = 250;
     let mut path = Path::new(world);
     let fault_percent = *pick(random, &[3, 10, 30]);
@@ -53,7 +53,7 @@ pub(super) fn random_path(world: &World, random: &mut Random) -> Path {
         }
         let budgets = path.states[path.actions.len()].budgets;
         let is_fault = chance(random, fault_percent);
-        let is_wanted = |(_, next): &(Action, State)| (next.budgets != budgets) == is_fault;
+        let is_wanted = |(_, next): &(BaseAction, Actors)| (next.budgets != budgets) == is_fault;
         if steps.iter().any(is_wanted) {
             steps.retain(is_wanted);
         }
@@ -62,7 +62,7 @@ pub(super) fn random_path(world: &World, random: &mut Random) -> Path {
 }
 
 /// Every complete path; `None` if they have more than `limit` steps in all.
-pub(super) fn all_paths(world: &World, limit: usize) -> Option<Vec<Path>> {
+pub(super) fn all_paths(world: &System, limit: usize) -> Option<Vec<Path>> {
     let (mut open, mut complete, mut steps) = (vec![Path::new(world)], Vec::new(), 0);
     while let Some(mut path) = open.pop() {
         for step in path.steps(world) {
@@ -81,22 +81,24 @@ pub(super) fn all_paths(world: &World, limit: usize) -> Option<Vec<Path>> {
 
 /// A path with the messages that each step put on the network.
 pub(super) struct Observed<'a> {
-    pub world: &'a World,
+    pub world: &'a System,
     pub path: Path,
     pub sent: Vec<Vec<Message>>,
 }
 
 impl<'a> Observed<'a> {
     /// Repeats the path on a network that drops nothing, and compares that before and after each step.
-    pub(super) fn of(world: &'a World, path: Path) -> Self {
+    pub(super) fn of(world: &'a System, path: Path) -> Self {
         let scenario = Scenario {
             prune: false,
             ..world.scenario.clone()
         };
-        let unpruned = World::new(scenario, world.rules.clone());
-        let (mut state, mut sent) = (unpruned.initial(), Vec::new());
+        let unpruned = System::new(scenario, world.rules.clone());
+        let (mut state, mut sent) = (unpruned.initial_actors(), Vec::new());
         for action in &path.actions {
-            let next = unpruned.take(&state, action).expect("the step is enabled");
+            let next = unpruned
+                .take_base(&state, action)
+                .expect("the step is enabled");
             let mut new = next.network.to_vec();
             for old in &state.network {
                 if let Some(at) = new.iter().position(|it| it == old) {

@@ -3,18 +3,18 @@
 use super::scenario_text::{for_all, pick};
 use crate::extended::{checks, model};
 use fencepost_search::{Goal, Liveness, Options, Random, Strength, run_bfs, run_liveness};
-use fencepost_spec::extended::{Action, ExtendedFault, ExtendedWorld, Id, State, WITH_LASSOS};
-use fencepost_spec::fault::AnyFault;
 use fencepost_spec::message::Message;
 use fencepost_spec::mutants::MUTANTS;
+use fencepost_spec::properties::WITH_LASSOS;
 use fencepost_spec::properties::fair::FAIR_CLASSES;
 use fencepost_spec::scenario::RuleSet::{Tv1, Tv2};
 use fencepost_spec::scenario::{Entry, named};
+use fencepost_spec::system::{Action, Fault, Id, State, System};
 use itertools::iproduct;
 
 /// The violated properties as a mask, in states and on fair cycles; `None` if that takes more than `max_states`. The search stops
 /// once it has found all of `wanted`.
-fn violated(model: &ExtendedWorld, wanted: u32, max_states: u64) -> Option<u32> {
+fn violated(model: &System, wanted: u32, max_states: u64) -> Option<u32> {
     let options = Options {
         threads: 1,
         max_states: Some(max_states),
@@ -26,7 +26,7 @@ fn violated(model: &ExtendedWorld, wanted: u32, max_states: u64) -> Option<u32> 
     if wanted != 0 && in_states & wanted == wanted {
         return Some(in_states);
     }
-    if outcome.incomplete.is_some() || model.world.scenario.blocking {
+    if outcome.incomplete.is_some() || model.scenario.blocking {
         return outcome.incomplete.is_none().then_some(in_states);
     }
     let mut liveness = Liveness::new();
@@ -41,9 +41,8 @@ fn violated(model: &ExtendedWorld, wanted: u32, max_states: u64) -> Option<u32> 
         });
     }
     for id in WITH_LASSOS {
-        let is_settled = move |model: &ExtendedWorld, state: &State| {
-            model.violated_terminally(state) & id.bit() == 0
-        };
+        let is_settled =
+            move |model: &System, state: &State| model.violated_terminally(state) & id.bit() == 0;
         liveness = liveness.property(id.name(), Goal::AlwaysEventually(Box::new(is_settled)));
     }
     let lassos = run_liveness(model, &liveness, &Options::default()).violations;
@@ -60,7 +59,7 @@ fn violated(model: &ExtendedWorld, wanted: u32, max_states: u64) -> Option<u32> 
 fn adding_a_fault_never_hides_a_violation() {
     let (mut compared, mut hidden) = (0, Vec::new());
     let mut random = Random::new(83, 0);
-    let faults = Vec::from_iter(AnyFault::all());
+    let faults = Vec::from_iter(Fault::ALL.iter().copied());
     for (mutant, plan) in MUTANTS
         .iter()
         .flat_map(|mutant| iproduct!([mutant], mutant.plans))
@@ -71,8 +70,8 @@ fn adding_a_fault_never_hides_a_violation() {
             pick(&mut random, &["held", "sent"])
         );
         let mutated = |text: &str| {
-            let mut model = ExtendedWorld::new(named(text).ok()?, plan.rules);
-            (mutant.edit)(&mut model.world.rules);
+            let mut model = System::of(named(text).ok()?, plan.rules);
+            mutant.apply(&mut model.rules);
             Some(model)
         };
         let smaller = mutated(&text).expect(&text);
@@ -80,7 +79,7 @@ fn adding_a_fault_never_hides_a_violation() {
             continue;
         };
         let mut added = Vec::from_iter((0..2).map(|_| *pick(&mut random, &faults)));
-        added.push((*pick(&mut random, ExtendedFault::ALL)).into());
+        added.push((*pick(&mut random, &Vec::from_iter(Fault::variations()))));
         if std::env::var_os("FENCEPOST_CASES").is_some() {
             added.clone_from(&faults);
         }
@@ -88,7 +87,7 @@ fn adding_a_fault_never_hides_a_violation() {
             let text = format!(
                 "{text};faults: {} {}",
                 fault.name(),
-                smaller.budgets().left(fault) + 1
+                smaller.scenario.budgets.left(fault) + 1
             );
             if let Some(after) = mutated(&text).and_then(|larger| violated(&larger, before, 6_000))
             {

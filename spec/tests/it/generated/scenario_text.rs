@@ -1,8 +1,8 @@
 //! Generates and shrinks scenario text. Lockstep's tests share this file.
 
 use fencepost_search::Random;
-use fencepost_spec::fault::Fault;
 use fencepost_spec::scenario::{Entry, named};
+use fencepost_spec::system::Fault;
 use itertools::Itertools;
 use std::collections::BTreeSet;
 use std::fmt;

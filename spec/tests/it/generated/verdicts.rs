@@ -6,11 +6,9 @@ use crate::liveness::fair;
 use crate::search::checks;
 use fencepost_search::{Checks, Options, Random, run_bfs, run_liveness};
 use fencepost_spec::actor_model::ActorSystem;
-use fencepost_spec::fault::Fault;
 use fencepost_spec::properties::{self, Id, Kind};
-use fencepost_spec::scenario::{Entry, Granularity, KEYS, RuleSet, Scenario, named};
-use fencepost_spec::world::symmetry::canonical;
-use fencepost_spec::world::{Seed, World};
+use fencepost_spec::scenario::{Entry, Granularity, KEYS, RuleSet, Scenario, Seed, named};
+use fencepost_spec::system::{Fault, System};
 use std::collections::BTreeSet;
 
 /// How many scenarios an oracle gets, and how many states of each it searches.
@@ -27,16 +25,16 @@ const QUICK: Effort = Effort {
     states: 1_000,
 };
 
-fn worlds(entry: Option<&'static Entry>) -> impl Iterator<Item = World> {
+fn worlds(entry: Option<&'static Entry>) -> impl Iterator<Item = System> {
     let runs = entry.into_iter().flat_map(|entry| {
         let sets = entry.runs.iter();
         sets.map(move |(set, _)| (entry, *set))
     });
-    runs.map(|(entry, set)| World::new(entry.scenario(set), entry.rules(set)))
+    runs.map(|(entry, set)| System::of(entry, set))
 }
 
 /// A takeover has a known violation even without faults, which `tv2-fixed` repairs.
-fn has_takeover(world: &World) -> bool {
+fn has_takeover(world: &System) -> bool {
     let scenario = &world.scenario;
     matches!(scenario.seed, Seed::TakenOver { .. })
         || scenario.workloads.iter().any(|it| it.takes_over.is_some())
@@ -51,30 +49,30 @@ fn limit(states: u64) -> Options {
 }
 
 /// The violated properties as a mask, and whether the search was complete.
-fn search(world: &World, checks: &Checks<World>, states: u64) -> (u32, bool) {
+fn search(world: &System, checks: &Checks<System>, states: u64) -> (u32, bool) {
     let outcome = run_bfs(world, checks, &limit(states));
     let violated = outcome.violations.iter().map(|it| 1 << it.bit);
     (violated.sum(), outcome.incomplete.is_none())
 }
 
 /// The violations of a search and, where that is incomplete, of random walks, which get deeper.
-fn violated(world: &World, states: u64) -> u32 {
+fn violated(world: &System, states: u64) -> u32 {
     let (mut violated, is_complete) = search(world, &checks(), states);
     for walk in (0..states / 50).filter(|_| !is_complete) {
         let path = random_path(world, &mut Random::new(0, walk));
         for state in &path.states {
-            violated |= properties::violated(world, state);
+            violated |= world.violated_by_actors(state);
         }
         if let Some(last) = path.states.last().filter(|_| path.is_complete) {
-            violated |= properties::violated_terminally(world, last);
+            violated |= world.violated_terminally_by_actors(last);
         }
     }
     violated
 }
 
-fn holds_unless_waived(world: World, states: u64) -> Result<(), String> {
+fn holds_unless_waived(world: System, states: u64) -> Result<(), String> {
     let in_states = Id::in_mask(violated(&world, states));
-    let retrying = World::new(world.scenario.answering(), world.rules);
+    let retrying = System::new(world.scenario.answering(), world.rules);
     let lassos = run_liveness(&retrying, &fair(), &limit(states / 2)).violations;
     let on_cycles = lassos.iter().filter_map(|it| Id::parse(&it.property));
     let ids = in_states.chain(on_cycles);
@@ -118,7 +116,7 @@ fn same_verdict(what: &str, one: (u32, bool), other: (u32, bool)) -> Result<(), 
     Ok(())
 }
 
-fn reductions_agree(world: &World, states: u64) -> Result<(), String> {
+fn reductions_agree(world: &System, states: u64) -> Result<(), String> {
     let verdict = |granularity, prune, blocking, states| {
         let scenario = Scenario {
             granularity,
@@ -127,7 +125,7 @@ fn reductions_agree(world: &World, states: u64) -> Result<(), String> {
             ..world.scenario.clone()
         };
         search(
-            &World::new(scenario, world.rules.clone()),
+            &System::new(scenario, world.rules.clone()),
             &checks(),
             states,
         )
@@ -144,7 +142,7 @@ fn reductions_agree(world: &World, states: u64) -> Result<(), String> {
     let own = verdict(granularity, true, blocking, states);
     let symmetries = world.symmetries();
     if !symmetries.is_empty() {
-        let reduced = checks().symmetry(move |_, state| canonical(&symmetries, state).0);
+        let reduced = checks().symmetry(move |_, state| state.canonical(&symmetries).0);
         same_verdict("symmetry", search(world, &reduced, states), own)?;
     }
     if !own.1 {
@@ -158,7 +156,7 @@ fn reductions_agree(world: &World, states: u64) -> Result<(), String> {
     // A request that is retried for ever ends in no terminal state.
     let [held, sent] = [true, false].map(|it| safety(verdict(granularity, true, it, states * 4)));
     same_verdict("`retriable: held`", held, sent)?;
-    let report = ActorSystem::new(world).check(1, Some(states as usize));
+    let report = ActorSystem::from_system(world).check(1, Some(states as usize));
     let by_stateright = report.violated().into_iter().map(Id::bit).sum();
     same_verdict(
         "our engine",
@@ -243,7 +241,13 @@ fn a_printed_scenario_parses_to_the_same_model() {
     for_all(QUICK.seed, 1_000, |text| {
         let entry = text.entry().expect("a scenario");
         let printed = named(&entry.file()).map_err(|error| error.to_string())?;
-        let model = |it: &Entry| (it.scenario(RuleSet::Tv2), it.rules(RuleSet::Tv2), it.runs);
+        let model = |it: &Entry| {
+            (
+                it.scenario(RuleSet::Tv2),
+                it.protocol_rules(RuleSet::Tv2),
+                it.runs,
+            )
+        };
         match model(entry) == model(printed) {
             true => Ok(()),
             false => Err(format!("prints as {}", printed.word())),

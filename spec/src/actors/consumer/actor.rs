@@ -1,0 +1,42 @@
+//! The three steps of a consumer's fetch. The partition can change between them.
+
+use super::{Reader, ReaderStage};
+use crate::actors::partition::Partition;
+use crate::actors::{Address, Input, Outbox, Step};
+use crate::protocol::base_action::BaseAction::{self, TakeAborted, TakeBound, TakeData};
+use crate::rules::groups::FetchRules;
+
+/// The next step of the fetch in progress.
+pub(crate) fn timer(consumer: u8, fetch: &Reader) -> BaseAction {
+    match fetch.stage {
+        ReaderStage::Idle | ReaderStage::Parked => TakeBound(consumer),
+        ReaderStage::Bounded { .. } => TakeData(consumer),
+        ReaderStage::HasData { .. } => TakeAborted(consumer),
+    }
+}
+
+pub(crate) fn step(
+    fetch: &mut Reader,
+    partition: &Partition,
+    rules: &FetchRules,
+    input: &Input,
+    outbox: &mut Outbox,
+) -> Step {
+    match *input {
+        Input::Base(TakeBound(_)) => fetch.read_bound(partition, rules),
+        Input::Base(TakeData(_)) => fetch.read_data(partition, rules),
+        Input::Base(TakeAborted(consumer)) => {
+            let from = fetch.position;
+            let Some(records) = fetch.read_aborted(partition, rules) else {
+                return Step::NotEnabled;
+            };
+            let response = Input::FetchResponse {
+                from,
+                to: fetch.position,
+                records: records.into_vec(),
+            };
+            outbox.signal(Address::Consumer(consumer), response)
+        }
+        _ => Step::NotEnabled,
+    }
+}

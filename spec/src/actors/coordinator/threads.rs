@@ -1,0 +1,398 @@
+//! `paused-handler` and `late-callback`: a coordinator's thread stops at a [`Pause`], and resumes in a later step.
+//!
+//! A thread that stops with a transition pending leaves it in `Stage::Abandoned`, which rejects requests and awaits nothing.
+//!
+//! SOURCE: `TransactionCoordinator`, `TransactionStateManager` and `TransactionMarkerChannelManager`, at each point where
+//! `txnMetadata.inLock` or `stateLock` is released before the thread's work is done.
+
+use super::broker::{Broker, Fence, Thread, Work};
+use super::{
+    Coordinator, Pending, Role, Stage, Then, TransactionLog, TransactionMetadata, TransactionState,
+    reject_then, respond,
+};
+use crate::actors::{Context, Out, Step};
+use crate::protocol::action::Pause;
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::message::{AppendTxnRecordAnswer, InitProducerId, Message, RequestKind};
+use crate::protocol::types::*;
+
+impl Broker<'_> {
+    /// Runs the timer up to `point`.
+    pub(super) fn pause_timer(&mut self, id: TransactionalId, point: Pause) -> Step {
+        let overdue = self.coordinator.find_overdue(self.ctx.rules, id);
+        let work = overdue.and_then(|overdue| match point == Pause::AfterScan {
+            true => Some(Work::Fence(id, overdue.producer_id)),
+            false => begin_fence(self.coordinator, id, None),
+        });
+        self.pause(work)
+    }
+
+    /// Reads the log, and stops before it installs the cache.
+    pub(super) fn pause_load(&mut self, log: TransactionLog) -> Step {
+        self.pause(Some(Work::Install(log)))
+    }
+
+    /// Runs the handler of a message up to `point`.
+    pub(super) fn pause_handler(&mut self, message: &Message, point: Pause, out: &mut Out) -> Step {
+        let work = match *message {
+            Message::InitProducerId(request) => self.begin_init(request),
+            Message::AppendTxnRecordAnswer(response) => self.begin_callback(response, point, out),
+            _ => None,
+        };
+        self.pause(work)
+    }
+
+    /// `work` is `None` if the thread has not reached the point.
+    fn pause(&mut self, work: Option<Work>) -> Step {
+        let Some(work) = work else {
+            return Step::NotEnabled;
+        };
+        let Coordinator { broker, epoch, .. } = *self.coordinator;
+        self.paused.push(Thread {
+            broker,
+            epoch,
+            work,
+        });
+        Step::Handled
+    }
+
+    /// Only an InitProducerId that finds an open transaction releases the lock.
+    fn begin_init(&mut self, request: InitProducerId) -> Option<Work> {
+        let id = request.transactional_id?;
+        let mut whole = self.coordinator.clone();
+        let was_idle = whole.slot(id).pending.is_none();
+        whole.receive(
+            &self.ctx,
+            &Message::InitProducerId(request),
+            &mut Out::default(),
+        );
+        let stage = whole.slot(id).pending?.stage;
+        if !was_idle || !matches!(stage, Stage::Appending(Then::Fence { .. })) {
+            return None;
+        }
+        begin_fence(self.coordinator, id, Some(request))
+    }
+
+    fn begin_callback(
+        &mut self,
+        response: AppendTxnRecordAnswer,
+        point: Pause,
+        out: &mut Out,
+    ) -> Option<Work> {
+        let (ctx, coordinator) = (self.ctx, &mut *self.coordinator);
+        let id = response.transactional_id;
+        let (pending, then) = coordinator.awaiting(&ctx, &response)?;
+        if point == Pause::BeforeRemoval {
+            return (then == Then::Expire).then_some(Work::Remove(response));
+        }
+        if response.error != ErrorCode::None || !then.writes_markers() {
+            return None;
+        }
+        let prepared = coordinator.complete_transition(id, &pending)?;
+        if point == Pause::BeforeMarkers || self.ctx.rules.repair.prepare_stays_pending {
+            hold(coordinator, id);
+        }
+        if point == Pause::AfterPrepare {
+            return Some(Work::Respond(id, then));
+        }
+        out.coordinator_epoch = coordinator.epoch;
+        coordinator.respond_then(&ctx, then, &prepared, out);
+        Some(Work::QueueMarkers(id, then, prepared))
+    }
+
+    /// Runs a paused thread to its end.
+    pub(super) fn resume(&mut self, at: usize, out: &mut Out) -> Step {
+        if at >= self.paused.len() {
+            return Step::NotEnabled;
+        }
+        let Thread { epoch, work, .. } = self.paused.remove(at);
+        let (ctx, coordinator) = (self.ctx, &mut *self.coordinator);
+        let is_in_time = coordinator.leads_at(epoch);
+        out.coordinator_epoch = coordinator.epoch;
+        match work {
+            Work::Fence(id, producer_id) => self.fence_scanned(id, producer_id, out),
+            Work::Abort(fence) => {
+                let is_pending = fence.is_pending && is_in_time;
+                self.abort_fenced(
+                    Fence {
+                        is_pending,
+                        ..fence
+                    },
+                    out,
+                );
+            }
+            Work::Respond(id, then) => match coordinator.slot(id).metadata.filter(|_| is_in_time) {
+                Some(prepared) => {
+                    coordinator.respond_then(&ctx, then, &prepared, out);
+                    coordinator.complete_if_decided(&ctx, id, then, out);
+                }
+                None => reject_then(then, ErrorCode::NotCoordinator, out),
+            },
+            Work::QueueMarkers(id, then, _) if is_in_time => {
+                coordinator.complete_if_decided(&ctx, id, then, out)
+            }
+            Work::Remove(response) if is_in_time => {
+                return coordinator.on_append_response(&ctx, &response, out);
+            }
+            Work::Install(log)
+                if (coordinator.role, coordinator.epoch) == (Role::Loading, epoch) =>
+            {
+                return coordinator.load_log(&ctx, &log, out);
+            }
+            Work::QueueMarkers(..) | Work::Remove(_) | Work::Install(_)
+                if self.ctx.rules.repair.callbacks_check_epoch => {}
+            Work::QueueMarkers(id, _, prepared) => {
+                queue_late_markers(&ctx, coordinator, epoch, (id, prepared), out)
+            }
+            Work::Remove(response) => self.remove_late(response.transactional_id, out),
+            Work::Install(log) => self.install_late(&log, out),
+        }
+        Step::Handled
+    }
+
+    /// `abortTimedOutTransactions` checks the producer ID again, but neither the epoch, the state nor the time.
+    fn fence_scanned(&mut self, id: TransactionalId, producer_id: ProducerId, out: &mut Out) {
+        let (ctx, coordinator) = (self.ctx, &mut *self.coordinator);
+        let slot = *coordinator.slot(id);
+        let Some(metadata) = slot
+            .metadata
+            .filter(|metadata| metadata.producer_id == producer_id)
+        else {
+            return;
+        };
+        let is_open = metadata.state == TransactionState::Ongoing;
+        // The model has no clock, so the ghost stands for the transaction's start time.
+        let is_overdue = is_open && coordinator.ghost_timed_out.contains(&metadata.ghost);
+        if coordinator.role != Role::Leader
+            || slot.pending.is_some()
+            || self.ctx.rules.repair.timeout_rechecks_transaction && !is_overdue
+        {
+            return;
+        }
+        match is_open {
+            true => coordinator.abort_overdue(&ctx, id, out),
+            // Only Ongoing may become PrepareEpochFence.
+            false => self.throw(),
+        }
+    }
+
+    /// `endTransaction` looks the ID up again, in the cache of whichever epoch is current.
+    fn abort_fenced(&mut self, fence: Fence, out: &mut Out) {
+        let (ctx, coordinator) = (self.ctx, &mut *self.coordinator);
+        if fence.is_pending {
+            coordinator.slot(fence.id).pending = None;
+            match fence.request {
+                Some(request) => _ = coordinator.handle_init_producer_id(&ctx, &request, out),
+                None => coordinator.abort_overdue(&ctx, fence.id, out),
+            }
+            return;
+        }
+        // Where retriable errors are held, the request returns to the network instead of getting one.
+        let then = fence.request.map_or(Then::Timeout, |request| Then::Fence {
+            correlation: (!ctx.blocking).then_some(request.correlation),
+        });
+        let error = match coordinator.role {
+            Role::Follower => Some(ErrorCode::NotCoordinator),
+            Role::Loading => Some(ErrorCode::CoordinatorLoadInProgress),
+            Role::Leader if self.ctx.rules.repair.fence_is_exclusive => {
+                Some(ErrorCode::ConcurrentTransactions)
+            }
+            Role::Leader => {
+                coordinator.abort_after_lost_fence(&ctx, (fence.id, fence.identity), then, out)
+            }
+        };
+        let Some(request) = fence.request else {
+            return;
+        };
+        if ctx.blocking && error.is_none_or(ErrorCode::is_retriable) {
+            out.send(Message::InitProducerId(request));
+        } else if let Some(error) = error {
+            respond(out, request.correlation, RequestKind::InitProducerId, error);
+        }
+    }
+
+    /// Handles a message. EndTxn's check for a pending transition exempts PrepareEpochFence for every caller.
+    pub(super) fn receive(&mut self, message: &Message, out: &mut Out) -> Step {
+        let (ctx, coordinator) = (self.ctx, &mut *self.coordinator);
+        let Message::EndTxn(request) = message else {
+            return coordinator.receive(&ctx, message, out);
+        };
+        let id = request.transactional_id;
+        let fencing = self.paused.iter().position(|thread| {
+            thread.broker == coordinator.broker
+                && coordinator.leads_at(thread.epoch)
+                && matches!(thread.work, Work::Abort(fence) if fence.is_pending && fence.id == id)
+        });
+        let Some(fencing) = fencing.filter(|_| !self.ctx.rules.repair.fence_is_exclusive) else {
+            return coordinator.receive(&ctx, message, out);
+        };
+        let held = coordinator.slot(id).pending.take();
+        let step = coordinator.receive(&ctx, message, out);
+        let slot = coordinator.slot(id);
+        match (slot.pending, request.result) {
+            (None, _) => slot.pending = held,
+            // Only an abort clears the fence, so `prepareTransitionTo` finds it pending.
+            (Some(_), TransactionResult::Commit) => {
+                slot.pending = held;
+                out.messages.clear();
+                out.cell
+                    .iter_mut()
+                    .for_each(|cell| cell.answer = ErrorCode::UnknownServerError);
+                respond(
+                    out,
+                    request.correlation,
+                    RequestKind::EndTxn,
+                    ErrorCode::UnknownServerError,
+                );
+            }
+            (Some(_), TransactionResult::Abort) => {
+                if let Work::Abort(fence) = &mut self.paused[fencing].work {
+                    fence.is_pending = false;
+                }
+            }
+        }
+        step
+    }
+
+    /// Handles a request of the arbitrary client, for which a paused fence is a pending transition like any other.
+    pub(super) fn receive_arbitrary(&mut self, request: &Message, out: &mut Out) -> Step {
+        self.coordinator.receive(&self.ctx, request, out)
+    }
+
+    /// Becoming a follower cancels one load, even if several are under way. A broker that leads again by the time it learns of a new
+    /// epoch never becomes one.
+    pub(super) fn resign(
+        &mut self,
+        leader: BrokerId,
+        epoch: CoordinatorEpoch,
+        out: &mut Out,
+    ) -> Step {
+        let broker = self.coordinator.broker;
+        let is_current = leader == broker && epoch == self.coordinator.epoch;
+        if is_current || self.coordinator.role == Role::Follower {
+            return Step::NotEnabled;
+        }
+        let is_load =
+            |thread: &Thread| thread.broker == broker && matches!(thread.work, Work::Install(_));
+        if leader != broker
+            && let Some(at) = self.paused.iter().position(is_load)
+        {
+            self.paused.remove(at);
+        }
+        self.coordinator.on_resignation(&self.ctx, out);
+        Step::Handled
+    }
+
+    /// Ends the broker's threads too. Their clients look for the coordinator again.
+    pub(super) fn crash(&mut self, out: &mut Out) {
+        self.coordinator.on_resignation(&self.ctx, out);
+        self.coordinator.crash();
+        let broker = self.coordinator.broker;
+        while let Some(at) = self
+            .paused
+            .iter()
+            .position(|thread| thread.broker == broker)
+        {
+            match self.paused[at].work {
+                Work::Abort(_) | Work::Respond(..) => _ = self.resume(at, out),
+                Work::Fence(..) | Work::QueueMarkers(..) | Work::Remove(_) | Work::Install(_) => {
+                    _ = self.paused.remove(at)
+                }
+            }
+        }
+    }
+
+    /// `removeFromCacheCallback` takes the ID from the current cache without checking that it is there, and clears its pending
+    /// transition if the epoch differs.
+    fn remove_late(&mut self, id: TransactionalId, out: &mut Out) {
+        if self.coordinator.role != Role::Leader {
+            return;
+        }
+        stop_completion(self.coordinator, id, out);
+        let slot = self.coordinator.slot(id);
+        slot.pending = None;
+        if slot.metadata.is_none() && slot.created.is_none() {
+            self.throw();
+        }
+    }
+
+    /// A load checks only that its own epoch is still listed as loading. If a later load has already finished, this one replaces
+    /// its cache.
+    fn install_late(&mut self, log: &TransactionLog, out: &mut Out) {
+        send_markers_of(&self.ctx, self.coordinator.broker, log, out);
+        if self.coordinator.role == Role::Leader {
+            self.lose_cache(out);
+        }
+    }
+}
+
+/// Sets a transition pending that only the paused thread can continue.
+fn hold(coordinator: &mut Coordinator, id: TransactionalId) {
+    let slot = coordinator.slot(id);
+    slot.pending = Some(Pending {
+        to: slot.metadata,
+        stage: Stage::Abandoned,
+    });
+}
+
+/// `prepareFenceProducerEpoch`.
+fn begin_fence(
+    coordinator: &mut Coordinator,
+    id: TransactionalId,
+    request: Option<InitProducerId>,
+) -> Option<Work> {
+    let slot = *coordinator.slot(id);
+    let mut identity = slot.metadata?.identity();
+    if !slot.has_failed_epoch_fence && identity.producer_epoch != ProducerEpoch::MAX {
+        identity.producer_epoch = identity.producer_epoch.next();
+    }
+    hold(coordinator, id);
+    Some(Work::Abort(Fence {
+        id,
+        identity,
+        request,
+        is_pending: true,
+    }))
+}
+
+/// `addTxnMarkersToSend` replaces the ID's entry without comparing epochs. If a later load has resumed the transaction, its
+/// markers are still sent, but their responses find no entry to complete.
+fn queue_late_markers(
+    ctx: &Context<'_>,
+    coordinator: &mut Coordinator,
+    epoch: CoordinatorEpoch,
+    (id, prepared): (TransactionalId, TransactionMetadata),
+    out: &mut Out,
+) {
+    let mut log = TransactionLog::new(coordinator.slots.len());
+    log.epoch = epoch;
+    log.committed[usize::from(id.0)] = Some(prepared);
+    send_markers_of(ctx, coordinator.broker, &log, out);
+    stop_completion(coordinator, id, out);
+}
+
+/// Ends a completion that is writing its markers. They are in the sender thread's queue, which still sends them.
+fn stop_completion(coordinator: &mut Coordinator, id: TransactionalId, out: &mut Out) {
+    let stage = coordinator.slot(id).pending.map(|pending| pending.stage);
+    if let Some(Stage::WritingMarkers { queued, .. }) = stage {
+        for partition in queued.iter() {
+            coordinator.send_marker(id, partition, out);
+        }
+        coordinator.abandon(id);
+    }
+}
+
+/// Sends the markers of the log's prepared transactions, at its epoch.
+fn send_markers_of(ctx: &Context<'_>, broker: BrokerId, log: &TransactionLog, out: &mut Out) {
+    let mut former = Coordinator::new(broker, log.committed.len(), false);
+    former.on_election(ctx, log.epoch);
+    former.load_log(ctx, log, &mut Out::default());
+    for (id, metadata) in (0..).map(TransactionalId).zip(&log.committed) {
+        for partition in metadata
+            .iter()
+            .flat_map(|metadata| metadata.partitions.iter())
+        {
+            former.send_marker(id, partition, out);
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! What an actor receives, and how it makes another actor take part in its step.
+
+use super::context::{Out, Step};
+use super::manager::Manager;
+use super::partition::Record;
+use super::transaction_log::TransactionLog;
+use crate::protocol::action::{Action, AppendError, LoadError, Variation};
+use crate::protocol::base_action::BaseAction;
+use crate::protocol::message::{AppendTxnRecord, WriteTxnMarkers};
+use crate::protocol::types::*;
+
+/// An actor of a scenario.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Address {
+    Producer(ProducerIndex),
+    Coordinator(BrokerId),
+    /// The `__transaction_state` partition.
+    Log,
+    /// A partition leader. That of the offsets partition is also the group coordinator.
+    Partition(PartitionIndex),
+    Consumer(u8),
+    /// The external transaction manager of KIP-939.
+    Manager,
+    /// Elects leaders and finalizes `transaction.version`.
+    Controller,
+    ArbitraryClient,
+}
+
+/// A message, a timer or a fault, as its actor sees it.
+///
+/// Some steps involve two actors: a load reads the transaction log, for example. The first actor then sends the second a *signal*,
+/// which is handled before any other step. If the recipient rejects it, the whole step is disabled.
+///
+/// Append a new variant. stateright orders its network by hash, so the Explorer's addresses depend on the order.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Input {
+    /// A delivery or a timer.
+    Base(BaseAction),
+    /// Consumer to partition leader. In the compact system, a consumer reads the partition directly.
+    Fetch {
+        consumer: u8,
+        offset: Offset,
+        isolation: IsolationLevel,
+    },
+    /// Signal to a consumer: the records in `from..to` that its isolation level lets it deliver.
+    FetchResponse {
+        from: Offset,
+        to: Offset,
+        records: Vec<Record>,
+    },
+    /// Signal to the transaction log: this broker leads it at the next epoch.
+    Elect(BrokerId),
+    /// Signal to a coordinator: it leads the transaction log at this epoch.
+    Elected(CoordinatorEpoch),
+    /// Signal to a coordinator that still serves an older epoch: the current leader and epoch.
+    Deposed(BrokerId, CoordinatorEpoch),
+    /// Signal to a loading coordinator: the transaction log that it has read.
+    LogRecords(Box<TransactionLog>),
+    /// Signal to a coordinator: the connection closed before the response to this marker.
+    Disconnected(WriteTxnMarkers),
+    /// Signal to the external manager: a producer has prepared its transaction (KIP-939).
+    Prepared(Option<Identity>),
+    /// Signal to every producer: the external manager has decided. In the compact system, they share its state.
+    Decision(Manager),
+    /// Signal to every producer and broker: the new `transaction.version`. In the compact system, they share it.
+    FinalizedVersion(TransactionVersion),
+    /// Signal from the arbitrary client: a [`BaseAction::Stranger`].
+    ArbitraryRequest(BaseAction),
+    /// Signal to the transaction log: this broker leads it at the next epoch, and has this many unreplicated records.
+    ElectWithTail(BrokerId, u8),
+    /// Signal to a coordinator whose load pauses: the transaction log that it has read.
+    SlowLogRecords(Box<TransactionLog>),
+    /// Signal to a loading coordinator: the error, and the producer ID and epoch of the last record that it could read.
+    LoadFailed(LoadError, Option<Identity>),
+    /// Signal to a coordinator: its append has failed with an unexpected error.
+    AppendFailed(AppendTxnRecord, AppendError),
+    /// Signal to a coordinator: its marker has failed with an error that it has no handler for.
+    MarkerFailed(WriteTxnMarkers),
+    /// A delivery or a timer that a fault changes.
+    Varied(BaseAction, Variation),
+    /// A coordinator's paused thread, by position, runs to its end.
+    Resume(u8),
+}
+
+impl From<Action> for Input {
+    #[inline]
+    fn from(action: Action) -> Self {
+        match action {
+            Action::Step(base) => Self::Base(base),
+            Action::Varied(base, variation) => Self::Varied(base, variation),
+            Action::Resume(_, position) => Self::Resume(position),
+        }
+    }
+}
+
+/// What an actor's step sends. After [`Step::NotEnabled`], it is discarded with the actor's state.
+#[derive(Default)]
+pub(crate) struct Outbox {
+    /// The messages for the network.
+    pub out: Out,
+    pub signal: Option<(Address, Input)>,
+}
+
+impl Outbox {
+    /// Continues the step at another actor.
+    pub(crate) fn signal(&mut self, to: Address, input: Input) -> Step {
+        self.signal = Some((to, input));
+        Step::Handled
+    }
+}

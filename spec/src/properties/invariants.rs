@@ -1,0 +1,148 @@
+//! Evaluates every property on a state of the [`System`], and makes that a stateright [`Model`].
+
+use super::{safety, terminal};
+use crate::actors::coordinator::Slot;
+use crate::actors::transaction_log::tail::{as_loaded, has_tail};
+use crate::scenario::RuleSet;
+use crate::system::{Action, Actors, Id, State, System};
+use stateright::{Model, Property};
+
+/// The liveness properties that are checked on cycles.
+pub const ON_CYCLES: [Id; 4] = [Id::L1, Id::L2, Id::L3, Id::L4];
+
+/// Those, and S1 for its clause that an acknowledged commit becomes visible.
+pub const WITH_LASSOS: [Id; 5] = [Id::L1, Id::L2, Id::L3, Id::L4, Id::S1];
+
+impl System {
+    /// The safety properties that `state` violates, as a mask of bits.
+    pub fn violated(&self, state: &State) -> u32 {
+        let check = |id: Id, holds: bool| if holds { 0 } else { id.bit() };
+        self.violated_by_actors(&state.world) | check(Id::S15, self.no_handler_throws(state))
+    }
+
+    /// The invariants that the actors' states and the steps so far violate. They depend on no effect of a fault.
+    #[doc(hidden)]
+    pub fn violated_by_actors(&self, world: &Actors) -> u32 {
+        let mut violated = safety::violated(self, world);
+        if violated & Id::S9.bit() != 0 && has_tail(&world.log) {
+            // The log that S9 replays is the leader's, which includes the records that it has inherited.
+            let mut loaded = world.clone();
+            *loaded.log = as_loaded(&world.log);
+            if safety::state_matches_the_log(self, &loaded) {
+                violated &= !Id::S9.bit();
+            }
+        }
+        violated | world.ghost_broken
+    }
+
+    /// The properties that `state` violates if it is terminal.
+    pub fn violated_terminally(&self, state: &State) -> u32 {
+        self.violated_terminally_by_actors(&state.world)
+    }
+
+    /// The properties that a state with these actors violates if it is terminal.
+    #[doc(hidden)]
+    pub fn violated_terminally_by_actors(&self, world: &Actors) -> u32 {
+        terminal::violated(self, world)
+    }
+
+    /// Whether `state` violates any of these properties, including those that apply only if it is terminal.
+    pub fn violates(&self, state: &State, mask: u32) -> bool {
+        self.violated(state) & mask != 0
+            || self.violated_terminally(state) & mask != 0 && self.enabled(state).is_empty()
+    }
+
+    /// S15.
+    fn no_handler_throws(&self, state: &State) -> bool {
+        let mut slots = state
+            .world
+            .coordinators
+            .iter()
+            .flat_map(|coordinator| &coordinator.slots);
+        !state.effects.ghost_has_thrown && !slots.any(|slot| self.has_invalid_transition(slot))
+    }
+
+    /// Whether a handler has begun a transition that `TransactionMetadata.prepareTransitionTo` rejects.
+    fn has_invalid_transition(&self, slot: &Slot) -> bool {
+        let to = slot
+            .pending
+            .as_ref()
+            .and_then(|pending| pending.to.as_ref());
+        let transition = slot.metadata.as_ref().zip(to);
+        transition.is_some_and(|(from, to)| !self.may_follow(from, to) && from != to)
+    }
+}
+
+/// The mutants that violate a property without a released ID, each with its scenario, under TV1 and TV2.
+pub const MUTANT_PLANS: &[(&str, &str, Id)] = &[
+    ("M13b", "failed-append", Id::S15),
+    ("M60", "clock", Id::S15),
+];
+
+/// A run that shows that an added property is not vacuous, by violating it under Kafka's own rules.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Witness {
+    /// The scenario's name.
+    pub scenario: &'static str,
+    /// The rule set.
+    pub rules: RuleSet,
+    /// What happens.
+    pub says: &'static str,
+}
+
+/// The witness of a property that has no released ID.
+pub fn witness(id: Id) -> Option<Witness> {
+    let (scenario, rules, says) = match id {
+        Id::S15 => (
+            "paused-timeout",
+            RuleSet::Tv2,
+            "A commit meets a pending fence, and its handler throws.",
+        ),
+        _ => return None,
+    };
+    Some(Witness {
+        scenario,
+        rules,
+        says,
+    })
+}
+
+/// The invariants as stateright's own, each with its ID, for a model whose method `$violates` takes a state and a bit mask. stateright
+/// takes plain functions, so there is one for each bit.
+macro_rules! invariants {
+    ($model:ty, $violates:ident) => {
+        $crate::properties::invariants!($model, $violates, 0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31)
+    };
+    ($model:ty, $violates:ident, $($bit:literal)+) => {{
+        let conditions: [fn(&$model, &_) -> bool; 32] = [$(|model, state| !model.$violates(state, 1 << $bit)),+];
+        let rows = $crate::system::PROPERTIES.iter().zip(conditions);
+        rows.filter(|(row, _)| row.kind == $crate::protocol::property_id::Kind::Safety)
+            .map(|(row, holds)| (row.id, stateright::Property::<$model>::always(row.id.name(), holds)))
+    }};
+}
+
+pub(crate) use invariants;
+
+impl Model for System {
+    type State = State;
+    type Action = Action;
+
+    fn init_states(&self) -> Vec<State> {
+        vec![self.initial()]
+    }
+
+    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
+        self.candidates(state, actions);
+    }
+
+    fn next_state(&self, state: &State, action: Action) -> Option<State> {
+        self.take(state, &action)
+    }
+
+    fn properties(&self) -> Vec<Property<Self>> {
+        invariants!(Self, violates)
+            .map(|(_, property)| property)
+            .collect()
+    }
+}

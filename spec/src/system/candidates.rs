@@ -1,0 +1,288 @@
+//! Which actions to try in a state. A candidate may turn out not to be enabled.
+//!
+//! Checkpoints and the Explorer's addresses number the candidates, so their order must stay.
+
+use super::routing::is_to_coordinator_role;
+use super::{Actors, State, System};
+use crate::actors::coordinator::{Coordinator, Role};
+use crate::actors::{coordinator, group, manager, partition, producer, transaction_log};
+use crate::protocol::action::{Action, AppendError, LoadError, MarkerError, Pause, Variation};
+use crate::protocol::base_action::BaseAction;
+use crate::protocol::fault::{Budgets, Fault};
+use crate::protocol::message::Message;
+use crate::protocol::types::Identity;
+use itertools::Itertools;
+
+impl System {
+    /// Every candidate action in `state`, in a fixed order.
+    pub fn candidates(&self, state: &State, actions: &mut Vec<Action>) {
+        let start = actions.len();
+        self.offer_base_actions(&state.world, &mut |base| actions.push(Action::Step(base)));
+        if !self.scenario.budgets.has_variations() {
+            return;
+        }
+        let bases = Vec::from_iter(actions[start..].iter().filter_map(Action::base).copied());
+        for (position, thread) in (0..).zip(&state.effects.paused) {
+            actions.push(Action::Resume(thread.broker, position));
+        }
+        self.offer_variations(state, bases, |base, variation| {
+            if variation
+                .fault()
+                .is_none_or(|fault| state.world.budgets.has(fault))
+            {
+                actions.push(Action::Varied(base, variation));
+            }
+        });
+    }
+
+    /// The deliveries, then each actor's timers.
+    pub(super) fn offer_base_actions(&self, world: &Actors, offer: &mut impl FnMut(BaseAction)) {
+        let budgets = &world.budgets;
+        for message in world.network.iter().dedup() {
+            self.offer_deliveries(world, *message, offer);
+            self.message_faults(budgets, message, &mut *offer);
+        }
+        transaction_log::actor::timers(&world.log, &mut *offer);
+        for producer in &world.producers {
+            let ctx = self.client_context(world, producer.index);
+            producer::actor::timers(producer, &ctx, budgets, &mut *offer);
+        }
+        for coordinator in &world.coordinators {
+            offer_leadership(world, coordinator, offer);
+            coordinator::actor::timers(coordinator, &self.rules, budgets, |timer| {
+                if self.may_fire(world, &timer) {
+                    offer(timer);
+                }
+            });
+        }
+        for partition in &world.partitions {
+            partition::actor::timers(
+                partition,
+                self.is_offsets(partition.index),
+                budgets,
+                &mut *offer,
+            );
+        }
+        if let Some(group) = &world.group {
+            group::actor::timers(
+                group,
+                world.producers.len() as u8,
+                &self.rules.group,
+                budgets,
+                &mut *offer,
+            );
+        }
+        for consumer in 0..world.readers.len() as u8 {
+            offer(BaseAction::TakeBound(consumer));
+            offer(BaseAction::TakeData(consumer));
+            offer(BaseAction::TakeAborted(consumer));
+        }
+        if budgets.has(Fault::Upgrade) {
+            offer(BaseAction::Upgrade);
+        }
+        if budgets.has(Fault::Stranger) {
+            let mut requests = Vec::new();
+            self.arbitrary_requests(world, &mut requests);
+            requests.into_iter().for_each(&mut *offer);
+        }
+        manager::actor::timers(&world.manager, &mut *offer);
+        if budgets.loses_only_unsent_markers() {
+            for message in world.network.iter().dedup() {
+                if let Message::WriteTxnMarkers(marker) = message
+                    && self.may_be_unsent(world, marker)
+                {
+                    offer(BaseAction::LoseMarker(*marker));
+                }
+            }
+        }
+    }
+
+    #[inline]
+    fn offer_deliveries(
+        &self,
+        world: &Actors,
+        message: Message,
+        offer: &mut impl FnMut(BaseAction),
+    ) {
+        if !is_to_coordinator_role(&message) {
+            return offer(BaseAction::Deliver {
+                message,
+                broker: None,
+            });
+        }
+        for coordinator in &world.coordinators {
+            if !self.holds_requests(coordinator) {
+                let broker = Some(coordinator.broker);
+                offer(BaseAction::Deliver { message, broker });
+            }
+        }
+    }
+
+    /// The faults that may replace the delivery of `message`.
+    #[inline]
+    pub(crate) fn message_faults(
+        &self,
+        budgets: &Budgets,
+        message: &Message,
+        mut offer: impl FnMut(BaseAction),
+    ) {
+        match message {
+            Message::AppendTxnRecord(record) if budgets.has(Fault::FailedAppend) => {
+                offer(BaseAction::FailAppend(*record));
+            }
+            Message::VerifyAnswer { .. } if budgets.has(Fault::FailedVerification) => {
+                offer(BaseAction::FailVerification(*message));
+            }
+            Message::WriteTxnMarkers(marker) => {
+                if budgets.has(Fault::LoseMarker) {
+                    offer(BaseAction::LoseMarker(*marker));
+                }
+                if budgets.has(Fault::Leaderless) {
+                    offer(BaseAction::FindNoLeader(*marker));
+                }
+                if budgets.has(Fault::LoseMarkerAnswer) {
+                    offer(BaseAction::LoseMarkerAnswer(*marker));
+                }
+            }
+            Message::WriteTxnMarkersAnswer(response)
+                if !self.rules.markers.test_after_every_ack && budgets.has(Fault::SkippedTest) =>
+            {
+                offer(BaseAction::SkipTest(*response));
+            }
+            Message::AppendTxnRecord(_)
+            | Message::VerifyAnswer { .. }
+            | Message::WriteTxnMarkersAnswer(_)
+            | Message::InitProducerId(_)
+            | Message::AddPartitionsToTxn(_)
+            | Message::AddOffsetsToTxn(_)
+            | Message::EndTxn(_)
+            | Message::Produce(_)
+            | Message::TxnOffsetCommit(_)
+            | Message::OffsetFetch(_)
+            | Message::VerifyPartition(_)
+            | Message::CoordinatorAnswer(_)
+            | Message::ProduceAnswer { .. }
+            | Message::TxnOffsetCommitAnswer { .. }
+            | Message::OffsetFetchAnswer { .. }
+            | Message::AppendTxnRecordAnswer(_) => {}
+        }
+    }
+
+    /// Whether a timer that a coordinator has armed is worth trying.
+    #[inline]
+    fn may_fire(&self, world: &Actors, timer: &BaseAction) -> bool {
+        match *timer {
+            BaseAction::Timeout(broker, id) => {
+                world.budgets.has(Fault::Timer) || self.must_time_out(world, broker, id)
+            }
+            _ => self.assumptions_allow(world, timer),
+        }
+    }
+
+    /// The ways in which a fault may change these steps, and two steps that exist only as variations.
+    fn offer_variations(
+        &self,
+        state: &State,
+        bases: Vec<BaseAction>,
+        mut offer: impl FnMut(BaseAction, Variation),
+    ) {
+        use Variation::*;
+        let world = &state.world;
+        for base in bases {
+            match base {
+                BaseAction::Elect(_) | BaseAction::CrashCoordinator(_) => {
+                    for records in 1..=world.log.appended.len() as u8 {
+                        offer(base, KeepsTail(records));
+                    }
+                }
+                BaseAction::Timeout(..) => {
+                    offer(base, Pauses(Pause::AfterScan));
+                    offer(base, Pauses(Pause::AfterFence));
+                }
+                BaseAction::Load(_) => {
+                    offer(base, Pauses(Pause::BeforeInstall));
+                    offer(base, LoadFails(LoadError::CorruptMessage));
+                    offer(base, LoadFails(LoadError::KafkaStorageError));
+                    for identity in self.fenced_identities(world) {
+                        offer(base, LoadFailsAfter(identity));
+                    }
+                }
+                BaseAction::Deliver { message, .. } => {
+                    let has_deposed_group = state.effects.deposed_group.is_some();
+                    delivery_variations(&message, has_deposed_group, |variation| {
+                        offer(base, variation)
+                    });
+                }
+                _ => {}
+            }
+        }
+        if self.scenario.budgets.has(Fault::LateCallback) && world.budgets.has(Fault::Election) {
+            offer(BaseAction::Elect(world.log.leader), InPlace);
+        }
+        if self.scenario.offsets {
+            offer(BaseAction::FailOver(self.offsets_index()), MovesGroup);
+        }
+    }
+
+    /// The first producer IDs and epochs of the fenced instances. The state keeps only the last record of the log, but these identify
+    /// earlier ones. With several transactional IDs, their order is unknown.
+    fn fenced_identities(&self, world: &Actors) -> impl Iterator<Item = Identity> {
+        let newest = world.ghost_newest[0].filter(|_| self.scenario.ids == 1);
+        let fenced = world.producers.iter().filter(move |producer| {
+            let script = self.workload(producer.index);
+            newest.is_some_and(|newest| newest != producer.index)
+                && script.transactional_id.is_some()
+                && !script.two_phase
+        });
+        fenced.filter_map(|producer| producer.first_identity)
+    }
+}
+
+/// The election of a broker, and the step that brings its role closer to the truth.
+#[inline]
+fn offer_leadership(world: &Actors, coordinator: &Coordinator, offer: &mut impl FnMut(BaseAction)) {
+    let broker = coordinator.broker;
+    let is_leader = world.log.leader == broker;
+    if world.budgets.has(Fault::Election) && !is_leader {
+        offer(BaseAction::Elect(broker));
+    }
+    let is_current = is_leader && world.log.epoch == coordinator.epoch;
+    match coordinator.role {
+        Role::Leader | Role::Loading if !is_current => offer(BaseAction::Resign(broker)),
+        Role::Follower if is_leader => offer(BaseAction::LearnElected(broker)),
+        Role::Loading => offer(BaseAction::Load(broker)),
+        Role::Leader | Role::Follower => {}
+    }
+}
+
+/// The variations that the delivery of a message may have.
+pub(crate) fn delivery_variations(
+    message: &Message,
+    has_deposed_group: bool,
+    mut offer: impl FnMut(Variation),
+) {
+    use Variation::*;
+    match message {
+        Message::InitProducerId(_) => offer(Pauses(Pause::AfterFence)),
+        Message::AppendTxnRecordAnswer(_) => {
+            let points = [
+                Pause::AfterPrepare,
+                Pause::BeforeMarkers,
+                Pause::BeforeRemoval,
+            ];
+            points.map(Pauses).into_iter().for_each(offer);
+        }
+        Message::AppendTxnRecord(_) => {
+            use AppendError::*;
+            let errors = [RequestTimedOut, KafkaStorageError, MessageTooLarge];
+            errors.map(AppendFails).into_iter().for_each(offer);
+        }
+        Message::WriteTxnMarkers(_) => {
+            use MarkerError::*;
+            let errors = [KafkaStorageError, InvalidProducerEpoch, UnknownTopicId];
+            errors.map(MarkerFails).into_iter().for_each(offer);
+        }
+        Message::OffsetFetch(_) if has_deposed_group => offer(ReachesDeposedGroup),
+        _ => {}
+    }
+}

@@ -1,0 +1,217 @@
+//! Whether a step may occur, which no single actor can know: the fault budgets, the assumptions, and the rules that change this
+//! environment instead of Kafka. The compact system and the stateright actors both ask [`System::admit`].
+//!
+//! Under an `assume.*` rule the network loses a message that would be late. An `allow.*` rule lifts an assumption.
+
+use super::assumptions::overtakes_sequence_error;
+use super::late_messages::Late;
+use super::{Actors, FaultEffects, System};
+use crate::actors::coordinator::broker::Work;
+use crate::actors::group::fail_over::next_marker_is_unreplicated;
+use crate::actors::transaction_log::tail::has_tail;
+use crate::protocol::action::{Action, AppendError, LoadError, Pause, Variation};
+use crate::protocol::base_action::BaseAction::{self, *};
+use crate::protocol::fault::Fault;
+use crate::protocol::message::Message;
+use crate::protocol::types::{BrokerId, CoordinatorEpoch};
+
+/// How the environment lets a step occur.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Admission {
+    /// Its actor takes it, if the actor's own conditions hold.
+    Allowed,
+    /// The network drops its message instead of delivering it.
+    Lost,
+}
+
+impl System {
+    /// `None` if the environment does not allow the step.
+    #[inline]
+    pub(crate) fn admit(
+        &self,
+        world: &Actors,
+        effects: &FaultEffects,
+        action: &Action,
+    ) -> Option<Admission> {
+        if let Some(Deliver { message, .. }) = action.base()
+            && overtakes_sequence_error(world, message)
+        {
+            return None;
+        }
+        self.admit_unordered(world, effects, action)
+    }
+
+    /// [`Self::admit`] without assuming that a broker handles a connection's batches one at a time.
+    pub(super) fn admit_unordered(
+        &self,
+        world: &Actors,
+        effects: &FaultEffects,
+        action: &Action,
+    ) -> Option<Admission> {
+        let is_allowed = match action {
+            Action::Resume(..) => true,
+            _ if !self.is_affordable(world, action) => false,
+            // Such a load fails while it waits, so it need not be able to proceed.
+            Action::Varied(_, Variation::LoadFails(LoadError::KafkaStorageError)) => {
+                self.awaits_high_watermark(world)
+            }
+            Action::Step(base) | Action::Varied(base, _)
+                if self.must_wait(world, effects, base) =>
+            {
+                false
+            }
+            Action::Step(base) if self.loses_delivery(world, base) => return Some(Admission::Lost),
+            Action::Step(base) => self.assumptions_allow(world, base),
+            Action::Varied(base, variation) => self.allows_variation(world, base, *variation),
+        };
+        is_allowed.then_some(Admission::Allowed)
+    }
+
+    /// Whether each fault of the action has a budget, or needs none.
+    #[inline]
+    fn is_affordable(&self, world: &Actors, action: &Action) -> bool {
+        let is_free = |fault| match (fault, action.base()) {
+            (Fault::Timer, Some(Timeout(broker, id))) => self.must_time_out(world, *broker, *id),
+            (Fault::LoseMarker, Some(LoseMarker(marker))) => self.may_be_unsent(world, marker),
+            (_, _) => false,
+        };
+        let mut faults = action.faults().into_iter().flatten();
+        faults.all(|fault| world.budgets.has(fault) || is_free(fault))
+    }
+
+    fn allows_variation(&self, world: &Actors, base: &BaseAction, variation: Variation) -> bool {
+        use Pause::{BeforeInstall, BeforeMarkers, BeforeRemoval};
+        match (base, variation) {
+            (_, Variation::AppendFails(AppendError::MessageTooLarge))
+                if self.rules.repair.log_has_no_size_limit =>
+            {
+                false
+            }
+            // The leader would keep unreplicated records, so there must be none.
+            (_, Variation::InPlace) => world.log.appended.is_empty(),
+            (
+                Deliver {
+                    message: Message::AppendTxnRecord(record),
+                    ..
+                },
+                _,
+            ) => record.coordinator_epoch == world.log.epoch,
+            // Unless the broker's coordinator epoch has ended or still can, a late callback is merely a slow one.
+            (_, Variation::Pauses(BeforeMarkers | BeforeRemoval | BeforeInstall)) => {
+                let broker = Action::Step(*base).broker();
+                world.budgets.has(Fault::Election)
+                    || broker.is_some_and(|broker| is_deposed(world, broker))
+            }
+            (_, _) => self.assumptions_allow(world, base),
+        }
+    }
+
+    /// Whether a rule, or the effect of an earlier fault, holds the step back.
+    #[inline]
+    fn must_wait(&self, world: &Actors, effects: &FaultEffects, base: &BaseAction) -> bool {
+        match *base {
+            // The confirmation never succeeds, so the sender times out and looks for the coordinator again.
+            Deliver {
+                broker: Some(broker),
+                ..
+            }
+            | Stranger {
+                broker: Some(broker),
+                ..
+            } if self.rules.repair.coordinator_confirms_leadership && is_deposed(world, broker) => {
+                true
+            }
+            Deliver { ref message, .. } => self.adds_deleted_topic(world, message),
+            Timeout(broker, _) | ExpireId(broker, _) => self.is_scheduler_busy(effects, broker),
+            Load(broker) => {
+                let is_this_load = |work: &Work| matches!(work, Work::Install(log) if log.epoch == world.log.epoch);
+                effects.paused_on(broker).any(is_this_load)
+                    || self.is_scheduler_busy(effects, broker)
+                    || self.awaits_high_watermark(world)
+            }
+            LearnElected(_) => effects.has_stale_cache,
+            Materialise => self.marker_awaits_replication(world),
+            // A late callback stops a completion without discarding its queue, so it leaves no marker unsent.
+            LoseMarker(_) => {
+                let fault = Fault::LateCallback;
+                world.budgets.loses_only_unsent_markers()
+                    && world.budgets.left(fault) < self.scenario.budgets.left(fault)
+            }
+            LoseMarkerAnswer(marker) => self.is_lost(world, &Message::WriteTxnMarkers(marker)),
+            _ => false,
+        }
+    }
+
+    fn awaits_high_watermark(&self, world: &Actors) -> bool {
+        self.rules.later.load_waits_for_high_watermark && has_tail(&world.log)
+    }
+
+    /// One thread runs a broker's loads, timeouts and expiries. A load that waits for the high watermark does not occupy it.
+    fn is_scheduler_busy(&self, effects: &FaultEffects, broker: BrokerId) -> bool {
+        effects.paused_on(broker).any(|work| match work {
+            Work::Fence(..) => true,
+            Work::Abort(fence) => fence.request.is_none(),
+            Work::Install(_) => !self.rules.later.load_waits_for_high_watermark,
+            Work::Respond(..) | Work::QueueMarkers(..) | Work::Remove(_) => false,
+        })
+    }
+
+    /// Kafka acknowledges a marker only once it is replicated. That wait matters only if the offsets partition can lose records.
+    fn marker_awaits_replication(&self, world: &Actors) -> bool {
+        let (Some(group), Some(partition)) = (&world.group, world.offsets_partition()) else {
+            return false;
+        };
+        self.scenario.budgets.has(Fault::OffsetsFailOver)
+            && next_marker_is_unreplicated(group, partition)
+    }
+
+    #[inline]
+    fn loses_delivery(&self, world: &Actors, base: &BaseAction) -> bool {
+        let Deliver { message, broker } = base else {
+            return false;
+        };
+        let is_held =
+            |broker: BrokerId| self.holds_requests(&world.coordinators[usize::from(broker.0)]);
+        self.is_lost(world, message) && !broker.is_some_and(is_held)
+    }
+
+    /// Whether an `assume` rule or the connection fence drops this message instead of delivering it.
+    #[doc(hidden)]
+    #[inline]
+    pub fn is_lost(&self, world: &Actors, message: &Message) -> bool {
+        if self.rules.repair.connection_fence && self.is_fenced(world, message) {
+            return true;
+        }
+        if !self.rules.changes_environment() {
+            return false;
+        }
+        match self.lateness(world, message) {
+            Some(Late::CoordinatorRequest) => self.rules.assume.no_late_coordinator_request,
+            Some(Late::Write) => self.rules.assume.no_late_write,
+            Some(Late::Marker) => self.rules.assume.no_late_marker,
+            None => false,
+        }
+    }
+
+    /// `allow.older_coordinator`: every sender may reach any broker that considers itself the coordinator.
+    pub(crate) fn forget_coordinators(world: &mut Actors) {
+        for producer in &mut world.producers {
+            producer.known_coordinator = CoordinatorEpoch(0);
+        }
+        for partition in &mut world.partitions {
+            partition.known_coordinator = CoordinatorEpoch(0);
+        }
+    }
+
+    /// A client's AddPartitionsToTxn for a deleted topic gets UNKNOWN_TOPIC_OR_PARTITION, which it retries without a deadline
+    /// (KAFKA-20077). The coordinator's handler omits that check.
+    fn adds_deleted_topic(&self, world: &Actors, message: &Message) -> bool {
+        self.rules.allow.early_topic_deletion
+            && matches!(message, Message::AddPartitionsToTxn(request)
+                if world.partitions[usize::from(request.partition.0)].deleted)
+    }
+}
+
+fn is_deposed(world: &Actors, broker: BrokerId) -> bool {
+    world.coordinators[usize::from(broker.0)].epoch != world.log.epoch
+}

@@ -1,0 +1,160 @@
+//! The assumptions and reductions of a run as sentences, which every report lists.
+
+use super::System;
+use crate::actors::producer::Workload;
+use crate::protocol::fault::Fault;
+use crate::protocol::types::TransactionVersion;
+use crate::scenario::Granularity;
+
+impl System {
+    /// The assumptions and reductions that exclude some of Kafka's behaviour, each as a sentence.
+    pub fn stated_assumptions(&self) -> Vec<&'static str> {
+        let budgets = self.scenario.budgets;
+        let mut all = self.assumptions(true);
+        let absent = Fault::variations().filter(|fault| !budgets.has(*fault));
+        all.extend(absent.filter_map(|fault| self.assumed_without(fault)));
+        if budgets.has(Fault::UnexpectedError) {
+            all.push(
+                "An error does not recur beyond its fault's budget, so a retry succeeds in the end. A lasting one needs another replica \
+                 (KIP-112) or an operator.",
+            );
+        }
+        all
+    }
+
+    /// What a scenario assumes by not having the fault; `None` if the fault could not occur in it.
+    fn assumed_without(&self, fault: Fault) -> Option<&'static str> {
+        let sentence = match fault {
+            Fault::UnreplicatedTail => {
+                "A new coordinator has only replicated records; `faults: unreplicated-tail 1` lifts this."
+            }
+            Fault::PausedHandler => {
+                "A coordinator's handler or timer runs without interruption up to its append; `faults: paused-handler 1` lifts this."
+            }
+            Fault::LateCallback => {
+                "No callback outlives its coordinator epoch, and only a restart re-elects a broker in place; `faults: late-callback 1` lifts this."
+            }
+            Fault::OffsetsFailOver => {
+                "The group coordinator never moves; `faults: offsets-fail-over 1` lifts this."
+            }
+            Fault::UnexpectedError => {
+                "A failed append is not in the log, appends and markers fail only with expected errors, and loads succeed; `faults: unexpected-error 1` lifts this."
+            }
+            _ => return None,
+        };
+        self.scenario.lacks_for(fault).is_none().then_some(sentence)
+    }
+
+    /// The assumptions of the actors inside another model, whose scenarios have no lines that could lift an assumption.
+    #[doc(hidden)]
+    pub fn fixed_assumptions(&self) -> Vec<&'static str> {
+        self.assumptions(false)
+    }
+
+    fn assumptions(&self, is_editable: bool) -> Vec<&'static str> {
+        macro_rules! liftable {
+            ($assumption:literal, $line:literal) => {
+                match is_editable {
+                    true => concat!($assumption, "; `", $line, "` lifts this."),
+                    false => concat!($assumption, "."),
+                }
+            };
+        }
+        let scenario = &self.scenario;
+        let has = |fault| scenario.budgets.left(fault) > 0;
+        let assumptions = [
+            (
+                scenario.blocking,
+                liftable!(
+                    "A request waits instead of getting a retriable error",
+                    "retriable: sent"
+                ),
+            ),
+            (
+                scenario.granularity == Granularity::E2,
+                liftable!(
+                    "Producers and coordinators receive responses the moment they are sent",
+                    "answers: in steps"
+                ),
+            ),
+            (
+                !scenario.pace.replica_behind,
+                liftable!(
+                    "A write is replicated as it is appended",
+                    "replication: in steps"
+                ),
+            ),
+            (
+                scenario.resend_only.is_some(),
+                liftable!("Only one kind of request is resent", "resend: all"),
+            ),
+            (
+                has(Fault::Election) && !self.rules.allow.older_coordinator,
+                liftable!(
+                    "No client or leader returns to a coordinator older than one that has responded to it",
+                    "rule: allow.older_coordinator=on"
+                ),
+            ),
+            (
+                has(Fault::Election)
+                    && !scenario.stale_routing
+                    && !self.rules.allow.older_coordinator,
+                liftable!(
+                    "A producer and a leader share what they know of the coordinator",
+                    "routing: stale"
+                ),
+            ),
+            (
+                scenario.workloads.iter().any(|it| it.max_in_flight > 1),
+                "A producer's batches for one partition arrive in order, except for retries, because they share a connection, whose requests Kafka's `SocketServer` handles one at a time.",
+            ),
+            (
+                has(Fault::Eviction) && self.rules.storage.evict_only_when_quiet,
+                liftable!(
+                    "Producer state expires only when none of its requests is in flight, because `producer.id.expiration.ms` is a day",
+                    "rule: storage.evict_only_when_quiet=off"
+                ),
+            ),
+            (
+                has(Fault::TopicDeletion) && !self.rules.allow.early_topic_deletion,
+                liftable!(
+                    "A topic is deleted only while a decided transaction awaits its markers",
+                    "rule: allow.early_topic_deletion=on"
+                ),
+            ),
+            (
+                has(Fault::FailOver) || has(Fault::Promotion),
+                "A new partition leader has every replicated record, as after any clean election. The scenario `replicas-unclean` lifts this.",
+            ),
+            (
+                self.rules.transaction_version == TransactionVersion::Tv2
+                    && self.rules.client.end_waits_for_registration
+                    && scenario
+                        .workloads
+                        .iter()
+                        .any(Workload::may_race_with_sender),
+                liftable!(
+                    "EndTxn does not overtake the first batch of its transaction, as it can in kafka-clients 4.4.0",
+                    "rule: client.end_waits_for_registration=off"
+                ),
+            ),
+            (
+                has(Fault::GiveUp) && !self.rules.allow.abort_in_flight,
+                liftable!(
+                    "An application does not abort while its batches are in flight",
+                    "rule: allow.abort_in_flight=on"
+                ),
+            ),
+            (
+                self.rules.two_phase && scenario.uses_two_phase_commit(),
+                "The broker has `transaction.two.phase.commit.enable=true`, and goes beyond Kafka 4.4.0 by accepting keepPreparedTxn (KIP-939).",
+            ),
+            (
+                scenario.workloads.iter().any(|it| it.two_phase),
+                "The external transaction manager records one prepared transaction, and makes one decision, as KIP-939 requires.",
+            ),
+        ];
+        let applicable = assumptions.into_iter().filter(|(applies, _)| *applies);
+        applicable.map(|(_, sentence)| sentence).collect()
+    }
+}

@@ -1,0 +1,94 @@
+//! Traces of releases whose idempotent producer was not Kafka's. A trace names its rule set, but not the release that wrote it.
+
+use super::{Expect, TraceFile};
+use crate::rules::Setting;
+
+impl TraceFile {
+    /// This trace with the rule that its release implied, if only that makes it replay as it expects.
+    pub(super) fn with_released_rules(self) -> Self {
+        let world = self.system();
+        let mut workloads = world.scenario.workloads.iter();
+        let has_idempotent = workloads.any(|it| it.transactional_id.is_none());
+        if !has_idempotent || world.rules.client.drain_before_bump || self.is_as_expected() {
+            return self;
+        }
+        // The rule was on by default, and turning it off removed every wait.
+        let mut settings = self.scenario.settings().iter();
+        let implied = match settings.any(|it| it.rule.key == "client.drain_before_bump") {
+            true => "client.error_latch=off",
+            false => "client.drain_before_bump=on",
+        };
+        let implied = Setting::read(implied).expect("a rule of the model");
+        let released = Self {
+            scenario: self.scenario.with_settings(&[implied]),
+            ..self.clone()
+        };
+        if released.is_as_expected() {
+            released
+        } else {
+            self
+        }
+    }
+
+    fn is_as_expected(&self) -> bool {
+        self.replay().is_ok_and(|run| match &self.expect {
+            Expect::Holds => run.violated == 0,
+            Expect::Violates(ids) => ids.iter().all(|id| run.violated & id.bit() != 0),
+            Expect::Witness(_) | Expect::Lasso(..) => true,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const START: &str = "P start
+        coordinator/0 init_producer_id from=P number=1
+        P coordinator_answer number=1 request=init_producer_id error=NONE identity=1/0 epoch=0";
+
+    /// The rule changes with which these steps replay.
+    fn settings(scenario: &str, steps: &str) -> Vec<String> {
+        let header =
+            format!("story: -\nscenario: {scenario}\nrules: tv2\nmutant: none\nexpect: holds");
+        let trace = TraceFile::read(&format!("{header}\n{START}\n{steps}")).unwrap();
+        assert!(trace.is_as_expected(), "{steps}");
+        trace
+            .scenario
+            .settings()
+            .iter()
+            .map(Setting::to_string)
+            .collect()
+    }
+
+    #[test]
+    fn a_released_trace_replays_with_the_rules_of_its_release() {
+        let produce = |epoch, sequence, payload| {
+            format!(
+                "p0 produce from=P identity=1/{epoch} sequence={sequence} payload={payload} plain=true version=tv2"
+            )
+        };
+        let scenario =
+            "P: no id, send p0, send p0, send p0, 2 in flight;faults: given-up-produce 1";
+        let acknowledged = "P produce_answer partition=p0 identity=1/0 sequence=1 error=NONE";
+        let expiry = format!(
+            "{}\nP give_up at=0\n{}\n{acknowledged}",
+            produce(0, 0, 1),
+            produce(0, 1, 2)
+        );
+        // The acknowledgement resolves the sequence, so Kafka's producer keeps its epoch.
+        assert_eq!(
+            settings(scenario, &format!("{expiry}\n{}", produce(0, 2, 3))),
+            [""; 0]
+        );
+        assert_eq!(
+            settings(scenario, &format!("{expiry}\n{}", produce(1, 0, 3))),
+            ["client.drain_before_bump=on"]
+        );
+        let scenario = format!("{scenario};rule: client.drain_before_bump=off");
+        assert_eq!(
+            settings(&scenario, &format!("P give_up at=0\n{}", produce(1, 0, 2))),
+            ["client.drain_before_bump=off", "client.error_latch=off"]
+        );
+    }
+}

@@ -1,0 +1,210 @@
+//! Variations and their effects as text. A varied step is the line of its ordinary step with one more field.
+
+use super::facts::{FAULTS_LEFT, Fact, FactList, Wording, fact_list};
+use super::line::Line;
+use super::vocabulary::VERBS;
+use crate::actors::coordinator::broker::{Thread, Work};
+use crate::actors::coordinator::{Coordinator, Stage};
+use crate::system::{Action, AppendError, LoadError, MarkerError, Pause, State, Variation};
+
+impl Action {
+    /// As a line of a trace.
+    pub fn line(&self) -> Line {
+        match self {
+            Self::Step(base) => base.into(),
+            Self::Varied(base, variation) => {
+                let (key, value, _) = variation.text();
+                let mut line = Line::from(base);
+                line.fields.push((key.to_owned(), value));
+                if let Variation::LoadFailsAfter(identity) = variation {
+                    line.fields
+                        .push(("identity".to_owned(), identity.to_string()));
+                }
+                line
+            }
+            Self::Resume(broker, at) => Line {
+                actor: format!("coordinator/{}", broker.0),
+                verb: "resume".to_owned(),
+                fields: Vec::from_iter((*at > 0).then(|| ("thread".to_owned(), at.to_string()))),
+            },
+        }
+    }
+
+    /// The position of its verb in [`VERBS`]. That of `resume` is the end of the list.
+    #[doc(hidden)]
+    #[inline]
+    pub fn verb_number(&self) -> usize {
+        self.base().map_or(VERBS.len(), |base| base.verb_number())
+    }
+
+    /// What happens, as a sentence whose subject is the actor; `brief` omits the minor fields.
+    pub fn sentence(&self, brief: bool) -> String {
+        let of = |base| match brief {
+            true => Line::from(base).summary(),
+            false => Line::from(base).sentence(),
+        };
+        match self {
+            Self::Step(base) => of(base),
+            Self::Varied(base, variation) => {
+                format!("{}, but {}", of(base), variation.description())
+            }
+            Self::Resume(broker, 0) => {
+                format!("coordinator/{}: its paused thread resumes", broker.0)
+            }
+            Self::Resume(broker, at) => {
+                format!("coordinator/{}: paused thread {at} resumes", broker.0)
+            }
+        }
+    }
+}
+
+impl Variation {
+    /// Its effect, as a clause that can follow "but".
+    #[doc(hidden)]
+    pub fn description(self) -> String {
+        let (_, value, effect) = self.text();
+        effect.replace('#', &value)
+    }
+
+    /// The key and value of its field, and its effect with `#` for the value.
+    fn text(self) -> (&'static str, String, &'static str) {
+        let pause = |point, effect| ("pause", point, effect);
+        let fails = |error| ("fails", error, "it fails with #");
+        let (key, value, effect) = match self {
+            Self::KeepsTail(records) => {
+                return (
+                    "keeps",
+                    records.to_string(),
+                    "the new leader has # unreplicated record(s)",
+                );
+            }
+            Self::InPlace => ("in_place", "true", "it already leads"),
+            Self::Pauses(Pause::AfterScan) => {
+                pause("after_scan", "the timer pauses before it takes the lock")
+            }
+            Self::Pauses(Pause::AfterFence) => pause(
+                "after_fence",
+                "the thread pauses between the fence and the abort",
+            ),
+            Self::Pauses(Pause::AfterPrepare) => pause(
+                "after_prepare",
+                "the callback pauses before it begins the completion",
+            ),
+            Self::Pauses(Pause::BeforeMarkers) => pause(
+                "before_markers",
+                "the callback pauses before it queues the markers",
+            ),
+            Self::Pauses(Pause::BeforeRemoval) => pause(
+                "before_removal",
+                "the callback pauses before it removes the ID",
+            ),
+            Self::Pauses(Pause::BeforeInstall) => pause(
+                "before_install",
+                "the load pauses before it installs the cache",
+            ),
+            Self::AppendFails(AppendError::RequestTimedOut) => fails("REQUEST_TIMED_OUT"),
+            Self::AppendFails(AppendError::MessageTooLarge) => fails("MESSAGE_TOO_LARGE"),
+            Self::AppendFails(AppendError::KafkaStorageError)
+            | Self::MarkerFails(MarkerError::KafkaStorageError) => fails("KAFKA_STORAGE_ERROR"),
+            Self::MarkerFails(MarkerError::InvalidProducerEpoch) => fails("INVALID_PRODUCER_EPOCH"),
+            Self::MarkerFails(MarkerError::UnknownTopicId) => fails("UNKNOWN_TOPIC_ID"),
+            Self::LoadFails(LoadError::CorruptMessage) | Self::LoadFailsAfter(_) => (
+                "fails",
+                "CORRUPT_MESSAGE",
+                "it stops at an unreadable record (#)",
+            ),
+            Self::LoadFails(LoadError::KafkaStorageError) => (
+                "fails",
+                "KAFKA_STORAGE_ERROR",
+                "its wait for the high watermark fails with #",
+            ),
+            Self::MovesGroup => ("group", "moves", "the old group coordinator does not know"),
+            Self::ReachesDeposedGroup => ("at", "deposed", "the deposed coordinator responds"),
+        };
+        (key, value.to_owned(), effect)
+    }
+}
+
+impl State {
+    /// Every fact of the state, in a fixed order.
+    pub fn facts(&self) -> Vec<Fact> {
+        self.facts_in(Wording::Exported)
+    }
+
+    #[doc(hidden)]
+    pub fn facts_in(&self, wording: Wording) -> Vec<Fact> {
+        let mut facts = fact_list(&self.world, wording);
+        for (fault, left) in self
+            .world
+            .budgets
+            .faults()
+            .filter(|(fault, _)| fault.is_variation())
+        {
+            facts.add("cluster", format!("{FAULTS_LEFT}: {}", fault.name()), left);
+        }
+        for (at, thread) in self.effects.paused.iter().enumerate() {
+            thread.describe(
+                at,
+                &self.world.coordinators[usize::from(thread.broker.0)],
+                &mut facts,
+            );
+        }
+        if self.effects.timed_out.count() > 0 {
+            facts.add("log", "timed-out appends", self.effects.timed_out.count());
+        }
+        if self.effects.has_stale_cache {
+            facts.add(
+                format!("coordinator/{}", self.world.log.leader.0),
+                "cache",
+                "missing, or of an earlier epoch",
+            );
+        }
+        if let Some(deposed) = &self.effects.deposed_group {
+            facts.add(
+                "group",
+                "deposed coordinator's committed offset",
+                deposed.group.committed.0,
+            );
+        }
+        if self.effects.ghost_has_thrown {
+            facts.violated("S15");
+        }
+        facts.facts
+    }
+}
+
+impl Thread {
+    /// Adds its facts, as the thread at this position.
+    pub(crate) fn describe(&self, at: usize, coordinator: &Coordinator, facts: &mut FactList) {
+        let actor = format!("coordinator/{}", self.broker.0);
+        let (id, work) = match self.work {
+            Work::Fence(id, _) => (Some(id), "fence an overdue transaction"),
+            Work::Abort(fence) if fence.is_pending => (Some(fence.id), "abort after its fence"),
+            Work::Abort(_) => (None, "abort, although its fence is cleared"),
+            Work::Respond(id, _) => (Some(id), "begin the completion"),
+            Work::QueueMarkers(id, ..) => (Some(id), "queue the markers"),
+            Work::Remove(_) => (None, "remove an expired ID"),
+            Work::Install(_) => (None, "install the loaded cache"),
+        };
+        if let Some(id) = id
+            && coordinator.leads_at(self.epoch)
+            && let Some(pending) = coordinator.slots[usize::from(id.0)].pending
+            && pending.stage == Stage::Abandoned
+        {
+            let field = format!("id {} pending", id.0);
+            let is_own = |fact: &&mut Fact| fact.actor == actor && fact.field == field;
+            for fact in facts.facts.iter_mut().filter(is_own) {
+                "held by the paused thread".clone_into(&mut fact.value);
+            }
+        }
+        facts.add(
+            actor,
+            if at == 0 {
+                "paused thread".to_owned()
+            } else {
+                format!("paused thread {at}")
+            },
+            format!("will {work}, from coordinator epoch {}", self.epoch.0),
+        );
+    }
+}
