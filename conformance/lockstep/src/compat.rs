@@ -1,117 +1,324 @@
-//! The model under Fencepost's rules for producer snapshots.
-//!
-//! Kafka's snapshot has only each producer's last batch, and Fencepost's has all five. Fencepost also ignores a snapshot above the
-//! high watermark. Each rule is applied only at the step where it changes the result, so other runs keep the states of `check`.
+//! The released items that take the released `World`, `Rules` and `Context`, as adapters.
 
-use crate::actors::Excluded;
-use crate::keep_prepared;
+use crate::actors::{
+    Client, ClientInput, ClientOutput, Difference, Excluded, Moment, Production, Read, StepFrame,
+    StepOutput, compare_read,
+};
+use crate::search::walk::SystemWalk;
+use crate::step::Comparison;
+use crate::{
+    After, Counters, Divergence, Edge, Exclusion, Mismatch, Tamper, Walk, deviations, map,
+};
+use fencepost::coordinator::LogRecord;
+use fencepost_spec::client::Producer;
+use fencepost_spec::coordinator::Coordinator;
+use fencepost_spec::group::Group;
 use fencepost_spec::message::{Message, Produce};
-use fencepost_spec::partition::{Partition, ProducerEntry};
-use fencepost_spec::rules::Rules;
+use fencepost_spec::partition::Partition;
+use fencepost_spec::rules::{ProtocolRules, Rules};
+use fencepost_spec::scenario::{Entry, RuleSet, Scenario};
+use fencepost_spec::step::{Context, Out, Step};
+use fencepost_spec::system::{self, System};
+use fencepost_spec::types::{BrokerId, CoordinatorEpoch, ProducerIndex, TransactionVersion};
 use fencepost_spec::world::{Action, State, World};
 
-/// How a report names the steps to which a rule applied.
-pub(crate) const ADAPTED: Excluded = Excluded {
-    what: "producer state that Kafka's snapshot omits",
-    reason: "production deliberately recovers it, so the model was made to",
+const KEEP_PREPARED: Excluded = Excluded {
+    what: "keepPreparedTxn with TV1",
+    reason: "KIP-939 does not specify it, and production deliberately rejects the request",
 };
 
-/// Like [`keep_prepared::take`], under these rules too.
-pub(crate) fn take(world: &World, state: &State, action: &Action) -> Option<State> {
-    let Some(restored) = restored(world, state, action) else {
-        return keep_prepared::take(world, state, action);
-    };
-    let mut after = world.take(&restored, action)?;
-    for (after, before) in after.partitions.iter_mut().zip(&state.partitions) {
-        if after.snapshot != before.snapshot {
-            after.snapshot.clone_from(&before.snapshot);
+const SNAPSHOT: Excluded = Excluded {
+    what: "producer state that Kafka's snapshot omits",
+    reason: "production deliberately recovers it",
+};
+
+/// Runs a scenario on the model and on production side by side.
+#[derive(Clone, Debug)]
+pub struct Lockstep {
+    /// The model.
+    pub world: World,
+    /// `world` with Fencepost's rules for keepPreparedTxn and snapshots.
+    comparison: Comparison,
+}
+
+impl Lockstep {
+    /// Pairs the model `world` with production. A step in which production [deviates](crate::deviations()) from its rules is
+    /// excluded.
+    pub fn new(world: World) -> Self {
+        let mut system = System::from(&world);
+        for setting in deviations::of_walks() {
+            system.rules.set(&setting);
+        }
+        Self {
+            world,
+            comparison: Comparison::new(system),
         }
     }
-    Some(after)
+
+    /// Injects a fault into the production side.
+    #[must_use]
+    pub fn tampered(mut self, tamper: Tamper) -> Self {
+        self.comparison.tamper = Some(tamper);
+        self
+    }
+
+    /// Disables comparison: production takes the model's steps and is checked only against the properties.
+    #[must_use]
+    pub fn only_properties(mut self) -> Self {
+        self.comparison.compares = false;
+        self
+    }
+
+    /// The initial states of both sides.
+    ///
+    /// # Errors
+    /// [`Mismatch`] if they differ.
+    pub fn start(&self, tally: &mut Counters) -> Result<(State, After), Mismatch> {
+        self.comparison.start(tally)
+    }
+
+    /// Applies to production the action that took the model from `before` to `after`, and compares the results.
+    /// `production` must be the result of [`Self::start`] or of the step that led to `before`.
+    ///
+    /// # Errors
+    /// [`Mismatch`] if the sides differ.
+    pub fn step(
+        &self,
+        before: &State,
+        action: &Action,
+        after: &State,
+        production: &Production,
+        tally: &mut Counters,
+    ) -> Result<Edge, Mismatch> {
+        if let Some(exclusion) = self.deviation(before, action, after) {
+            tally.exclusions.meet(exclusion);
+            return Ok(Edge::Excluded);
+        }
+        self.comparison
+            .base_step(before, action, after, production, tally)
+    }
+
+    /// The exclusion for a step of `world` that Fencepost's rules for keepPreparedTxn or snapshots would have changed.
+    fn deviation(&self, before: &State, action: &Action, after: &State) -> Option<Exclusion> {
+        let ours = &self.comparison.model;
+        let exclusion = match action {
+            Action::Recover(_) => Exclusion::Action(SNAPSHOT),
+            Action::Deliver { message, .. } | Action::Stranger { message, .. } => match message {
+                Message::InitProducerId(request) if request.keep_prepared_txn => {
+                    Exclusion::Action(KEEP_PREPARED)
+                }
+                Message::EndTxn(request) if request.version == TransactionVersion::Tv1 => {
+                    Exclusion::KeptTv1
+                }
+                Message::Produce(request)
+                    if repeats_omitted_batch(&ours.rules, before, request) =>
+                {
+                    return Some(Exclusion::Action(SNAPSHOT));
+                }
+                _ => return None,
+            },
+            _ => return None,
+        };
+        let expected = ours.take_base(before, action);
+        let is_changed =
+            expected.as_ref() != Some(after) && expected != self.world.take(before, action);
+        is_changed.then_some(exclusion)
+    }
+
+    /// Checks every request that is in the network but not enabled, because its response would be a retriable error. Returns
+    /// how many there are.
+    ///
+    /// # Errors
+    /// The action and the [`Mismatch`], if production responds differently or changes state.
+    pub fn refusals(
+        &self,
+        state: &State,
+        production: &Production,
+        tally: &mut Counters,
+    ) -> Result<u64, (Action, Mismatch)> {
+        self.comparison.refusals(state, production, tally)
+    }
+
+    /// Runs a walk in which each number selects among the actions enabled at its step. It ends when the numbers run out, no
+    /// action is enabled, or the sides diverge.
+    pub fn walk(&self, choices: &[u32]) -> Walk {
+        released(self.comparison.walk(choices))
+    }
+
+    /// Takes these actions in order, skipping any that is not enabled at its step.
+    pub fn follow(&self, actions: &[Action]) -> Walk {
+        let actions = Vec::from_iter(actions.iter().copied().map(system::Action::Step));
+        released(self.comparison.follow(&actions).0)
+    }
+
+    /// Minimizes a diverging walk until no single action can be removed without losing the divergence.
+    pub fn shorten(&self, walk: Walk) -> Walk {
+        released(self.comparison.shorten(self.current(walk)))
+    }
+
+    /// The divergence at a walk's end, if there is one, as a trace of this scenario.
+    pub fn divergence(
+        &self,
+        walk: &Walk,
+        entry: &'static Entry,
+        rules: RuleSet,
+    ) -> Option<Divergence> {
+        self.comparison
+            .divergence(&self.current(walk.clone()), entry, rules)
+    }
+
+    fn current(&self, walk: Walk) -> SystemWalk {
+        let state = |world| self.comparison.model.state_of(world);
+        walk.map(|action| Some(system::Action::Step(action)), state)
+    }
 }
 
-/// The state before `action` with the producer state that only Fencepost has, if the action depends on it.
-pub(crate) fn restored(world: &World, state: &State, action: &Action) -> Option<State> {
-    let (index, partition) = match action {
-        Action::Deliver {
-            message: Message::Produce(request),
-            ..
+fn released(walk: SystemWalk) -> Walk {
+    walk.map(|action| action.base().copied(), |state| state.world)
+}
+
+impl<A, S> Walk<A, S> {
+    fn map<B, T>(self, action: impl Fn(A) -> Option<B>, state: impl FnOnce(S) -> T) -> Walk<B, T> {
+        Walk {
+            actions: self.actions.into_iter().filter_map(action).collect(),
+            refused: self.refused,
+            excluded: self.excluded,
+            crashes: self.crashes,
+            exclusions: self.exclusions,
+            last: state(self.last),
+            mismatch: self.mismatch,
+            waiting: self.waiting,
+            sides: self.sides,
         }
-        | Action::Stranger {
-            message: Message::Produce(request),
-            ..
-        } => {
-            let index = usize::from(request.partition.0);
-            let partition = state.partitions.get(index)?;
-            (index, with_older_batches(&world.rules, partition, request)?)
-        }
-        Action::Recover(partition) => {
-            let index = usize::from(partition.0);
-            (
-                index,
-                with_expired_producers(&world.rules, &state.partitions[index])?,
-            )
-        }
-        _ => return None,
+    }
+}
+
+/// Whether the request repeats one of its producer's last batches, which the partition has forgotten because its snapshot omits it.
+fn repeats_omitted_batch(rules: &ProtocolRules, state: &State, request: &Produce) -> bool {
+    let Some(partition) = state.partitions.get(usize::from(request.partition.0)) else {
+        return false;
     };
-    let mut state = state.clone();
-    *state.partitions[index] = partition;
-    Some(state)
-}
-
-/// Restores the cached batches of the request's producer, if the snapshot has omitted the one that the request repeats.
-fn with_older_batches(
-    rules: &Rules,
-    partition: &Partition,
-    request: &Produce,
-) -> Option<Partition> {
-    let snapshot = partition.snapshot.as_ref()?;
-    let at = partition.producers.iter().position(|it| {
-        (it.producer_id, it.epoch)
-            == (
-                request.identity.producer_id,
-                request.identity.producer_epoch,
-            )
-    })?;
-    let entry = &partition.producers[at];
-    let replayed = Partition::replayed(rules, partition).producers;
-    let whole = replayed
-        .iter()
-        .find(|it| it.producer_id == entry.producer_id)?;
-    let omitted = whole.batches.strip_suffix(&entry.batches[..])?;
-    let is_omitted = omitted
-        .iter()
-        .any(|it| it.sequence == request.sequence && it.offset < snapshot.offset);
-    (is_omitted && !entry.batches.is_empty()).then(|| {
-        let mut partition = partition.clone();
-        partition.producers[at].batches.clone_from(&whole.batches);
-        partition
-    })
-}
-
-/// Gives a snapshot above the high watermark the state that its producers had before they expired, also if they have written
-/// since. Production replays the log instead, which restores it.
-pub(crate) fn with_expired_producers(rules: &Rules, partition: &Partition) -> Option<Partition> {
-    let snapshot = partition.snapshot.as_ref();
-    let snapshot = snapshot.filter(|it| it.offset > partition.high_watermark)?;
-    let mut covered = partition.clone();
-    covered.log.retain(|it| it.offset < snapshot.offset);
-    let mut replayed = Partition::replayed(rules, &covered).producers;
-    let key = |it: &ProducerEntry| {
-        (
-            it.producer_id,
-            it.coordinator_epoch,
-            it.batches.last().copied(),
+    let has_batch = |partition: &Partition| {
+        let entry = partition.producer(request.identity.producer_id);
+        let entry = entry.filter(|entry| {
+            entry.epoch == request.identity.producer_epoch && !entry.batches.is_empty()
+        })?;
+        Some(
+            entry
+                .batches
+                .iter()
+                .any(|batch| batch.sequence == request.sequence),
         )
     };
-    replayed.retain(|it| snapshot.producers.iter().all(|kept| key(kept) != key(it)));
-    if replayed.is_empty() {
-        return None;
+    partition.snapshot.is_some()
+        && has_batch(partition) == Some(false)
+        && has_batch(&Partition::from_log(rules, partition)) == Some(true)
+}
+
+/// The context of a step: the scenario, its rules, and the model's state before the step.
+#[derive(Clone, Copy, Debug)]
+pub struct Frame<'a> {
+    /// The scenario.
+    pub scenario: &'a Scenario,
+    /// The rules.
+    pub rules: &'a Rules,
+    /// The model's state before the step.
+    pub before: &'a State,
+    /// Whether a request that would get a retriable error is treated as not yet enabled.
+    pub blocking: bool,
+}
+
+impl Frame<'_> {
+    fn with<T>(&self, call: impl FnOnce(&StepFrame<'_>) -> T) -> T {
+        call(&StepFrame {
+            scenario: self.scenario,
+            rules: &self.rules.into(),
+            before: self.before,
+            blocking: self.blocking,
+        })
     }
-    let mut partition = partition.clone();
-    let producers = &mut partition.snapshot.as_mut()?.producers;
-    producers.retain(|kept| replayed.iter().all(|it| it.producer_id != kept.producer_id));
-    producers.extend(replayed);
-    producers.sort_by_key(|it| it.producer_id);
-    Some(partition)
+}
+
+impl Production {
+    /// The state machines for a scenario's initial state.
+    ///
+    /// # Errors
+    /// [`Difference`] for an initial state that production cannot represent.
+    pub fn new(scenario: &Scenario, rules: &Rules, initial: &State) -> Result<Self, Difference> {
+        Self::start(scenario, &rules.into(), initial)
+    }
+
+    /// Takes one of the model's actions.
+    ///
+    /// # Errors
+    /// [`Difference`] if production cannot take it.
+    pub fn take(&mut self, frame: &Frame<'_>, action: &Action) -> Result<StepOutput, Difference> {
+        frame.with(|frame| self.step(frame, action))
+    }
+
+    /// The coordinators that load the log after a crash during the append of this record.
+    ///
+    /// # Errors
+    /// [`Difference`] if one fails to recover.
+    pub fn brokers_after_crash(
+        &self,
+        frame: &Frame<'_>,
+        append: (BrokerId, &LogRecord),
+        epoch: CoordinatorEpoch,
+        moment: Moment,
+    ) -> Result<Vec<Coordinator>, Difference> {
+        frame.with(|frame| self.recovered_brokers(frame, append, epoch, moment))
+    }
+}
+
+impl Client {
+    /// Gives the production client one input.
+    ///
+    /// # Errors
+    /// [`Difference`] if it does something that the model cannot represent.
+    pub fn take(
+        &mut self,
+        frame: &Frame<'_>,
+        index: ProducerIndex,
+        input: &ClientInput,
+    ) -> Result<ClientOutput, Difference> {
+        frame.with(|frame| self.step(frame, index, input))
+    }
+
+    /// The model's producer that corresponds to this client.
+    ///
+    /// # Errors
+    /// [`Difference`] for a client state that the model cannot represent.
+    pub fn abstract_producer(
+        &self,
+        frame: &Frame<'_>,
+        version: TransactionVersion,
+        model: &Producer,
+    ) -> Result<Producer, Difference> {
+        frame.with(|frame| self.abstracted(frame, version, model))
+    }
+}
+
+/// What both sides return in a step of a consumer's fetch; `None` for any other action.
+///
+/// # Errors
+/// [`Difference`] if production cannot take the step.
+pub fn read_step(
+    production: &Production,
+    frame: &Frame<'_>,
+    action: &Action,
+) -> Result<Option<Read>, Difference> {
+    frame.with(|frame| compare_read(production, frame, action))
+}
+
+/// A group with every marker applied.
+pub fn materialised(group: &Group, ctx: &Context<'_>) -> Group {
+    let mut group = group.clone();
+    while group.materialise(ctx, &mut Out::default()) == Step::Handled {}
+    group
+}
+
+/// A group with every marker applied, and without ghost variables.
+pub fn normal_group(group: &Group, ctx: &Context<'_>) -> Group {
+    map::without_ghosts(materialised(group, ctx))
 }

@@ -32,72 +32,49 @@ pub mod actors;
 pub mod map;
 
 mod catalogue;
-mod client;
-mod compacted;
-mod compare;
-mod counters;
-mod crash;
+mod compat;
 mod deviations;
-mod divergence;
-mod edge;
-mod exclusion;
-mod extended;
-mod fail_over;
-mod fingerprint_map;
-mod hidden;
-mod keep_prepared;
-mod known_differences;
-mod offsets_model;
+mod models;
 mod parallel;
-mod path_replay;
-mod product;
-mod properties;
-mod protocol_fixes;
-mod reachable;
-mod replay;
-mod replicas_model;
 mod report;
-mod sample;
-mod snapshots;
-mod step_cache;
-mod tamper;
-mod waiting;
-mod walk;
+mod search;
+mod step;
 
 pub use catalogue::{Case, DEFAULT, MUTATION};
-pub use counters::Counters;
-pub use crash::{CrashPoints, WriteKind};
-pub use deviations::{Deviation, deviations};
-pub use divergence::{Divergence, Mismatch, Side};
-pub use edge::{After, Edge, Lockstep};
-pub use exclusion::{Exclusion, Exclusions};
 #[doc(hidden)]
-pub use offsets_model::GroupCase;
-pub use offsets_model::run_offsets_case;
-pub use product::{Options, run, run_all, run_case};
-#[doc(hidden)]
-pub use product::{run_case_counted, run_case_uncached};
-pub use properties::PropertyVerdicts;
-#[doc(hidden)]
-pub use protocol_fixes::{
+pub use deviations::protocol_fixes::{
     are_enabled as has_protocol_fixes, enable_default_fixes, enable_protocol_fixes,
 };
+pub use deviations::{Deviation, deviations};
 #[doc(hidden)]
-pub use reachable::{reachable_offsets_states, reachable_states};
-pub use replay::{ReplayError, out_of_sight, replay};
+pub use models::offsets::GroupCase;
+pub use models::offsets::run_offsets_case;
 #[doc(hidden)]
-pub use replay::{deviation_at, disabled_fixes, trace_actions, unapplied_rules};
-#[doc(hidden)]
-pub use replicas_model::{
+pub use models::replicas::{
     reachable_replicas_states, replay_replicas, replicas_deviations, run_replicas_case,
 };
-pub use report::{CrashRow, ExclusionRow, HiddenRow, Properties, Report, Run};
-pub use sample::{SAMPLED_STEPS, WALK_SEED, sample, sample_runs};
-pub use tamper::Tamper;
-pub use walk::{LARGE_SCENARIOS, Walk, walk_large_scenarios};
+pub use report::counters::Counters;
+pub use report::divergence::{Divergence, Mismatch, Side};
+pub use report::exclusion::{Exclusion, Exclusions};
+pub use report::run::{CrashRow, ExclusionRow, HiddenRow, Properties, Report, Run};
+pub use search::product::{Options, run, run_all, run_case};
+#[doc(hidden)]
+pub use search::product::{run_case_counted, run_case_uncached};
+pub use search::properties::PropertyVerdicts;
+#[doc(hidden)]
+pub use search::reachable::{reachable_offsets_states, reachable_states};
+pub use search::replay::{ReplayError, out_of_sight, replay};
+#[doc(hidden)]
+pub use search::replay::{deviation_at, disabled_fixes, trace_actions, unapplied_rules};
+pub use search::sample::{SAMPLED_STEPS, WALK_SEED, sample, sample_runs};
+pub use search::walk::{LARGE_SCENARIOS, Walk, walk_large_scenarios};
+pub use step::crash::{CrashPoints, WriteKind};
+pub use step::edge::{After, Edge};
+pub use step::tamper::Tamper;
 
 // Names of earlier releases.
 pub use self::{
     Counters as Tally, LARGE_SCENARIOS as CROWDS, PropertyVerdicts as Judged,
     walk_large_scenarios as walk_crowds,
 };
+pub use compat::Lockstep;

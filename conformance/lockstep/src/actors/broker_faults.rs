@@ -1,13 +1,13 @@
 //! A coordinator's inputs under `late-callback` and `unexpected-error`.
 
 use super::broker::{LOG_PARTITION, is_fence};
-use super::{Broker, Difference, Frame, Outbox};
+use super::{Broker, Difference, Outbox, StepFrame};
 use crate::map;
 use bytes::Bytes;
 use fencepost::coordinator::{AppendOutcome, AppendTicket, Effect, Input, Leadership, LogRecord};
 use fencepost::error_code::ErrorCode;
-use fencepost_spec::extended::Callback;
 use fencepost_spec::message::{AppendTxnRecordAnswer, Message};
+use fencepost_spec::system::Callback;
 use fencepost_spec::types::TransactionalId;
 
 /// An input that a coordinator receives only after one of those faults.
@@ -28,7 +28,7 @@ pub(crate) enum FaultInput {
 impl Broker {
     pub(crate) fn receive(
         &mut self,
-        frame: &Frame<'_>,
+        frame: &StepFrame<'_>,
         input: FaultInput,
         out: &mut Outbox,
     ) -> Result<(), Difference> {

@@ -14,7 +14,7 @@ use fencepost::types::{
     CoordinatorEpoch, ProducerEpoch, Timestamp, TopicPartition, TransactionResult,
 };
 use fencepost_spec::coordinator::{Coordinator, Role};
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::types::{PartitionIndex, TransactionalId};
 
 /// One error for each arm of Kafka's tables that does not retry, except those that fence.
@@ -182,13 +182,13 @@ impl Broker {
     pub(super) fn probe_timers(
         &self,
         model: &Coordinator,
-        rules: &Rules,
+        rules: &ProtocolRules,
     ) -> Result<(), Difference> {
         if model.role != Role::Leader {
             return Ok(());
         }
         let slots = || (0..).map(TransactionalId).zip(&model.slots);
-        let open = slots().filter(|(id, _)| model.may_time_out(rules, *id).is_some());
+        let open = slots().filter(|(id, _)| model.can_time_out(rules, *id).is_some());
         let idle = slots().filter(|(_, slot)| {
             let expires = slot
                 .metadata

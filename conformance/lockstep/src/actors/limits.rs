@@ -1,13 +1,12 @@
 //! Model steps that production cannot take, or takes in another form.
 
-use super::{Excluded, Frame};
+use super::{Excluded, StepFrame};
+use fencepost_spec::actors::Step;
 use fencepost_spec::coordinator::TransactionState;
 use fencepost_spec::group::GroupState;
 use fencepost_spec::message::Message;
-use fencepost_spec::rules::StorageRules;
-use fencepost_spec::step::Step;
+use fencepost_spec::system::BaseAction;
 use fencepost_spec::types::*;
-use fencepost_spec::world::Action;
 
 /// How many identical requests a partition may hold.
 pub(super) const MAX_COPIES: u8 = 64;
@@ -31,21 +30,21 @@ pub(crate) const LOST_MEMBERSHIP: Excluded = Excluded {
 };
 
 /// Why production cannot take this step. The first three are deviations, which only a run under Kafka's own rules reaches.
-pub(super) fn beyond(frame: &Frame<'_>, action: &Action) -> Option<Excluded> {
+pub(super) fn beyond(frame: &StepFrame<'_>, action: &BaseAction) -> Option<Excluded> {
     let (what, reason) = match *action {
-        Action::FindNoLeader(_) if frame.rules.markers.drop_leaderless => (
+        BaseAction::FindNoLeader(_) if frame.rules.markers.drop_leaderless => (
             "marker for a partition without a leader",
             "Kafka 4.4.0 drops it; production deliberately retries it",
         ),
-        Action::Compact(partition) if outruns_follower(frame, partition) => (
+        BaseAction::Compact(partition) if outruns_follower(frame, partition) => (
             "removal of a marker that a replica has not fetched",
             "Kafka 4.4.0 removes it; production deliberately replicates every marker",
         ),
-        Action::Deliver {
+        BaseAction::Deliver {
             message: Message::EndTxn(request),
             broker: Some(broker),
         }
-        | Action::Stranger {
+        | BaseAction::Stranger {
             message: Message::EndTxn(request),
             broker: Some(broker),
         } if frame.before.coordinators[usize::from(broker.0)]
@@ -56,15 +55,15 @@ pub(super) fn beyond(frame: &Frame<'_>, action: &Action) -> Option<Excluded> {
                 "Kafka 4.4.0 takes it for a retry; production deliberately fences it",
             )
         }
-        Action::ExpireOffsets if awaits_application(frame) => (
+        BaseAction::ExpireOffsets if awaits_application(frame) => (
             "expiry between a marker's append and its application",
             "only a mutant enables it, and production applies a marker in the step that appends it",
         ),
-        Action::Deliver {
+        BaseAction::Deliver {
             message: Message::InitProducerId(request),
             broker: Some(broker),
         }
-        | Action::Stranger {
+        | BaseAction::Stranger {
             message: Message::InitProducerId(request),
             broker: Some(broker),
         } if !request.keep_prepared_txn
@@ -75,36 +74,34 @@ pub(super) fn beyond(frame: &Frame<'_>, action: &Action) -> Option<Excluded> {
                 "production keeps a prepared transaction only under TV2, and aborts it under TV2 even after a downgrade",
             )
         }
-        Action::SkipTest(_) => ("skipped completion check", "only a mutant enables it"),
+        BaseAction::SkipTest(_) => ("skipped completion check", "only a mutant enables it"),
         _ => return None,
     };
     Some(Excluded { what, reason })
 }
 
 /// Only a scenario's `start` leads here, because production rejects keepPreparedTxn under TV1.
-fn is_kept_under_tv1(frame: &Frame<'_>, broker: BrokerId, id: Option<TransactionalId>) -> bool {
+fn is_kept_under_tv1(frame: &StepFrame<'_>, broker: BrokerId, id: Option<TransactionalId>) -> bool {
     let slots = &frame.before.coordinators[usize::from(broker.0)].slots;
     let metadata = id.and_then(|id| slots[usize::from(id.0)].metadata);
     frame.before.version == TransactionVersion::Tv1
         && metadata.is_some_and(|it| it.state == TransactionState::Ongoing && it.next.is_some())
 }
 
-fn awaits_application(frame: &Frame<'_>) -> bool {
+fn awaits_application(frame: &StepFrame<'_>) -> bool {
     let mut pending = frame.before.group.iter().flat_map(|it| &it.staged);
     pending.any(|it| it.decided)
 }
 
-fn outruns_follower(frame: &Frame<'_>, partition: PartitionIndex) -> bool {
-    let rules = StorageRules {
-        compact_after_replicas: true,
-        ..frame.rules.storage.clone()
-    };
+fn outruns_follower(frame: &StepFrame<'_>, partition: PartitionIndex) -> bool {
+    let mut rules = frame.rules.storage.clone();
+    rules.compact_after_replicas = true;
     let mut partition = (*frame.before.partitions[usize::from(partition.0)]).clone();
-    partition.compact(&rules) == Step::NotEnabled
+    partition.run_cleaner(&rules) == Step::NotEnabled
 }
 
 /// How production takes this step, if it has no exact counterpart. The search continues after it.
-pub(crate) fn adaptation(frame: &Frame<'_>, action: &Action) -> Option<Excluded> {
+pub(crate) fn adaptation(frame: &StepFrame<'_>, action: &BaseAction) -> Option<Excluded> {
     let state = frame.before;
     let offsets = state.offsets_partition();
     let is_down = offsets.is_some_and(|it| it.recovering);
@@ -114,14 +111,14 @@ pub(crate) fn adaptation(frame: &Frame<'_>, action: &Action) -> Option<Excluded>
         .as_ref()
         .is_some_and(|it| it.state != GroupState::Stable);
     let (what, reason) = match action {
-        Action::Compact(_) => (
+        BaseAction::Compact(_) => (
             "emptied batches, and markers that decide no record",
             "the model's cleaner leaves the last batch; production, like Kafka, leaves the producer's last batch or marker",
         ),
-        Action::PrepareRebalance
-        | Action::CompleteRebalance(_)
-        | Action::ExpireMember
-        | Action::ReplaceStaticMember(_)
+        BaseAction::PrepareRebalance
+        | BaseAction::CompleteRebalance(_)
+        | BaseAction::ExpireMember
+        | BaseAction::ReplaceStaticMember(_)
             if is_down =>
         {
             (
@@ -129,12 +126,12 @@ pub(crate) fn adaptation(frame: &Frame<'_>, action: &Action) -> Option<Excluded>
                 "production loads the group, makes the change and stops again",
             )
         }
-        Action::ExpireOffsets if rebalances => (
+        BaseAction::ExpireOffsets if rebalances => (
             "offset expiry during a rebalance",
             "production, like Kafka, keeps the offsets of a rebalancing group (KIP-211), so the harness sends OffsetDelete",
         ),
-        Action::Materialise
-        | Action::Deliver {
+        BaseAction::Materialise
+        | BaseAction::Deliver {
             message: Message::OffsetFetch(_),
             ..
         } if is_behind => (

@@ -32,14 +32,17 @@ pub(crate) use limits::{LAST_PRODUCER_ID, LOST_MEMBERSHIP, adaptation};
 pub use offsets::Offsets;
 pub use outbox::{Outbox, Write};
 pub(crate) use production::Machine;
-pub use production::{Excluded, Frame, Production, StepOutput};
-pub use reads::{Read, read_step};
+pub(crate) use production::StepFrame;
+pub use production::{Excluded, Production, StepOutput};
+pub use reads::Read;
+pub(crate) use reads::compare_read;
 pub use recovery::{Moment, RecoveredPartition};
 pub(crate) use recovery::{log_batch, records_of};
 pub use replica::{Replica, Stopped};
 
 // Names of earlier releases.
 pub use self::{ClientInput as Told, ClientOutput as Said, StepOutput as Took};
+pub use crate::compat::{Frame, read_step};
 
 use crate::map::Unmapped;
 use thiserror::Error;

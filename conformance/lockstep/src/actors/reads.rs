@@ -1,13 +1,13 @@
 //! Compares the production consumer's reads with the model's. Its only state is its position, which each fetch compares.
 
 use super::replica::abstract_batch;
-use super::{Difference, Frame, Production};
+use super::{Difference, Production, StepFrame};
 use crate::map;
 use fencepost::batch::RecordBatch;
-use fencepost_spec::client::{Reader, ReaderStage};
+use fencepost_spec::actors::consumer::{Reader, ReaderStage};
 use fencepost_spec::partition::Record;
+use fencepost_spec::system::BaseAction;
 use fencepost_spec::types::*;
-use fencepost_spec::world::Action;
 use std::fmt::Debug;
 
 /// The result of one consumer step on both sides.
@@ -23,12 +23,13 @@ pub struct Read {
 ///
 /// # Errors
 /// [`Difference`] if production cannot take the step.
-pub fn read_step(
+pub(crate) fn compare_read(
     production: &Production,
-    frame: &Frame<'_>,
-    action: &Action,
+    frame: &StepFrame<'_>,
+    action: &BaseAction,
 ) -> Result<Option<Read>, Difference> {
-    let (Action::TakeBound(i) | Action::TakeData(i) | Action::TakeAborted(i)) = *action else {
+    let (BaseAction::TakeBound(i) | BaseAction::TakeData(i) | BaseAction::TakeAborted(i)) = *action
+    else {
         return Ok(None);
     };
     let reader = &frame.before.readers[usize::from(i)];
@@ -48,23 +49,23 @@ pub fn read_step(
     };
     let mut after = reader.clone();
     let read = match (*action, reader.stage) {
-        (Action::TakeBound(_), _) => {
+        (BaseAction::TakeBound(_), _) => {
             let mut bound = map::spec_offset(replica.core()?.fetch_bound(isolation))?;
             if reader.isolation == IsolationLevel::ReadCommitted {
                 // Production has applied its whole log.
                 bound = bound.min(model.applied);
             }
-            let expected = model.fetch_bound(rules, reader.isolation);
+            let expected = model.upper_bound(rules, reader.isolation);
             Read::of(expected.map(|it| it.upper), Some(bound))
         }
-        (Action::TakeData(_), ReaderStage::Bounded { bound, .. }) => {
-            after.take_data(model, rules);
+        (BaseAction::TakeData(_), ReaderStage::Bounded { bound, .. }) => {
+            after.read_data(model, rules);
             let end = map::spec_offset(consume(bound.upper)?.position)?;
             Read::of(end_of_data(&after), Some(end))
         }
-        (Action::TakeAborted(_), ReaderStage::HasData { upper, .. }) => {
+        (BaseAction::TakeAborted(_), ReaderStage::HasData { upper, .. }) => {
             let consumed = consume(upper)?;
-            let delivered = after.take_aborted(model, rules).map(without_ghosts);
+            let delivered = after.read_aborted(model, rules).map(without_ghosts);
             let position = map::spec_offset(consumed.position)?;
             Read::of(
                 (delivered, after.position),

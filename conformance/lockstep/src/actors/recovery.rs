@@ -2,7 +2,7 @@
 //!
 //! Recovery uses no in-memory state, only bytes: checksummed batches, the snapshot file and the transaction index.
 
-use super::{Broker, Difference, Frame, Outbox, Production, Write};
+use super::{Broker, Difference, Outbox, Production, StepFrame, Write};
 use crate::map::{self, RecordForm, Unmapped, log_record};
 use bytes::Bytes;
 use fencepost::batch::{NewBatch, NewRecord, RecordBatch, ScanEnd, scan};
@@ -267,9 +267,9 @@ impl Production {
     ///
     /// # Errors
     /// [`Difference`] if one fails to recover.
-    pub fn brokers_after_crash(
+    pub(crate) fn recovered_brokers(
         &self,
-        frame: &Frame<'_>,
+        frame: &StepFrame<'_>,
         (id, record): (BrokerId, &LogRecord),
         epoch: CoordinatorEpoch,
         moment: Moment,

@@ -1,11 +1,13 @@
 //! Selects the [differences from Kafka](DIFFERENCES) that affect a run, which compares Fencepost with the model under its own rules.
 
+pub(crate) mod protocol_fixes;
+
+use crate::Run;
 use crate::actors::Excluded;
-use crate::{Run, keep_prepared, protocol_fixes, snapshots};
-use fencepost_spec::extended::ExtendedWorld;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::fencepost::{self as ours, DIFFERENCES, Difference, Scope};
 use fencepost_spec::scenario::{Entry, RuleSet};
+use fencepost_spec::system::System;
 use serde::Serialize;
 
 /// A rule that Fencepost implements instead of Kafka's.
@@ -67,8 +69,6 @@ impl Deviation {
     /// The deviation behind the exclusion with this description.
     pub(crate) fn of_exclusion(what: &str) -> Option<Self> {
         let all = [
-            (keep_prepared::ADAPTED, Self::of(&ours::KEEP_PREPARED)),
-            (snapshots::ADAPTED, Self::of(&ours::SNAPSHOTS)),
             (ONE_THREAD.excluded(), ONE_THREAD),
             (FINAL_ERRORS.excluded(), FINAL_ERRORS),
         ];
@@ -115,12 +115,22 @@ impl Deviation {
     }
 }
 
+/// The rules for keepPreparedTxn and snapshots, which a walk of a large scenario has even if it keeps Kafka's other rules.
+pub(crate) fn of_walks() -> [Setting; 3] {
+    let differences = [
+        ours::KEEP_PREPARED,
+        ours::SNAPSHOTS,
+        ours::UNREPLICATED_SNAPSHOT,
+    ];
+    differences.map(|difference| Deviation::of(&difference).setting())
+}
+
 /// The deviations that can affect this run.
 pub fn deviations(entry: &Entry, rules: RuleSet) -> Vec<Deviation> {
     let applying = Deviation::all_in(
         move |scope| matches!(scope, Scope::StateMachines(affects) if affects(entry, rules)),
     );
-    let rules = entry.rules(rules);
+    let rules = entry.protocol_rules(rules);
     // Two of the optional fixes have no switch, and stand for the setting.
     let further = Deviation::optional_fixes()
         .filter(|fix| protocol_fixes::has_switch(fix.rule) && protocol_fixes::are_enabled(&rules));
@@ -141,7 +151,7 @@ pub(crate) fn outside_lockstep() -> Vec<Deviation> {
 }
 
 /// Whether a deviation may remove one of the run's known violations.
-pub(super) fn may_repair(entry: &Entry, rules: RuleSet) -> bool {
+pub(crate) fn may_repair(entry: &Entry, rules: RuleSet) -> bool {
     let remedy = entry.cause(rules).and_then(|cause| cause.remedy);
     deviations(entry, rules).iter().any(|deviation| {
         let is_default_fix = Deviation::default_fixes().any(|fix| fix == *deviation);
@@ -150,29 +160,27 @@ pub(super) fn may_repair(entry: &Entry, rules: RuleSet) -> bool {
 }
 
 /// The scenario under Fencepost's rules. A trace of it records them.
-pub(super) fn implemented(entry: &'static Entry, rules: RuleSet) -> &'static Entry {
+pub(crate) fn implemented(entry: &'static Entry, rules: RuleSet) -> &'static Entry {
     let settings = Vec::from_iter(deviations(entry, rules).iter().map(Deviation::setting));
     entry.with_settings(&settings)
 }
 
 /// The model under Fencepost's rules.
-pub(super) fn implemented_model(entry: &'static Entry, rules: RuleSet) -> ExtendedWorld {
-    ExtendedWorld::new(implemented(entry, rules), rules)
+pub(crate) fn implemented_model(entry: &'static Entry, rules: RuleSet) -> System {
+    System::of(implemented(entry, rules), rules)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use fencepost_spec::extended;
-    use fencepost_spec::scenario::CATALOGUE;
 
     #[test]
     fn the_rules_named_fencepost_have_every_deviation() {
-        for entry in CATALOGUE.iter().chain(extended::CATALOGUE) {
+        for entry in fencepost_spec::scenario::all() {
             for (rules, _) in entry.runs {
-                let shipped = ExtendedWorld::new(entry.on_fencepost(), *rules);
+                let shipped = System::of(entry.on_fencepost(), *rules);
                 let mut compared = implemented_model(entry.on_fencepost(), *rules);
-                compared.world.scenario.clone_from(&shipped.world.scenario);
+                compared.scenario.clone_from(&shipped.scenario);
                 assert_eq!(format!("{compared:?}"), format!("{shipped:?}"));
             }
         }

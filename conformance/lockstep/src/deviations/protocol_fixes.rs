@@ -2,7 +2,7 @@
 
 use crate::Deviation;
 use fencepost::protocol_fixes::ProtocolFixes;
-use fencepost_spec::rules::{Rules, Setting};
+use fencepost_spec::rules::{ProtocolRules, Setting};
 
 const GUARD_ONLY_FOR_TV1: &str = "repair.guard_only_for_tv1=on";
 
@@ -40,30 +40,30 @@ const SWITCHES: &[(&str, Switch)] = &[
 
 /// Gives the model the fixes that a broker has by default.
 #[doc(hidden)]
-pub fn enable_default_fixes(rules: &mut Rules) {
+pub fn enable_default_fixes(rules: &mut ProtocolRules) {
     for fix in Deviation::default_fixes() {
-        fix.setting().apply(rules);
+        rules.set(&fix.setting());
     }
 }
 
 /// Gives the model the fixes of a broker with the setting.
 #[doc(hidden)]
-pub fn enable_protocol_fixes(rules: &mut Rules) {
+pub fn enable_protocol_fixes(rules: &mut ProtocolRules) {
     enable_default_fixes(rules);
     for fix in Deviation::optional_fixes() {
-        fix.setting().apply(rules);
+        rules.set(&fix.setting());
     }
 }
 
 /// Whether the model has both F2 and F4, which stand for the setting. A mutant with only one of them must still diverge.
 #[doc(hidden)]
-pub fn are_enabled(rules: &Rules) -> bool {
+pub fn are_enabled(rules: &ProtocolRules) -> bool {
     !rules.log.refused_completion_clears_pending
         && (!rules.produce.compare_guard || is_in_effect(GUARD_ONLY_FOR_TV1, rules))
 }
 
 /// The fixes that production needs to follow these rules, which may be Kafka's in a saved trace.
-pub(crate) fn of(rules: &Rules) -> ProtocolFixes {
+pub(crate) fn of(rules: &ProtocolRules) -> ProtocolFixes {
     let has_setting = are_enabled(rules);
     let mut fixes = ProtocolFixes::of_setting(has_setting);
     for (rule, switch) in SWITCHES {
@@ -85,9 +85,9 @@ pub(crate) fn setting(rule: &str) -> Setting {
     Setting::read(rule).expect("a rule of the model")
 }
 
-pub(crate) fn is_in_effect(rule: &str, rules: &Rules) -> bool {
+pub(crate) fn is_in_effect(rule: &str, rules: &ProtocolRules) -> bool {
     let setting = setting(rule);
-    let value = setting.rule.value(rules);
+    let value = rules.value(setting.rule);
     // `end_txn.cell` lists all its overrides.
     value.split(',').any(|part| part == setting.value())
 }
@@ -99,7 +99,7 @@ mod tests {
 
     #[test]
     fn lockstep_gives_production_the_fixes_of_a_broker() {
-        let mut rules = Rules::kafka(TransactionVersion::Tv2);
+        let mut rules = ProtocolRules::kafka(TransactionVersion::Tv2);
         assert_eq!(of(&rules), ProtocolFixes::default());
         enable_default_fixes(&mut rules);
         assert_eq!(of(&rules), ProtocolFixes::of_setting(false));

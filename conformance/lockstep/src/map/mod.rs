@@ -24,8 +24,8 @@ pub use input::{
     txn_offset_commit, write_txn_marker,
 };
 pub use metadata::{abstract_metadata, version_of};
-pub(crate) use normal::applied_group;
-pub use normal::{materialised, normal_coordinator, normal_group, normal_partition};
+pub(crate) use normal::{applied_group, applied_normal_group, without_ghosts};
+pub use normal::{normal_coordinator, normal_partition};
 pub use record::{RecordForm, log_record, read_log_record, record_forms};
 pub use response::{coordinator_response, group_response, partition_response};
 pub use token::{CoordinatorToken, PartitionToken};
@@ -35,6 +35,7 @@ pub use self::{
     coordinator_response as coordinator_answer, group_response as group_answer,
     partition_response as partition_answer,
 };
+pub use crate::compat::{materialised, normal_group};
 
 use thiserror::Error;
 

@@ -4,12 +4,12 @@
 //! each such field as an exclusion.
 
 use super::without_ghost;
+use fencepost_spec::actors::{Context, Out, Step};
 use fencepost_spec::coordinator::{Coordinator, Slot, TransactionMetadata};
 use fencepost_spec::group::Group;
 use fencepost_spec::partition::{ParkedRequest, Partition};
-use fencepost_spec::step::{Context, Out, Step};
+use fencepost_spec::system::Actors;
 use fencepost_spec::types::{Ghost, PartitionSet, Sequence};
-use fencepost_spec::world::State;
 
 /// A coordinator without ghost variables, rounds, or the partitions of a decided transaction. The implementation keeps only the
 /// partitions that still await their marker, which the stage lists. The failed-fence flag is cleared after the decision,
@@ -81,15 +81,15 @@ pub fn normal_partition(partition: &Partition, offsets: bool) -> Partition {
 }
 
 /// A group after every marker that is in its log: the implementation applies a marker in the step that appends it.
-pub fn materialised(group: &Group, ctx: &Context<'_>) -> Group {
+fn with_markers_applied(group: &Group, ctx: &Context<'_>) -> Group {
     let mut group = group.clone();
     let mut out = Out::default();
-    while group.materialise(ctx, &mut out) == Step::Handled {}
+    while group.apply_marker_by_epoch(ctx, &mut out) == Step::Handled {}
     group
 }
 
 /// The group of a state after every marker, each of which decides the offset that precedes it in the log.
-pub(crate) fn applied_group(state: &State, ctx: &Context<'_>) -> Option<Group> {
+pub(crate) fn applied_group(state: &Actors, ctx: &Context<'_>) -> Option<Group> {
     let (mut group, offsets) = (
         Group::clone(state.group.as_ref()?),
         state.offsets_partition()?,
@@ -100,8 +100,11 @@ pub(crate) fn applied_group(state: &State, ctx: &Context<'_>) -> Option<Group> {
 }
 
 /// A group with every marker applied, and without ghost variables.
-pub fn normal_group(group: &Group, ctx: &Context<'_>) -> Group {
-    let mut group = materialised(group, ctx);
+pub(crate) fn applied_normal_group(group: &Group, ctx: &Context<'_>) -> Group {
+    without_ghosts(with_markers_applied(group, ctx))
+}
+
+pub(crate) fn without_ghosts(mut group: Group) -> Group {
     group.ghost_published.clear();
     group.staged.retain(|it| !it.is_tombstone());
     for staged in &mut group.staged {

@@ -1,6 +1,6 @@
 //! The counters of a run, other than its steps.
 
-use super::{CrashPoints, Exclusions};
+use crate::{CrashPoints, Exclusions};
 
 /// Counts of exclusions and crash points.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]

@@ -1,12 +1,12 @@
 //! A step on which the two sides diverge, and the trace that leads to it.
 
-use super::properties::{names, with_ghosts};
-use fencepost_spec::extended::{self, ExtendedWorld};
+use crate::search::properties::{names, with_ghosts};
 use fencepost_spec::mutants::Mutant;
-use fencepost_spec::properties::{Id, violated};
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{Entry, RuleSet};
+use fencepost_spec::system;
+use fencepost_spec::system::{Actors, System};
 use fencepost_spec::trace::{Expect, Fact, Line, TraceFile, changes, facts};
-use fencepost_spec::world::{State, World};
 use serde::Serialize;
 use stateright::Model;
 use std::path::{Path, PathBuf};
@@ -23,7 +23,7 @@ pub enum Mismatch {
         production: Vec<String>,
     },
     /// They are in different states.
-    States(Box<(State, State)>),
+    States(Box<(Actors, Actors)>),
     /// They differ in something that is not part of a state.
     Value {
         /// The name of the value.
@@ -85,8 +85,8 @@ impl Mismatch {
 }
 
 /// The lines that differ in the actors' debug output, which covers anything that the facts omit.
-fn raw_differences(model: &State, production: &State) -> Vec<String> {
-    let text = |state: &State| {
+fn raw_differences(model: &Actors, production: &Actors) -> Vec<String> {
+    let text = |state: &Actors| {
         format!(
             "{:#?}\n{:#?}\n{:#?}\n{:#?}",
             state.coordinators, state.partitions, state.group, state.producers
@@ -150,21 +150,21 @@ pub struct Side {
 }
 
 /// The point at which a run diverged.
-pub(super) struct Location<'a> {
-    pub(super) entry: &'static Entry,
-    pub(super) rules: RuleSet,
-    pub(super) mutant: Option<&'static Mutant>,
-    pub(super) lines: Vec<Line>,
-    pub(super) waiting: Option<Line>,
+pub(crate) struct Location<'a> {
+    pub(crate) entry: &'static Entry,
+    pub(crate) rules: RuleSet,
+    pub(crate) mutant: Option<&'static Mutant>,
+    pub(crate) lines: Vec<Line>,
+    pub(crate) waiting: Option<Line>,
     /// The model's state after the last step.
-    pub(super) after: &'a extended::State,
+    pub(crate) after: &'a system::State,
     /// Both sides after that step in normal form, if production's state can be abstracted.
-    pub(super) sides: Option<(State, State)>,
+    pub(crate) sides: Option<(Actors, Actors)>,
 }
 
 impl Divergence {
     /// The divergence of a trace's last step.
-    pub(super) fn new(model: &ExtendedWorld, place: Location<'_>, mismatch: &Mismatch) -> Self {
+    pub(crate) fn new(model: &System, place: Location<'_>, mismatch: &Mismatch) -> Self {
         let differences = mismatch.lines();
         // A message that differs takes two lines, one for each side.
         let first = differences[..differences.len().min(2)].join("; ");
@@ -174,7 +174,7 @@ impl Divergence {
             violated |= model.violated_terminally(place.after);
         }
         let violated: Vec<Id> = Id::in_mask(violated).collect();
-        let (world, after) = (&model.world, &place.after.world);
+        let (world, after) = (model, &place.after.world);
         let file = TraceFile {
             story: format!("Model and production differ after the last step: {first}."),
             scenario: place.entry,
@@ -230,9 +230,9 @@ fn side_by_side(model: &[Fact], production: Option<&[Fact]>) -> Vec<Side> {
     sides
 }
 
-fn broken_by_production(world: &World, after: &State, production: &State) -> Vec<&'static str> {
+fn broken_by_production(world: &System, after: &Actors, production: &Actors) -> Vec<&'static str> {
     let found = with_ghosts(after, production.clone(), false);
-    names(violated(world, &found) & !violated(world, after))
+    names(world.violated_by_actors(&found) & !world.violated_by_actors(after))
 }
 
 impl Divergence {

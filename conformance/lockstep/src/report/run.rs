@@ -1,9 +1,9 @@
 //! The results of lockstep runs.
 
-use super::catalogue::keeps_one_state;
-use super::known_differences::counts_responses;
-use super::properties::names;
-use super::{CrashPoints, Divergence, Exclusions, PropertyVerdicts};
+use crate::catalogue::keeps_one_state;
+use crate::search::properties::names;
+use crate::step::known_differences::counts_responses;
+use crate::{CrashPoints, Divergence, Exclusions, PropertyVerdicts};
 use fencepost_spec::properties::Id;
 use serde::Serialize;
 
@@ -48,7 +48,7 @@ pub struct Properties {
 }
 
 impl Properties {
-    pub(super) fn new(verdicts: &PropertyVerdicts, expected: &[Id], complete: bool) -> Self {
+    pub(crate) fn new(verdicts: &PropertyVerdicts, expected: &[Id], complete: bool) -> Self {
         let mask = expected.iter().fold(0, |mask, id| mask | id.bit());
         let broken = verdicts.production;
         let as_expected = if complete {
@@ -177,7 +177,7 @@ impl Run {
 }
 
 /// The rows of the exclusions.
-pub(super) fn rows(exclusions: &Exclusions) -> Vec<ExclusionRow> {
+pub(crate) fn rows(exclusions: &Exclusions) -> Vec<ExclusionRow> {
     exclusions
         .iter()
         .map(|(exclusion, count)| ExclusionRow {
@@ -194,9 +194,9 @@ pub(super) fn rows(exclusions: &Exclusions) -> Vec<ExclusionRow> {
 }
 
 /// The rows of the crash points.
-pub(super) fn crash_rows(points: &CrashPoints) -> Vec<CrashRow> {
+pub(crate) fn crash_rows(points: &CrashPoints) -> Vec<CrashRow> {
     let row =
-        |((write, moment), count): ((super::WriteKind, crate::actors::Moment), u64)| CrashRow {
+        |((write, moment), count): ((crate::WriteKind, crate::actors::Moment), u64)| CrashRow {
             write: write.name(),
             moment: moment.name(),
             count,

@@ -1,15 +1,15 @@
 //! Explains hidden state: how production states that pair with the same model state differ.
 
-use super::report::HiddenRow;
+use super::step_cache::{MachineIds, StepCache};
 use crate::actors::differing_parts;
-use crate::step_cache::{MachineIds, StepCache};
+use crate::report::run::HiddenRow;
 use std::collections::BTreeMap;
 
 /// The number of model states sampled.
 const LOOKED_AT: usize = 100;
 
 /// The reasons, each with the number of model states that it was found in.
-pub(super) fn reasons(cache: &StepCache<'_>, pairs: &[[MachineIds; 2]]) -> Vec<HiddenRow> {
+pub(crate) fn reasons(cache: &StepCache<'_>, pairs: &[[MachineIds; 2]]) -> Vec<HiddenRow> {
     let mut found: BTreeMap<String, u64> = BTreeMap::new();
     // Sample evenly across the run, to include what only happens late.
     let every = pairs.len().div_ceil(LOOKED_AT).max(1);

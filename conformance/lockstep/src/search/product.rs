@@ -1,24 +1,21 @@
 //! Breadth-first search of the product of model and production.
 
-use super::compare::{abstracted, applied, rejected, takes_snapshots};
-use super::deviations::{implemented, implemented_model, may_repair};
-use super::divergence::Location;
-use super::extended::ExtendedLockstep;
 use super::fingerprint_map::{FingerprintMap, FingerprintSet};
-use super::keep_prepared::ADAPTED;
+use super::hidden;
 use super::properties::{PropertyVerdicts, with_ghosts};
-use super::reachable::count_protocol;
-use super::report::{HiddenRow, Properties, crash_rows, rows};
+use super::reachable::count;
 use super::step_cache::{MachineIds, Origin, StepCache};
-use super::{Case, Counters, Divergence, Mismatch, Report, Run, Tamper, hidden, snapshots};
-use crate::actors::Excluded;
-use crate::parallel;
+use crate::deviations::{implemented, implemented_model, may_repair};
+use crate::report::divergence::Location;
+use crate::report::run::{HiddenRow, Properties, crash_rows, rows};
+use crate::step::Comparison;
+use crate::step::compare::{abstracted, applied, rejected, takes_snapshots};
+use crate::{Case, Counters, Divergence, Mismatch, Report, Run, Tamper, parallel};
 use fencepost_search::Fingerprint;
-use fencepost_spec::extended::{Action, State};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
+use fencepost_spec::system::{Action, Actors, BaseAction, State};
 use fencepost_spec::trace::Line;
-use fencepost_spec::world;
 use stateright::Model;
 use std::collections::{VecDeque, hash_map};
 use std::time::Instant;
@@ -67,7 +64,7 @@ pub fn run_case_counted(entry: &'static Entry, rules: RuleSet, options: Options)
     let run = product.run(entry, rules, options);
     let reachable = match run.complete && !product.tally.exclusions.have_cut() {
         true => run.model_states,
-        false => count_protocol(&ExtendedLockstep::new(implemented_model(entry, rules))),
+        false => count(&implemented_model(entry, rules)),
     };
     (run, reachable)
 }
@@ -105,8 +102,8 @@ struct Found {
     at: u32,
     action: Option<Action>,
     /// The waiting request, if the sides differ on one.
-    waiting: Option<world::Action>,
-    sides: Option<(world::State, world::State)>,
+    waiting: Option<BaseAction>,
+    sides: Option<(Actors, Actors)>,
     mismatch: Mismatch,
 }
 
@@ -143,22 +140,24 @@ struct Product {
 impl Product {
     fn run(&mut self, entry: &'static Entry, rules: RuleSet, options: Options) -> Run {
         let began = Instant::now();
-        let mut lockstep = ExtendedLockstep::new(implemented_model(entry, rules));
-        if let Some(tamper) = options.tamper {
-            lockstep.inner = lockstep.inner.tampered(tamper);
-        }
+        let mut lockstep = Comparison::new(implemented_model(entry, rules));
+        lockstep.tamper = options.tamper;
         if options.only_properties {
-            lockstep.inner = lockstep.inner.only_properties();
+            lockstep.compares = false;
             self.is_uncached = true;
         }
         let outcome = self.explore(&lockstep, options.max_pairs);
         let expected = entry.runs.iter().find(|(it, _)| *it == rules);
         let mut expected = expected.map_or(Vec::new(), |(_, expected)| expected.to_vec());
-        // The rejection is fatal to a producer that has not been fenced.
-        expected.extend(self.has_adapted(ADAPTED).then_some(Id::S7));
+        // Fencepost rejects a takeover under TV1, which is fatal to a producer that has not been fenced.
+        let mut scripts = lockstep.model.scenario.workloads.iter();
+        if rules != RuleSet::Tv2 && scripts.any(|script| script.takes_over.is_some()) {
+            expected.push(Id::S7);
+        }
         let complete = outcome.as_ref().is_ok_and(|complete| *complete);
         // Kafka's violations may lie beyond a step that production lacks, or depend on a rule that it does not follow.
-        let reaches_all = complete && !self.is_cut() && !may_repair(entry, rules);
+        let reaches_all =
+            complete && !self.tally.exclusions.have_cut() && !may_repair(entry, rules);
         let divergence = outcome.err().map(|found| {
             let (lines, after) = self.trace(&lockstep, found.at, found.action);
             let place = Location {
@@ -193,13 +192,13 @@ impl Product {
     /// Returns `true` if every pair was explored, and `false` if the bound was reached.
     fn explore(
         &mut self,
-        lockstep: &ExtendedLockstep,
+        lockstep: &Comparison,
         max_pairs: Option<usize>,
     ) -> Result<bool, Box<Found>> {
         let at_start = |mismatch| Box::new(Found::at(0, mismatch));
-        let (_, started) = lockstep.inner.start(&mut self.tally).map_err(at_start)?;
+        let (_, started) = lockstep.start(&mut self.tally).map_err(at_start)?;
         let (mut cache, machines) = StepCache::new(lockstep, started.production, !self.is_uncached);
-        let mut scratch = lockstep.initial();
+        let mut scratch = lockstep.model.initial();
         self.meet(&cache, &scratch, machines, Link::default())
             .map_err(at_start)?;
         let mut outcome = Ok(true);
@@ -233,7 +232,7 @@ impl Product {
         let mut candidates = Vec::with_capacity(16);
         lockstep.model.actions(state, &mut candidates);
         for (candidate, action) in (0..).zip(&candidates) {
-            if !lockstep.successor_into(state, action, after) {
+            if !lockstep.model.take_into(state, action, after) {
                 continue;
             }
             is_terminal = false;
@@ -269,8 +268,8 @@ impl Product {
         let Some(machines) = cache.step(origin, action, after)? else {
             return Ok(());
         };
-        let inner = &cache.lockstep.inner;
-        inner.count_excluded_fields(&after.world, &mut self.tally);
+        let lockstep = cache.lockstep;
+        lockstep.count_excluded_fields(&after.world, &mut self.tally);
         self.edges += 1;
         self.verdicts.steps += 1;
         // The model has recorded its own step's violations in `after`.
@@ -280,8 +279,8 @@ impl Product {
             let from = both_sides(cache, origin.state, origin.machines)?;
             let to = both_sides(cache, after, &machines)?;
             let violated = |side: usize| {
-                inner
-                    .world
+                lockstep
+                    .model
                     .broken_by(&from[side].world, base, &to[side].world)
             };
             self.verdicts.agree(violated(0), violated(1))?;
@@ -357,25 +356,8 @@ impl Product {
         Ok(self.verdicts.agree(model, production)?)
     }
 
-    /// Whether an exclusion, or a step that Fencepost takes differently, cut off part of the search.
-    fn is_cut(&self) -> bool {
-        self.tally.exclusions.have_cut()
-            || self.has_adapted(ADAPTED)
-            || self.has_adapted(snapshots::ADAPTED)
-    }
-
-    fn has_adapted(&self, step: Excluded) -> bool {
-        let mut adapted = self.tally.exclusions.adaptations();
-        adapted.any(|(adapted, _)| adapted == step)
-    }
-
     /// The trace to a pair and through one more action, with the model's last state.
-    fn trace(
-        &self,
-        lockstep: &ExtendedLockstep,
-        at: u32,
-        last: Option<Action>,
-    ) -> (Vec<Line>, State) {
+    fn trace(&self, lockstep: &Comparison, at: u32, last: Option<Action>) -> (Vec<Line>, State) {
         let mut path = Vec::new();
         let mut index = at as usize;
         while index != 0 {
@@ -383,11 +365,12 @@ impl Product {
             path.push(link.candidate);
             index = link.parent as usize;
         }
-        let (mut lines, mut state) = (Vec::new(), lockstep.initial());
+        let (mut lines, mut state) = (Vec::new(), lockstep.model.initial());
         let mut take = |state: &State, action: Action| {
             lines.push(action.line());
             lockstep
-                .successor(state, &action)
+                .model
+                .take(state, &action)
                 .expect("the search took it")
         };
         for candidate in path.into_iter().rev() {
@@ -403,9 +386,9 @@ impl Product {
 }
 
 /// The model's state once every marker in its log is applied, as in production.
-fn with_markers_applied(lockstep: &ExtendedLockstep, state: &State) -> State {
+fn with_markers_applied(lockstep: &Comparison, state: &State) -> State {
     let mut state = state.clone();
-    state.world = applied(&lockstep.inner.frame(&state.world), &state.world);
+    state.world = applied(&lockstep.frame(&state.world), &state.world);
     state
 }
 
@@ -415,7 +398,7 @@ fn both_sides(
     state: &State,
     machines: &MachineIds,
 ) -> Result<[State; 2], Mismatch> {
-    let frame = cache.lockstep.inner.frame(&state.world);
+    let frame = cache.lockstep.frame(&state.world);
     let found = abstracted(&frame, &state.world, &cache.production(machines)).map_err(rejected)?;
     let model = with_markers_applied(cache.lockstep, state);
     let mut production = state.clone();

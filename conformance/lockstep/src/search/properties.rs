@@ -6,12 +6,11 @@
 //!
 //! Where the comparison has shown that abstraction to equal the model's state, a cached search evaluates them once for both.
 
-use super::Mismatch;
+use crate::Mismatch;
 use fencepost_spec::coordinator::TransactionMetadata;
-use fencepost_spec::extended::Id;
 use fencepost_spec::partition::Partition;
+use fencepost_spec::system::{Actors, Id};
 use fencepost_spec::types::Ghost;
-use fencepost_spec::world::State;
 
 /// What was checked, and the violations found.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -30,9 +29,9 @@ pub struct PropertyVerdicts {
 
 /// The two sides violate different properties.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Disagree {
-    pub(super) model: u32,
-    pub(super) production: u32,
+pub(crate) struct Disagree {
+    pub(crate) model: u32,
+    pub(crate) production: u32,
 }
 
 impl From<Disagree> for Mismatch {
@@ -46,7 +45,7 @@ impl From<Disagree> for Mismatch {
 }
 
 impl PropertyVerdicts {
-    pub(super) fn agree(&mut self, model: u32, production: u32) -> Result<(), Disagree> {
+    pub(crate) fn agree(&mut self, model: u32, production: u32) -> Result<(), Disagree> {
         self.model |= model;
         self.production |= production;
         if model == production {
@@ -58,13 +57,13 @@ impl PropertyVerdicts {
 }
 
 /// The names of the properties in a mask.
-pub(super) fn names(mask: u32) -> Vec<&'static str> {
+pub(crate) fn names(mask: u32) -> Vec<&'static str> {
     Id::in_mask(mask).map(Id::name).collect()
 }
 
 /// Production's state, with the ghost variables (matched by position) and the harness's own fields copied from the model.
 /// Producers' `batches` are neither compared nor checked when snapshots are taken, or on the offsets partition.
-pub(super) fn with_ghosts(model: &State, mut found: State, leaves_batches: bool) -> State {
+pub(crate) fn with_ghosts(model: &Actors, mut found: Actors, leaves_batches: bool) -> Actors {
     let offsets = model.offsets_partition().map(|it| it.index);
     for (found, model) in found.partitions.iter_mut().zip(&model.partitions) {
         if leaves_batches || offsets == Some(model.index) {

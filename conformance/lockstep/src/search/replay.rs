@@ -1,15 +1,11 @@
 //! Replays one trace on both sides.
 
-use super::divergence::Location;
-use super::extended::ExtendedLockstep;
-use super::{
-    Counters, Deviation, Divergence, Edge, Exclusion, Exclusions, Mismatch, deviations,
-    protocol_fixes,
-};
-use fencepost_spec::extended::{Action, ExtendedWorld, State};
-use fencepost_spec::rules::Rules;
+use crate::deviations::protocol_fixes;
+use crate::report::divergence::Location;
+use crate::step::Comparison;
+use crate::{Counters, Deviation, Divergence, Edge, Exclusion, Exclusions, Mismatch, deviations};
+use fencepost_spec::system::{Action, BaseAction, State};
 use fencepost_spec::trace::{Line, NotEnabled, TraceFile};
-use fencepost_spec::world;
 use stateright::Model;
 use thiserror::Error;
 
@@ -53,7 +49,7 @@ pub fn replay(trace: &TraceFile) -> Result<usize, ReplayError> {
 /// # Errors
 /// [`NotEnabled`] for the first line that is not the text of an enabled action.
 pub fn trace_actions(trace: &TraceFile) -> Result<Vec<Action>, NotEnabled> {
-    let model = model_of(trace);
+    let model = trace.system();
     let (mut state, mut actions) = (model.init_states().remove(0), Vec::new());
     for (step, (line, wanted)) in (1..).zip(&trace.lines) {
         let mut successors = model.next_steps(&state);
@@ -83,12 +79,6 @@ pub fn deviation_at(trace: &TraceFile, step: usize, what: &str) -> Option<Deviat
         Some((at, deviation)) if at == step => Some(deviation),
         Some(_) | None => Deviation::of_exclusion(what),
     }
-}
-
-fn model_of(trace: &TraceFile) -> ExtendedWorld {
-    let mut model = ExtendedWorld::new(trace.scenario, trace.rules);
-    model.world = trace.world();
-    model
 }
 
 /// The first step that the model disables or takes differently under one of Fencepost's rules. Production turns off
@@ -125,7 +115,7 @@ fn changed_steps(
             ..trace.clone()
         };
         let mut runs = [trace, &changed]
-            .map(model_of)
+            .map(TraceFile::system)
             .map(|model| (model.init_states().remove(0), model));
         let at = actions.iter().position(|action| {
             let [original, changed] = runs.each_mut().map(|(state, model)| {
@@ -151,9 +141,9 @@ fn follow(trace: &TraceFile, clocks: Clocks, tally: &mut Counters) -> Result<usi
     let actions = trace_actions(trace)?;
     // A rule may cancel a mutant's effect, but production differs there because it lacks the mutant.
     let deviation = first_deviation(trace, &actions).filter(|_| trace.mutant.is_none());
-    let lockstep = ExtendedLockstep::new(model_of(trace));
+    let lockstep = Comparison::new(trace.system());
     let differs =
-        |steps: usize, after: &State, waiting: Option<world::Action>, sides, found: &Mismatch| {
+        |steps: usize, after: &State, waiting: Option<BaseAction>, sides, found: &Mismatch| {
             let place = Location {
                 entry: trace.scenario,
                 rules: trace.rules,
@@ -166,14 +156,14 @@ fn follow(trace: &TraceFile, clocks: Clocks, tally: &mut Counters) -> Result<usi
             let divergence = Divergence::new(&lockstep.model, place, found);
             ReplayError::Differs(Box::new(divergence))
         };
-    let mut state = lockstep.initial();
-    let started = lockstep.inner.start(tally);
+    let mut state = lockstep.model.initial();
+    let started = lockstep.start(tally);
     let (_, began) = started.map_err(|found| differs(0, &state, None, None, &found))?;
     let mut production = match clocks {
         Clocks::Running => began.production.with_running_clocks(&state.world),
         Clocks::Fixed => began.production,
     };
-    let rejections = lockstep.inner.refusals(&state.world, &production, tally);
+    let rejections = lockstep.refusals(&state.world, &production, tally);
     rejections.map_err(|(waiting, found)| differs(0, &state, Some(waiting), None, &found))?;
     for (step, action) in (1..).zip(&actions) {
         let Some(after) = lockstep.model.take(&state, action) else {
@@ -201,7 +191,7 @@ fn follow(trace: &TraceFile, clocks: Clocks, tally: &mut Counters) -> Result<usi
                 return Err(ReplayError::Excluded { step, what, reason });
             }
         }
-        let rejections = lockstep.inner.refusals(&state.world, &production, tally);
+        let rejections = lockstep.refusals(&state.world, &production, tally);
         rejections
             .map_err(|(waiting, found)| differs(step, &state, Some(waiting), None, &found))?;
     }
@@ -211,12 +201,10 @@ fn follow(trace: &TraceFile, clocks: Clocks, tally: &mut Counters) -> Result<usi
 /// Why production cannot be expected to diverge from a mutant's trace: the mutant changes none of its steps, or only parts for
 /// which both sides use the model. `None` if production must diverge.
 pub fn out_of_sight(trace: &TraceFile) -> Option<&'static str> {
-    let right = trace.scenario.rules(trace.rules);
-    let world = trace.world();
-    let clients = Rules {
-        client: right.client.clone(),
-        ..world.rules.clone()
-    };
+    let right = trace.scenario.protocol_rules(trace.rules);
+    let world = trace.system();
+    let mut clients = world.rules.clone();
+    clients.client = right.client.clone();
     let mut assuming = world.rules.clone();
     assuming.storage.evict_only_when_quiet = right.storage.evict_only_when_quiet;
     if trace.mutant.is_none() {

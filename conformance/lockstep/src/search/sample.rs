@@ -1,14 +1,13 @@
 //! Samples what default `conform` does not search: running clocks, the largest scenarios, and requests that no correct client sends.
 
+use super::walk::{SystemWalk, choices, without_arbitrary_clients};
 use crate::catalogue::DEFAULT;
 use crate::deviations::implemented;
-use crate::extended::ExtendedLockstep;
-use crate::walk::{ExtendedWalk, choices, without_arbitrary_clients};
+use crate::step::Comparison;
 use crate::{Counters, Divergence, parallel};
 use fencepost_spec::coordinator::Coordinator;
-use fencepost_spec::extended::{self, Action, ExtendedWorld, State};
-use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, named};
-use fencepost_spec::world;
+use fencepost_spec::scenario::{Entry, RuleSet, named};
+use fencepost_spec::system::{Action, BaseAction, State, System};
 use stateright::Model;
 use std::collections::{HashSet, VecDeque};
 use std::hash::Hash;
@@ -49,9 +48,7 @@ pub fn sample<I: Iterator<Item = (&'static Entry, RuleSet)>>(
     steps: usize,
 ) -> Result<u64, Box<Divergence>> {
     let parse = |text| named(text).expect("a valid scenario");
-    let (searched, unsearched): (Vec<_>, Vec<_>) = CATALOGUE
-        .iter()
-        .chain(extended::CATALOGUE)
+    let (searched, unsearched): (Vec<_>, Vec<_>) = fencepost_spec::scenario::all()
         .chain(EXTRA_WALKS.map(parse))
         .flat_map(&runs_of)
         .partition(|(entry, rules)| {
@@ -63,7 +60,7 @@ pub fn sample<I: Iterator<Item = (&'static Entry, RuleSet)>>(
     Ok(sample_runs(unsearched, steps)?
         + sample_runs(searched, steps / 5)?
         + on_each(runs_of(parse(BUSY_WALK)), |it| {
-            it.random_walks(steps, ExtendedLockstep::widening_walk)
+            it.random_walks(steps, Comparison::widening_walk)
         })?
         + on_each(tables, |it| it.decision_tables())?)
 }
@@ -76,7 +73,7 @@ pub fn sample_runs(
     runs: impl IntoIterator<Item = (&'static Entry, RuleSet)>,
     steps: usize,
 ) -> Result<u64, Box<Divergence>> {
-    on_each(runs, |it| it.random_walks(steps, ExtendedLockstep::walk))
+    on_each(runs, |it| it.random_walks(steps, Comparison::walk))
 }
 
 /// Adds up the steps that `sample` compares in each run.
@@ -91,13 +88,13 @@ fn on_each(
 struct Sampler {
     entry: &'static Entry,
     rules: RuleSet,
-    lockstep: ExtendedLockstep,
+    lockstep: Comparison,
 }
 
 impl Sampler {
     fn new(entry: &'static Entry, rules: RuleSet) -> Self {
         let entry = implemented(entry, rules);
-        let lockstep = ExtendedLockstep::new(ExtendedWorld::new(entry, rules));
+        let lockstep = Comparison::new(System::of(entry, rules));
         Self {
             entry,
             rules,
@@ -108,7 +105,7 @@ impl Sampler {
     fn random_walks(
         &self,
         steps: usize,
-        walk: fn(&ExtendedLockstep, &[u32]) -> ExtendedWalk,
+        walk: fn(&Comparison, &[u32]) -> SystemWalk,
     ) -> Result<usize, Box<Divergence>> {
         let mut taken = 0;
         for seed in (WALK_SEED..).take(steps) {
@@ -125,7 +122,7 @@ impl Sampler {
     /// Searches the model alone, and sends every arbitrary request in the first state of each [`table_row`].
     fn decision_tables(&self) -> Result<usize, Box<Divergence>> {
         let world = &self.lockstep.model;
-        let mut queue = VecDeque::from([(self.lockstep.initial(), Vec::new())]);
+        let mut queue = VecDeque::from([(self.lockstep.model.initial(), Vec::new())]);
         let (mut visited, mut rows) = (HashSet::new(), HashSet::new());
         let mut taken = 0;
         while let Some((state, path)) = queue.pop_front() {
@@ -136,7 +133,7 @@ impl Sampler {
             let mut actions = Vec::new();
             world.actions(&without_arbitrary_clients(&state), &mut actions);
             for action in actions {
-                if let Some(next) = self.lockstep.successor(&state, &action)
+                if let Some(next) = self.lockstep.model.take(&state, &action)
                     && visited.insert(next.clone())
                 {
                     queue.push_back((next, [&path[..], &[action]].concat()));
@@ -154,7 +151,7 @@ impl Sampler {
         };
         let mut requests = Vec::new();
         self.lockstep.model.actions(state, &mut requests);
-        requests.retain(|it| matches!(it.base(), Some(world::Action::Stranger { .. })));
+        requests.retain(|it| matches!(it.base(), Some(BaseAction::Stranger { .. })));
         let mut taken = prefix;
         for request in requests {
             let mut branch = walk.clone();
@@ -170,7 +167,7 @@ impl Sampler {
     }
 
     /// Returns the length of a walk that did not diverge.
-    fn check(&self, mut walk: ExtendedWalk) -> Result<usize, Box<Divergence>> {
+    fn check(&self, mut walk: SystemWalk) -> Result<usize, Box<Divergence>> {
         if walk.mismatch.is_some() {
             walk = self.lockstep.shorten(walk);
         }

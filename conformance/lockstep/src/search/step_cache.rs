@@ -8,16 +8,15 @@
 //! That holds as long as the harness reads a model actor only in a step that also borrows its production counterpart mutably.
 //! The tests compare searches with and without the cache.
 
+use super::fingerprint_map::FingerprintMap;
 use crate::actors::{Machine, Production};
-use crate::extended::{Counterpart, ExtendedLockstep};
-use crate::fingerprint_map::FingerprintMap;
-use crate::waiting::requests;
+use crate::step::Comparison;
+use crate::step::counterpart::Counterpart;
+use crate::step::waiting::requests;
 use crate::{Counters, Edge, Mismatch};
 use fencepost_search::{Fingerprint, StateHasher};
-use fencepost_spec::extended::{Action, State};
-use fencepost_spec::fault::Fault;
+use fencepost_spec::system::{Action, Actors, BaseAction, Fault, State};
 use fencepost_spec::types::List;
-use fencepost_spec::world::{self, Action as Base};
 use std::hash::Hash;
 
 /// A production state: the ID of each state machine's state, in the order of [`Production::into_machines`].
@@ -52,7 +51,7 @@ struct Interner<T> {
 }
 
 pub(crate) struct StepCache<'a> {
-    pub(crate) lockstep: &'a ExtendedLockstep,
+    pub(crate) lockstep: &'a Comparison,
     is_enabled: bool,
     initial: Production,
     machines: Interner<Machine>,
@@ -67,7 +66,7 @@ pub(crate) struct StepCache<'a> {
 impl<'a> StepCache<'a> {
     /// Also returns the IDs of the initial state. Unless `is_enabled`, every step is compared anew.
     pub(crate) fn new(
-        lockstep: &'a ExtendedLockstep,
+        lockstep: &'a Comparison,
         initial: Production,
         is_enabled: bool,
     ) -> (Self, MachineIds) {
@@ -106,7 +105,9 @@ impl<'a> StepCache<'a> {
             .fold(0, |footprint, at| footprint | 1 << at);
         // A fetch only reads its partition.
         let consumer = match action.base() {
-            Some(Base::TakeBound(at) | Base::TakeData(at) | Base::TakeAborted(at)) => {
+            Some(
+                BaseAction::TakeBound(at) | BaseAction::TakeData(at) | BaseAction::TakeAborted(at),
+            ) => {
                 let consumer = &before.readers[usize::from(*at)];
                 footprint |= 1 << (before.coordinators.len() + usize::from(consumer.partition.0));
                 Some(consumer)
@@ -160,8 +161,11 @@ impl<'a> StepCache<'a> {
         Ok(Some(ids))
     }
 
-    /// As [`Lockstep::refusals`](crate::Lockstep::refusals).
-    pub(crate) fn rejections(&mut self, origin: &Origin<'_>) -> Result<u64, (Base, Mismatch)> {
+    /// As [`Comparison::refusals`](crate::Comparison::refusals).
+    pub(crate) fn rejections(
+        &mut self,
+        origin: &Origin<'_>,
+    ) -> Result<u64, (BaseAction, Mismatch)> {
         let state = &origin.state.world;
         // A request does not reach a coordinator that is older than one which its sender has seen.
         let producers = state
@@ -183,11 +187,11 @@ impl<'a> StepCache<'a> {
                 count += u64::from(*is_rejected);
                 continue;
             }
-            let (action, mut counters) = (Base::Deliver { message, broker }, Counters::default());
+            let (action, mut counters) =
+                (BaseAction::Deliver { message, broker }, Counters::default());
             let production = self.production(origin.machines);
             let checked = self
                 .lockstep
-                .inner
                 .rejection(state, &action, &production, &mut counters);
             let is_rejected = checked.map_err(|mismatch| (action, mismatch))?;
             let counters = self.count(counters);
@@ -244,7 +248,7 @@ impl<'a> Origin<'a> {
 }
 
 /// The fingerprint of each actor of the model. The group belongs to the offsets partition.
-fn actors(state: &world::State) -> List<Fingerprint, 8> {
+fn actors(state: &Actors) -> List<Fingerprint, 8> {
     let mut actors: List<_, 8> = state.coordinators.iter().map(Fingerprint::of).collect();
     actors.extend(state.partitions.iter().map(Fingerprint::of));
     if let (Some(group), Some(offsets)) = (&state.group, actors.last_mut()) {

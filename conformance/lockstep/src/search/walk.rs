@@ -3,17 +3,16 @@
 //! A walk is a list of numbers, each of which selects one of the actions enabled at its step. A diverging walk is minimized
 //! action by action and reported as an ordinary trace. Unlike in a search, the clocks advance with every step.
 
-use super::divergence::Location;
-use super::{Counters, Divergence, Edge, Exclusions, Lockstep, Mismatch};
 use crate::actors::Production;
-use crate::extended::ExtendedLockstep;
+use crate::report::divergence::Location;
+use crate::step::Comparison;
+use crate::{Counters, Divergence, Edge, Exclusions, Mismatch};
 use fencepost_spec::coordinator::TransactionState;
-use fencepost_spec::extended::{self, ExtendedWorld};
-use fencepost_spec::fault::Fault;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
+use fencepost_spec::system;
+use fencepost_spec::system::{Actors, BaseAction, Fault, System};
 use fencepost_spec::trace::Line;
-use fencepost_spec::world::{Action, State, World};
 use stateright::Model;
 use std::mem::{Discriminant, discriminant};
 
@@ -36,8 +35,8 @@ pub fn walk_large_scenarios(
     let mut steps = 0;
     for entry in LARGE_SCENARIOS.into_iter().filter_map(scenario::find) {
         for rules in entry.runs.iter().map(|(rules, _)| *rules) {
-            let world = World::new(entry.scenario(rules), entry.rules(rules));
-            let lockstep = Lockstep::new(world);
+            let entry = entry.with_settings(&crate::deviations::of_walks());
+            let lockstep = Comparison::new(System::of(entry, rules));
             for walk in 0..walks {
                 let mut walk = lockstep.walk(&choices(seed.wrapping_add(walk)));
                 steps += walk.actions.len() as u64;
@@ -53,7 +52,7 @@ pub fn walk_large_scenarios(
     Ok(steps)
 }
 
-pub(super) fn choices(seed: u64) -> Vec<u32> {
+pub(crate) fn choices(seed: u64) -> Vec<u32> {
     let mut random = fencepost_search::Random::from_seed(seed);
     let mut next = || {
         let high = (random.number() >> 32) as u32;
@@ -65,7 +64,7 @@ pub(super) fn choices(seed: u64) -> Vec<u32> {
 
 /// The result of a walk.
 #[derive(Clone, Debug)]
-pub struct Walk<A = Action, S = State> {
+pub struct Walk<A = BaseAction, S = Actors> {
     /// The steps that both sides took; after a divergence, the step on which they differ is the last.
     pub actions: Vec<A>,
     /// Requests that the model left waiting, and to which production responded as predicted.
@@ -81,85 +80,24 @@ pub struct Walk<A = Action, S = State> {
     /// How the sides differ after the last step.
     pub mismatch: Option<Mismatch>,
     /// The request on which they differ, if it is one that the model leaves waiting.
-    pub waiting: Option<Action>,
+    pub waiting: Option<BaseAction>,
     /// Both sides after a diverging step in normal form, if production's state can be abstracted.
-    pub sides: Option<Box<(State, State)>>,
+    pub sides: Option<Box<(Actors, Actors)>>,
 }
 
-pub(super) type ExtendedWalk = Walk<extended::Action, extended::State>;
+pub(crate) type SystemWalk = Walk<system::Action, system::State>;
 
-impl<A, S> Walk<A, S> {
-    fn map<B, T>(self, action: impl Fn(A) -> Option<B>, state: impl FnOnce(S) -> T) -> Walk<B, T> {
-        Walk {
-            actions: self.actions.into_iter().filter_map(action).collect(),
-            refused: self.refused,
-            excluded: self.excluded,
-            crashes: self.crashes,
-            exclusions: self.exclusions,
-            last: state(self.last),
-            mismatch: self.mismatch,
-            waiting: self.waiting,
-            sides: self.sides,
-        }
-    }
-}
-
-/// A walk of a model that has only the faults of `World`.
-fn narrowed(walk: ExtendedWalk) -> Walk {
-    walk.map(|action| action.base().copied(), |state| state.world)
-}
-
-impl Lockstep {
-    /// Runs a walk in which each number selects among the actions enabled at its step. It ends when the numbers run out, no
-    /// action is enabled, or the sides diverge.
-    pub fn walk(&self, choices: &[u32]) -> Walk {
-        narrowed(ExtendedLockstep::from(self).walk(choices))
-    }
-
-    /// Takes these actions in order, skipping any that is not enabled at its step.
-    pub fn follow(&self, actions: &[Action]) -> Walk {
-        let actions = Vec::from_iter(actions.iter().copied().map(extended::Action::Step));
-        narrowed(ExtendedLockstep::from(self).follow(&actions).0)
-    }
-
-    /// Minimizes a diverging walk until no single action can be removed without losing the divergence.
-    pub fn shorten(&self, walk: Walk) -> Walk {
-        let lockstep = ExtendedLockstep::from(self);
-        narrowed(lockstep.shorten(lockstep.widened(walk)))
-    }
-
-    /// The divergence at a walk's end, if there is one, as a trace of this scenario.
-    pub fn divergence(
-        &self,
-        walk: &Walk,
-        entry: &'static Entry,
-        rules: RuleSet,
-    ) -> Option<Divergence> {
-        let lockstep = ExtendedLockstep::from(self);
-        lockstep.divergence(&lockstep.widened(walk.clone()), entry, rules)
-    }
-}
-
-impl ExtendedLockstep {
-    fn widened(&self, walk: Walk) -> ExtendedWalk {
-        let state = |world| {
-            let mut state = self.initial();
-            state.world = world;
-            state
-        };
-        walk.map(|action| Some(extended::Action::Step(action)), state)
-    }
-
-    pub(super) fn walk(&self, choices: &[u32]) -> ExtendedWalk {
+impl Comparison {
+    pub(crate) fn walk(&self, choices: &[u32]) -> SystemWalk {
         let mut choices = choices.iter();
         let choose = |state: &_| Some(in_order(&self.model, state, *choices.next()?));
         self.go(MAX_MISSES, choose).0
     }
 
     /// As [`Self::walk`], but arbitrary clients only add partitions to open transactions. The model's producers use at most three.
-    pub(super) fn widening_walk(&self, choices: &[u32]) -> ExtendedWalk {
+    pub(crate) fn widening_walk(&self, choices: &[u32]) -> SystemWalk {
         let mut choices = choices.iter();
-        let choose = |state: &extended::State| {
+        let choose = |state: &system::State| {
             let (choice, mut candidates) = (*choices.next()?, Vec::new());
             if choice >> 30 == 0 {
                 self.model.actions(state, &mut candidates);
@@ -176,10 +114,7 @@ impl ExtendedLockstep {
     }
 
     /// Also returns the final production state, unless the initial states differ.
-    pub(super) fn follow(
-        &self,
-        actions: &[extended::Action],
-    ) -> (ExtendedWalk, Option<Production>) {
+    pub(crate) fn follow(&self, actions: &[system::Action]) -> (SystemWalk, Option<Production>) {
         let mut actions = actions.iter();
         let mut candidates = Vec::new();
         self.go(usize::MAX, |state| {
@@ -203,8 +138,8 @@ impl ExtendedLockstep {
     fn go(
         &self,
         max_misses: usize,
-        mut choose: impl FnMut(&extended::State) -> Option<Vec<extended::Action>>,
-    ) -> (ExtendedWalk, Option<Production>) {
+        mut choose: impl FnMut(&system::State) -> Option<Vec<system::Action>>,
+    ) -> (SystemWalk, Option<Production>) {
         let mut tally = Counters::default();
         let mut walk = Walk {
             actions: Vec::new(),
@@ -212,12 +147,12 @@ impl ExtendedLockstep {
             excluded: 0,
             crashes: 0,
             exclusions: Exclusions::default(),
-            last: self.initial(),
+            last: self.model.initial(),
             mismatch: None,
             waiting: None,
             sides: None,
         };
-        let mut production = match self.inner.start(&mut tally) {
+        let mut production = match self.start(&mut tally) {
             Ok((_, after)) => after.production.with_running_clocks(&walk.last.world),
             Err(mismatch) => {
                 walk.mismatch = Some(mismatch);
@@ -240,14 +175,14 @@ impl ExtendedLockstep {
     }
 
     /// Takes one step and checks every request left waiting after it. Returns `false` if the action is skipped.
-    pub(super) fn stride(
+    pub(crate) fn stride(
         &self,
-        walk: &mut ExtendedWalk,
+        walk: &mut SystemWalk,
         production: &mut Production,
-        action: &extended::Action,
+        action: &system::Action,
         tally: &mut Counters,
     ) -> bool {
-        let Some(after) = self.successor(&walk.last, action) else {
+        let Some(after) = self.model.take(&walk.last, action) else {
             return false;
         };
         match self.step((&walk.last, action, &after), production, tally) {
@@ -256,7 +191,7 @@ impl ExtendedLockstep {
                 return false;
             }
             Ok(Edge::Taken(next)) => {
-                self.inner.count_excluded_fields(&after.world, tally);
+                self.count_excluded_fields(&after.world, tally);
                 *production = next.production;
             }
             Err(mismatch) => {
@@ -268,7 +203,7 @@ impl ExtendedLockstep {
         walk.actions.push(*action);
         walk.last = after;
         if walk.mismatch.is_none() {
-            match self.inner.refusals(&walk.last.world, production, tally) {
+            match self.refusals(&walk.last.world, production, tally) {
                 Ok(count) => walk.refused += count,
                 Err((waiting, mismatch)) => {
                     walk.waiting = Some(waiting);
@@ -279,7 +214,7 @@ impl ExtendedLockstep {
         true
     }
 
-    pub(super) fn shorten(&self, walk: ExtendedWalk) -> ExtendedWalk {
+    pub(crate) fn shorten(&self, walk: SystemWalk) -> SystemWalk {
         let mut best = walk;
         let mut chunk = best.actions.len();
         while chunk > 0 {
@@ -302,9 +237,9 @@ impl ExtendedLockstep {
         best
     }
 
-    pub(super) fn divergence(
+    pub(crate) fn divergence(
         &self,
-        walk: &ExtendedWalk,
+        walk: &SystemWalk,
         entry: &'static Entry,
         rules: RuleSet,
     ) -> Option<Divergence> {
@@ -312,7 +247,7 @@ impl ExtendedLockstep {
             entry,
             rules,
             mutant: None,
-            lines: walk.actions.iter().map(extended::Action::line).collect(),
+            lines: walk.actions.iter().map(system::Action::line).collect(),
             waiting: walk.waiting.as_ref().map(Line::from),
             after: &walk.last,
             sides: walk.sides.as_deref().cloned(),
@@ -326,7 +261,7 @@ impl ExtendedLockstep {
 ///
 /// Of every 16 choices, 12 select fault-free actions, 2 select arbitrary clients' requests and 2 select other faults. Within a
 /// class, each kind of action is equally likely, however many instances it has.
-fn in_order(world: &ExtendedWorld, state: &extended::State, choice: u32) -> Vec<extended::Action> {
+fn in_order(world: &System, state: &system::State, choice: u32) -> Vec<system::Action> {
     let wanted = match choice % 16 {
         0..12 => Class::Progress,
         12..14 => Class::ArbitraryClient,
@@ -356,8 +291,8 @@ fn in_order(world: &ExtendedWorld, state: &extended::State, choice: u32) -> Vec<
     first
 }
 
-fn widens(state: &State, action: &extended::Action) -> bool {
-    let Some(Action::Stranger {
+fn widens(state: &Actors, action: &system::Action) -> bool {
+    let Some(BaseAction::Stranger {
         message: Message::AddPartitionsToTxn(request),
         broker: Some(broker),
     }) = action.base()
@@ -375,7 +310,7 @@ fn widens(state: &State, action: &extended::Action) -> bool {
 }
 
 /// The same state without a budget for arbitrary clients, to enumerate the enabled actions without their thousands of requests.
-pub(super) fn without_arbitrary_clients(state: &extended::State) -> extended::State {
+pub(crate) fn without_arbitrary_clients(state: &system::State) -> system::State {
     let mut state = state.clone();
     state.world.budgets = state.world.budgets.with(Fault::Stranger, 0);
     state
@@ -388,70 +323,75 @@ enum Class {
     Fault,
 }
 
-fn class(action: &extended::Action) -> Class {
+fn class(action: &system::Action) -> Class {
     // A callback that resumes as rarely as a fault occurs can outlive its epoch.
-    let extended::Action::Step(action) = action else {
+    let system::Action::Step(action) = action else {
         return Class::Fault;
     };
     match action {
-        Action::Stranger { .. } => Class::ArbitraryClient,
-        Action::Deliver { .. }
-        | Action::CommitRecord
-        | Action::Start(_)
-        | Action::End(..)
-        | Action::Prepare(_)
-        | Action::ManagerDecides(_)
-        | Action::Decided(_)
-        | Action::SendMarker(..)
-        | Action::LearnElected(_)
-        | Action::Load(_)
-        | Action::Resign(_)
-        | Action::Replicate(_)
-        | Action::ApplyRecord(_)
-        | Action::Recover(_)
-        | Action::Materialise
-        | Action::CompleteRebalance(_)
-        | Action::TakeBound(_)
-        | Action::TakeData(_)
-        | Action::TakeAborted(_) => Class::Progress,
-        Action::FailAppend(_)
-        | Action::FailVerification(_)
-        | Action::LoseMarker(_)
-        | Action::LoseMarkerAnswer(_)
-        | Action::FindNoLeader(_)
-        | Action::SkipTest(_)
-        | Action::ResendRequest(_)
-        | Action::ResendBatch(..)
-        | Action::GiveUp(..)
-        | Action::CrashProducer(_)
-        | Action::ResendMarker(..)
-        | Action::Timeout(..)
-        | Action::ExpireId(..)
-        | Action::Elect(_)
-        | Action::CrashCoordinator(_)
-        | Action::StepClockBack(_)
-        | Action::FailOver(_)
-        | Action::Restart(_)
-        | Action::TakeSnapshot(_)
-        | Action::Evict(..)
-        | Action::Compact(_)
-        | Action::FollowerFetch(_)
-        | Action::Promote(_)
-        | Action::DeleteTopic(_)
-        | Action::PrepareRebalance
-        | Action::ExpireMember
-        | Action::ReplaceStaticMember(_)
-        | Action::ExpireOffsets
-        | Action::Upgrade
-        | Action::OperatorMarker(_) => Class::Fault,
+        BaseAction::Stranger { .. } => Class::ArbitraryClient,
+        BaseAction::Deliver { .. }
+        | BaseAction::CommitRecord
+        | BaseAction::Start(_)
+        | BaseAction::End(..)
+        | BaseAction::Prepare(_)
+        | BaseAction::ManagerDecides(_)
+        | BaseAction::Decided(_)
+        | BaseAction::SendMarker(..)
+        | BaseAction::LearnElected(_)
+        | BaseAction::Load(_)
+        | BaseAction::Resign(_)
+        | BaseAction::Replicate(_)
+        | BaseAction::ApplyRecord(_)
+        | BaseAction::Recover(_)
+        | BaseAction::Materialise
+        | BaseAction::CompleteRebalance(_)
+        | BaseAction::TakeBound(_)
+        | BaseAction::TakeData(_)
+        | BaseAction::TakeAborted(_) => Class::Progress,
+        BaseAction::FailAppend(_)
+        | BaseAction::FailVerification(_)
+        | BaseAction::LoseMarker(_)
+        | BaseAction::LoseMarkerAnswer(_)
+        | BaseAction::FindNoLeader(_)
+        | BaseAction::SkipTest(_)
+        | BaseAction::ResendRequest(_)
+        | BaseAction::ResendBatch(..)
+        | BaseAction::GiveUp(..)
+        | BaseAction::CrashProducer(_)
+        | BaseAction::ResendMarker(..)
+        | BaseAction::Timeout(..)
+        | BaseAction::ExpireId(..)
+        | BaseAction::Elect(_)
+        | BaseAction::CrashCoordinator(_)
+        | BaseAction::StepClockBack(_)
+        | BaseAction::FailOver(_)
+        | BaseAction::Restart(_)
+        | BaseAction::TakeSnapshot(_)
+        | BaseAction::Evict(..)
+        | BaseAction::Compact(_)
+        | BaseAction::FollowerFetch(_)
+        | BaseAction::Promote(_)
+        | BaseAction::DeleteTopic(_)
+        | BaseAction::PrepareRebalance
+        | BaseAction::ExpireMember
+        | BaseAction::ReplaceStaticMember(_)
+        | BaseAction::ExpireOffsets
+        | BaseAction::Upgrade
+        | BaseAction::OperatorMarker(_) => Class::Fault,
     }
 }
 
-type Kind = (Option<Discriminant<Action>>, Option<Discriminant<Message>>);
+type Kind = (
+    Option<Discriminant<BaseAction>>,
+    Option<Discriminant<Message>>,
+);
 
-fn kind(action: &extended::Action) -> Kind {
+fn kind(action: &system::Action) -> Kind {
     let message = match action.base() {
-        Some(Action::Deliver { message, .. } | Action::Stranger { message, .. }) => Some(message),
+        Some(BaseAction::Deliver { message, .. } | BaseAction::Stranger { message, .. }) => {
+            Some(message)
+        }
         _ => None,
     };
     (action.base().map(discriminant), message.map(discriminant))

@@ -9,13 +9,13 @@ use fencepost_spec::partition::{AbortedTxn, Partition, ProducerEntry, Record, Re
 use fencepost_spec::types::*;
 
 /// Whether the cleaner has changed the model's log.
-pub(super) fn is_compacted(model: &Partition) -> bool {
+pub(crate) fn is_compacted(model: &Partition) -> bool {
     let has_gap = model.log.len() != usize::from(model.log_end.0);
     has_gap || model.log.iter().any(|it| it.kind == RecordKind::Emptied)
 }
 
 /// Replaces what production's cleaner has left, and the state recovered from that, by what the model's has left.
-pub(super) fn align(model: &Partition, found: &mut Partition) {
+pub(crate) fn align(model: &Partition, found: &mut Partition) {
     if !is_compacted(model) {
         return;
     }
@@ -38,7 +38,7 @@ pub(super) fn align(model: &Partition, found: &mut Partition) {
 }
 
 /// The same for the records alone.
-pub(super) fn align_log(model: &[Record], found: &mut List<Record, 6>) {
+pub(crate) fn align_log(model: &[Record], found: &mut List<Record, 6>) {
     let stored = std::mem::take(found);
     for (at, record) in stored.iter().enumerate() {
         let expected = model.iter().find(|it| it.offset == record.offset);

@@ -1,24 +1,19 @@
 //! Compares the states of the two sides.
 
 use super::compacted::{align, align_log};
-use super::{Counters, Exclusion, Exclusions, Mismatch};
-use crate::actors::{Difference, Frame, Production};
-use crate::map::{applied_group, normal_coordinator, normal_group, normal_partition};
-use fencepost_spec::fault::Fault;
+use crate::actors::{Difference, Production, StepFrame};
+use crate::map::{applied_group, applied_normal_group, normal_coordinator, normal_partition};
+use crate::{Counters, Exclusion, Exclusions, Mismatch};
+use fencepost_spec::actors::Context;
 use fencepost_spec::partition::{Partition, Record};
-use fencepost_spec::step::Context;
+use fencepost_spec::system::{Actors, Fault};
 use fencepost_spec::types::{Ghost, List};
-use fencepost_spec::world::State;
 use std::ops::DerefMut;
 use std::sync::Arc;
 
 /// The model's state with every actor in normal form.
-pub(super) fn normal(frame: &Frame<'_>, state: &State) -> State {
-    let ctx = Context {
-        rules: frame.rules,
-        version: state.version,
-        blocking: frame.blocking,
-    };
+pub(crate) fn normal(frame: &StepFrame<'_>, state: &Actors) -> Actors {
+    let ctx = Context::new(frame.rules, state.version, frame.blocking);
     let group = applied_group(state, &ctx);
     let mut state = state.clone();
     for coordinator in &mut state.coordinators {
@@ -31,18 +26,14 @@ pub(super) fn normal(frame: &Frame<'_>, state: &State) -> State {
             forget_batches(partition);
         }
     }
-    state.group = group.map(|group| normal_group(&group, &ctx).into());
+    state.group = group.map(|group| applied_normal_group(&group, &ctx).into());
     state
 }
 
 /// The model's state once the group has applied every marker that is in its log, as production has.
-pub(super) fn applied(frame: &Frame<'_>, state: &State) -> State {
-    let ctx = Context {
-        rules: frame.rules,
-        version: state.version,
-        blocking: frame.blocking,
-    };
-    State {
+pub(crate) fn applied(frame: &StepFrame<'_>, state: &Actors) -> Actors {
+    let ctx = Context::new(frame.rules, state.version, frame.blocking);
+    Actors {
         group: applied_group(state, &ctx).map(Into::into),
         ..state.clone()
     }
@@ -50,9 +41,9 @@ pub(super) fn applied(frame: &Frame<'_>, state: &State) -> State {
 
 /// A step whose starting states were equal. An actor that it changed on neither side needs no second comparison.
 #[derive(Clone, Copy)]
-pub(super) struct Since<'a> {
-    pub(super) model: (&'a State, &'a State),
-    pub(super) production: (&'a Production, &'a Production),
+pub(crate) struct Since<'a> {
+    pub(crate) model: (&'a Actors, &'a Actors),
+    pub(crate) production: (&'a Production, &'a Production),
 }
 
 impl Since<'_> {
@@ -79,8 +70,8 @@ impl Since<'_> {
 
 /// Replaces the model's actors in a normal state by the abstractions of production's. Returns whether any of them differed.
 fn abstract_into(
-    state: &mut State,
-    frame: &Frame<'_>,
+    state: &mut Actors,
+    frame: &StepFrame<'_>,
     production: &Production,
     since: Option<Since<'_>>,
 ) -> Result<bool, Difference> {
@@ -103,7 +94,7 @@ fn abstract_into(
         }
     }
     for (client, producer) in production.clients().iter().zip(&mut state.producers) {
-        let found = client.abstract_producer(frame, state.version, producer)?;
+        let found = client.abstracted(frame, state.version, producer)?;
         differs |= replace(producer, found);
     }
     if let Some(offsets) = production.offsets()
@@ -132,22 +123,22 @@ fn replace<T: PartialEq>(part: &mut impl DerefMut<Target = T>, found: T) -> bool
 }
 
 /// Production's state in the model's terms, given the model's state after the same step.
-pub(super) fn abstracted(
-    frame: &Frame<'_>,
-    model: &State,
+pub(crate) fn abstracted(
+    frame: &StepFrame<'_>,
+    model: &Actors,
     production: &Production,
-) -> Result<State, Difference> {
+) -> Result<Actors, Difference> {
     let mut state = normal(frame, model);
     abstract_into(&mut state, frame, production, None)?;
     Ok(state)
 }
 
-pub(super) fn takes_snapshots(frame: &Frame<'_>) -> bool {
+pub(crate) fn takes_snapshots(frame: &StepFrame<'_>) -> bool {
     frame.scenario.budgets.left(Fault::Snapshot) > 0
 }
 
 /// Keeps only each producer's last batch.
-pub(super) fn forget_batches(partition: &mut Partition) {
+pub(crate) fn forget_batches(partition: &mut Partition) {
     let in_snapshot = partition
         .snapshot
         .iter_mut()
@@ -159,24 +150,24 @@ pub(super) fn forget_batches(partition: &mut Partition) {
 }
 
 /// Compares the model's state after a step with production's. Returns production's state, abstracted and in normal form.
-pub(super) fn compare(
-    frame: &Frame<'_>,
-    after: &State,
+pub(crate) fn compare(
+    frame: &StepFrame<'_>,
+    after: &Actors,
     production: &Production,
     since: Option<Since<'_>>,
     tally: &mut Counters,
-) -> Result<State, Mismatch> {
+) -> Result<Actors, Mismatch> {
     count(frame, after, &mut tally.exclusions);
     compare_actors(frame, after, production, since)
 }
 
 /// The same without [`count`].
-pub(super) fn compare_actors(
-    frame: &Frame<'_>,
-    after: &State,
+pub(crate) fn compare_actors(
+    frame: &StepFrame<'_>,
+    after: &Actors,
     production: &Production,
     since: Option<Since<'_>>,
-) -> Result<State, Mismatch> {
+) -> Result<Actors, Mismatch> {
     let mut found = normal(frame, after);
     if abstract_into(&mut found, frame, production, since).map_err(rejected)? {
         return Err(Mismatch::States(Box::new((normal(frame, after), found))));
@@ -224,12 +215,12 @@ fn compare_follower(model: &Partition, mut found: Option<List<Record, 6>>) -> Re
     })
 }
 
-pub(super) fn rejected(difference: Difference) -> Mismatch {
+pub(crate) fn rejected(difference: Difference) -> Mismatch {
     Mismatch::Refused(difference.to_string())
 }
 
 /// Counts the exclusions that apply to this comparison.
-pub(super) fn count(frame: &Frame<'_>, after: &State, exclusions: &mut Exclusions) {
+pub(crate) fn count(frame: &StepFrame<'_>, after: &Actors, exclusions: &mut Exclusions) {
     exclusions.meet(Exclusion::Ghost);
     let decided = after
         .coordinators

@@ -1,22 +1,24 @@
 //! Crash points. For every durable write of every step, the process crashes before, during and right after the write. The state
 //! recovered from the bytes alone must equal the result of the model's load or recovery at that point.
 
+use super::Comparison;
 use super::compacted::align;
 use super::compare::{forget_batches, rejected, takes_snapshots};
-use super::snapshots::with_expired_producers;
-use super::{Lockstep, Mismatch};
-use crate::actors::{Difference, Frame, Moment, Production, RecoveredPartition, Write};
-use crate::map::{normal_coordinator, normal_group, normal_partition, spec_transactional_id};
+use crate::Mismatch;
+use crate::actors::{Difference, Moment, Production, RecoveredPartition, StepFrame, Write};
+use crate::map::{
+    applied_normal_group, normal_coordinator, normal_partition, spec_transactional_id,
+};
 use fencepost::coordinator::LogRecord;
 use fencepost::records::transaction_log::TransactionLogKey;
 use fencepost_search::Fingerprint;
+use fencepost_spec::actors::{Context, Out, Step};
 use fencepost_spec::coordinator::Coordinator;
 use fencepost_spec::group::Group;
 use fencepost_spec::message::{AppendTxnRecord, Message};
 use fencepost_spec::partition::Partition;
-use fencepost_spec::step::{Context, Out, Step};
+use fencepost_spec::system::Actors;
 use fencepost_spec::types::*;
-use fencepost_spec::world::State;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -90,20 +92,20 @@ impl CrashPoints {
 
 /// One step on both sides.
 #[derive(Clone, Copy)]
-pub(super) struct Taken<'a> {
+pub(crate) struct Taken<'a> {
     /// The model before and after.
-    pub(super) model: (&'a State, &'a State),
+    pub(crate) model: (&'a Actors, &'a Actors),
     /// What the model sent.
-    pub(super) sent: &'a [Message],
+    pub(crate) sent: &'a [Message],
     /// Production before and after.
-    pub(super) production: (&'a Production, &'a Production),
+    pub(crate) production: (&'a Production, &'a Production),
     /// What production wrote.
-    pub(super) writes: &'a [Write],
+    pub(crate) writes: &'a [Write],
 }
 
 /// The writes whose crash points have passed, by [`Taken::fingerprint`]. Interleavings repeat each of them many times.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Passed(Arc<Mutex<HashSet<u128>>>);
+pub(crate) struct Passed(Arc<Mutex<HashSet<u128>>>);
 
 impl Passed {
     fn lock(&self) -> MutexGuard<'_, HashSet<u128>> {
@@ -144,9 +146,9 @@ impl Taken<'_> {
     }
 }
 
-impl Lockstep {
+impl Comparison {
     /// Crashes at each write of the step.
-    pub(super) fn crash(&self, taken: Taken<'_>, points: &mut CrashPoints) -> Result<(), Mismatch> {
+    pub(crate) fn crash(&self, taken: Taken<'_>, points: &mut CrashPoints) -> Result<(), Mismatch> {
         let frame = self.frame(taken.model.0);
         for write in taken.writes {
             let sent = match write {
@@ -182,7 +184,7 @@ impl Lockstep {
 
 /// Recovers both sides from a crash at one moment of a write.
 fn crash_at(
-    frame: &Frame<'_>,
+    frame: &StepFrame<'_>,
     taken: Taken<'_>,
     (write, sent): (&Write, Option<AppendTxnRecord>),
     moment: Moment,
@@ -191,7 +193,7 @@ fn crash_at(
     match write {
         Write::TransactionState { broker, record } => {
             let epoch = CoordinatorEpoch(frame.before.log.epoch.0 + 1);
-            let found = before.brokers_after_crash(frame, (*broker, record), epoch, moment)?;
+            let found = before.recovered_brokers(frame, (*broker, record), epoch, moment)?;
             let written = sent.as_ref().filter(|_| moment == Moment::After);
             let expected = recovered_coordinator(frame, *broker, epoch, written);
             same_coordinators(&expected, &found)
@@ -227,22 +229,18 @@ fn appended(message: &Message, by: (BrokerId, TransactionalId)) -> Option<Append
 }
 
 /// Whether the log accepts the record. A deposed coordinator's append is rejected before it is written.
-fn is_leaders(record: &AppendTxnRecord, before: &State) -> bool {
+fn is_leaders(record: &AppendTxnRecord, before: &Actors) -> bool {
     record.coordinator_epoch == before.log.epoch
 }
 
 /// The model's coordinator on a broker that is elected after the whole log, followed by this record, has been replicated.
 fn recovered_coordinator(
-    frame: &Frame<'_>,
+    frame: &StepFrame<'_>,
     broker: BrokerId,
     epoch: CoordinatorEpoch,
     written: Option<&AppendTxnRecord>,
 ) -> Coordinator {
-    let ctx = Context {
-        rules: frame.rules,
-        version: frame.before.version,
-        blocking: frame.blocking,
-    };
+    let ctx = Context::new(frame.rules, frame.before.version, frame.blocking);
     let mut out = Out::default();
     let mut log = frame.before.log.clone();
     if let Some(record) = written {
@@ -251,8 +249,8 @@ fn recovered_coordinator(
     while log.commit(&mut out) == Step::Handled {}
     log.epoch = epoch;
     let mut coordinator = Coordinator::new(broker, frame.scenario.ids, false);
-    coordinator.elected(&ctx, epoch);
-    coordinator.load(&ctx, &log, &mut out);
+    coordinator.on_election(&ctx, epoch);
+    coordinator.load_log(&ctx, &log, &mut out);
     normal_coordinator(&coordinator)
 }
 
@@ -274,35 +272,26 @@ fn same_coordinators(
 
 /// The model's partition after a restart, with the group offsets recovered from its log.
 fn recovered_partition(
-    frame: &Frame<'_>,
-    state: &State,
+    frame: &StepFrame<'_>,
+    state: &Actors,
     partition: PartitionIndex,
 ) -> RecoveredPartition {
     let mut recovered = state.partitions[usize::from(partition.0)].clone();
     let mut out = Out::default();
     recovered.restart(&mut out);
-    let snapshot = recovered.snapshot.clone();
-    if let Some(restored) = with_expired_producers(frame.rules, &recovered) {
-        *recovered = restored;
-    }
-    recovered.recover(frame.rules);
-    recovered.snapshot = snapshot;
+    recovered.recover_state(frame.rules);
     let is_offsets = frame.scenario.offsets && partition.0 == frame.scenario.partitions;
-    let ctx = Context {
-        rules: frame.rules,
-        version: state.version,
-        blocking: frame.blocking,
-    };
+    let ctx = Context::new(frame.rules, state.version, frame.blocking);
     let group = is_offsets
         .then(|| crate::map::applied_group(state, &ctx))
         .flatten();
     RecoveredPartition {
         partition: compared(frame, normal_partition(&recovered, is_offsets)),
-        offsets: group.map(|group| without_members(normal_group(&group, &ctx))),
+        offsets: group.map(|group| without_members(applied_normal_group(&group, &ctx))),
     }
 }
 
-fn compared(frame: &Frame<'_>, mut partition: Partition) -> Partition {
+fn compared(frame: &StepFrame<'_>, mut partition: Partition) -> Partition {
     if takes_snapshots(frame) {
         forget_batches(&mut partition);
     }
@@ -330,7 +319,7 @@ fn without_members(group: Group) -> Group {
 }
 
 fn same_partitions(
-    frame: &Frame<'_>,
+    frame: &StepFrame<'_>,
     expected: &RecoveredPartition,
     found: Vec<RecoveredPartition>,
 ) -> Result<Differing, Difference> {

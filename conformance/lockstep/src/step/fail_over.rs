@@ -3,20 +3,19 @@
 //! The model's new leader rebuilds its state from the log, and so does the replica that the run continues with. A running
 //! replica rolls its state back instead, which must give the same result.
 
-use super::Mismatch;
 use super::compacted::is_compacted;
 use super::compare::{forget_batches, rejected, takes_snapshots};
-use crate::actors::{Frame, Production};
+use crate::Mismatch;
+use crate::actors::{Production, StepFrame};
 use crate::map::normal_partition;
-use fencepost_spec::fault::Fault;
 use fencepost_spec::partition::Partition;
+use fencepost_spec::system::{Actors, Fault};
 use fencepost_spec::types::PartitionIndex;
-use fencepost_spec::world::State;
 
 /// `model` is the state after the fail-over, `production` the state before it.
-pub(super) fn compare_truncated(
-    frame: &Frame<'_>,
-    model: &State,
+pub(crate) fn compare_truncated(
+    frame: &StepFrame<'_>,
+    model: &Actors,
     production: &Production,
     partition: PartitionIndex,
 ) -> Result<(), Mismatch> {
@@ -30,7 +29,7 @@ pub(super) fn compare_truncated(
         return Ok(());
     }
     let mut recovered = model.partitions[index].clone();
-    recovered.recover(frame.rules);
+    recovered.recover_state(frame.rules);
     let expected = comparable(frame, normal_partition(&recovered, false));
     for leader in production.replicas()[index]
         .truncated_leaders()
@@ -51,7 +50,7 @@ pub(super) fn compare_truncated(
     Ok(())
 }
 
-fn comparable(frame: &Frame<'_>, mut partition: Partition) -> Partition {
+fn comparable(frame: &StepFrame<'_>, mut partition: Partition) -> Partition {
     partition.snapshot = None;
     if takes_snapshots(frame) {
         forget_batches(&mut partition);

@@ -2,14 +2,13 @@
 //!
 //! Each is recognised by the step, the state of the model's actor and both responses. Any other difference is a divergence.
 
-use super::Exclusion;
-use crate::actors::{Excluded, Frame};
+use crate::Exclusion;
+use crate::actors::{Excluded, StepFrame};
 use fencepost_spec::coordinator::{Slot, TransactionState};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::fault::Fault;
 use fencepost_spec::message::Message;
+use fencepost_spec::system::{Actors, BaseAction, Fault};
 use fencepost_spec::types::TransactionVersion;
-use fencepost_spec::world::{Action, State};
 
 const STALE_MEMBER: Excluded = Excluded {
     what: "error code for a static member that expired during verification",
@@ -17,19 +16,20 @@ const STALE_MEMBER: Excluded = Excluded {
 };
 
 /// Whether this row of a run's exclusions counts responses that differed, or that were not compared.
-pub(super) fn counts_responses(row: &str) -> bool {
+pub(crate) fn counts_responses(row: &str) -> bool {
     let known = [Exclusion::KeptIdentity, Exclusion::MarkerAhead];
     row == STALE_MEMBER.what || known.map(Exclusion::what).contains(&row)
 }
 
 /// The known difference, if any, between the two sides' responses to this step.
-pub(super) fn known_difference(
-    before: &State,
-    action: &Action,
+pub(crate) fn known_difference(
+    before: &Actors,
+    action: &BaseAction,
     model: &[Message],
     production: &[Message],
 ) -> Option<Exclusion> {
-    let (Action::Deliver { message, broker } | Action::Stranger { message, broker }) = action
+    let (BaseAction::Deliver { message, broker } | BaseAction::Stranger { message, broker }) =
+        action
     else {
         return None;
     };
@@ -44,16 +44,16 @@ pub(super) fn known_difference(
 }
 
 /// Whether both sides reject a verified offset commit of a static member whose instance ID was released and reassigned meanwhile.
-pub(super) fn stale_member(
-    frame: &Frame<'_>,
-    action: &Action,
+pub(crate) fn stale_member(
+    frame: &StepFrame<'_>,
+    action: &BaseAction,
     model: &[Message],
     production: &[Message],
 ) -> Option<Excluded> {
     let has = |fault| frame.scenario.budgets.left(fault) > 0;
     let is_verified = matches!(
         action,
-        Action::Deliver {
+        BaseAction::Deliver {
             message: Message::VerifyAnswer { .. },
             ..
         }

@@ -1,32 +1,29 @@
 //! Requests that the model leaves waiting: production must return the response that the model would.
 
+use super::Comparison;
 use super::compare::rejected;
-use super::edge::{new_messages, same_messages};
 use super::known_differences::known_difference;
-use super::snapshots;
-use super::{Counters, Exclusion, Lockstep, Mismatch};
-use crate::actors::{Frame, Production, StepOutput};
+use super::messages::{new_messages, same_messages};
+use crate::actors::{Production, StepFrame, StepOutput};
 use crate::map::is_to_coordinator;
+use crate::{Counters, Exclusion, Mismatch};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
+use fencepost_spec::system::{Actors, BaseAction};
 use fencepost_spec::types::{BrokerId, Payload};
-use fencepost_spec::world::{Action, State};
 
-impl Lockstep {
+impl Comparison {
     /// Checks every request that is in the network but not enabled, because its response would be a retriable error. Returns
     /// how many there are.
-    ///
-    /// # Errors
-    /// The action and the [`Mismatch`], if production responds differently or changes state.
-    pub fn refusals(
+    pub(crate) fn refusals(
         &self,
-        state: &State,
+        state: &Actors,
         production: &Production,
         tally: &mut Counters,
-    ) -> Result<u64, (Action, Mismatch)> {
+    ) -> Result<u64, (BaseAction, Mismatch)> {
         let mut count = 0;
         for (message, broker) in requests(state) {
-            let action = Action::Deliver { message, broker };
+            let action = BaseAction::Deliver { message, broker };
             let rejection = self.rejection(state, &action, production, tally);
             count += u64::from(rejection.map_err(|mismatch| (action, mismatch))?);
         }
@@ -34,17 +31,17 @@ impl Lockstep {
     }
 
     /// Returns whether the request waits, and the model has a response to it. If so, production must return the same one.
-    pub(super) fn rejection(
+    pub(crate) fn rejection(
         &self,
-        state: &State,
-        action: &Action,
+        state: &Actors,
+        action: &BaseAction,
         production: &Production,
         tally: &mut Counters,
     ) -> Result<bool, Mismatch> {
-        if !self.compares || self.successor(state, action).is_some() {
+        if !self.compares || self.model.take_base(state, action).is_some() {
             return Ok(false);
         }
-        let Some(rejection) = snapshots::take(&self.answering, state, action) else {
+        let Some(rejection) = self.answering.take_base(state, action) else {
             // The network disables this delivery, not the protocol.
             return Ok(false);
         };
@@ -52,12 +49,12 @@ impl Lockstep {
             tally.exclusions.meet(Exclusion::MarkerAhead);
             return Ok(false);
         }
-        let frame = Frame {
+        let frame = StepFrame {
             blocking: false,
             ..self.frame(state)
         };
         let mut probed = production.clone();
-        let sent = match probed.take(&frame, action).map_err(rejected)? {
+        let sent = match probed.step(&frame, action).map_err(rejected)? {
             StepOutput::Core(out) => out.messages,
             StepOutput::Client(..) | StepOutput::Own | StepOutput::Excluded(_) => return Ok(false),
         };
@@ -92,7 +89,7 @@ fn clear_offset_of_error(response: &mut Message) {
 }
 
 /// Each distinct request in the network that can wait, with each broker that it may reach.
-pub(super) fn requests(state: &State) -> impl Iterator<Item = (Message, Option<BrokerId>)> {
+pub(crate) fn requests(state: &Actors) -> impl Iterator<Item = (Message, Option<BrokerId>)> {
     let distinct = state.network.chunk_by(|one, other| one == other);
     distinct.map(|copies| &copies[0]).flat_map(|message| {
         let coordinators = state
@@ -105,10 +102,10 @@ pub(super) fn requests(state: &State) -> impl Iterator<Item = (Message, Option<B
     })
 }
 
-fn is_offset_fetch(action: &Action) -> bool {
+fn is_offset_fetch(action: &BaseAction) -> bool {
     matches!(
         action,
-        Action::Deliver {
+        BaseAction::Deliver {
             message: Message::OffsetFetch(_),
             ..
         }

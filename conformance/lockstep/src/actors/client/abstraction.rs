@@ -1,10 +1,10 @@
 //! The production client as the model's producer.
 
 use super::{Client, Running, StepContext};
-use crate::actors::{Difference, Frame};
+use crate::actors::{Difference, StepFrame};
 use crate::map::{self, Unmapped};
 use fencepost::client::{Request, State};
-use fencepost_spec::client::{InFlight, Phase, Producer};
+use fencepost_spec::actors::producer::{InFlight, Phase, Producer};
 use fencepost_spec::types::*;
 
 impl Client {
@@ -13,9 +13,9 @@ impl Client {
     ///
     /// # Errors
     /// [`Difference`] for a client state that the model cannot represent.
-    pub fn abstract_producer(
+    pub(crate) fn abstracted(
         &self,
-        frame: &Frame<'_>,
+        frame: &StepFrame<'_>,
         version: TransactionVersion,
         model: &Producer,
     ) -> Result<Producer, Difference> {
@@ -35,9 +35,7 @@ impl Client {
                 takeover: closed.takeover,
                 ..model.clone()
             }),
-            Self::Running(client) => {
-                client.abstract_producer(StepContext { version, ..context }, model)
-            }
+            Self::Running(client) => client.abstracted(StepContext { version, ..context }, model),
         }
     }
 }
@@ -79,7 +77,7 @@ impl Running {
         })
     }
 
-    fn abstract_producer(
+    fn abstracted(
         &self,
         context: StepContext<'_>,
         model: &Producer,

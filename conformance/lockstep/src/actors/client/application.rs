@@ -9,7 +9,7 @@ use fencepost::client::{
     Api, Call, Cause, ConsumerGroupMetadata, Input, OffsetAndMetadata, Response, State,
 };
 use fencepost::types::{GenerationId, GroupId, MemberId, Offset as ImplOffset, TopicPartition};
-use fencepost_spec::client::{Item, Outcome, Phase, Workload};
+use fencepost_spec::actors::producer::{Item, Outcome, Phase, Workload};
 use fencepost_spec::message::Message;
 use fencepost_spec::types::*;
 use std::collections::BTreeMap;

@@ -7,7 +7,7 @@ use fencepost::client::{
 };
 use fencepost::error_code::ErrorCode as ImplError;
 use fencepost::types::TopicPartition;
-use fencepost_spec::client::Workload;
+use fencepost_spec::actors::producer::Workload;
 use fencepost_spec::message::*;
 use fencepost_spec::types::*;
 use std::collections::VecDeque;

@@ -4,7 +4,7 @@ use super::{ClientOutput, Ended, Running, StepContext};
 use crate::actors::Difference;
 use fencepost::client::{BatchId, Call, Input, State};
 use fencepost::error_code::ErrorCode;
-use fencepost_spec::client::Phase;
+use fencepost_spec::actors::producer::Phase;
 use fencepost_spec::types::PartitionIndex;
 
 impl Running {

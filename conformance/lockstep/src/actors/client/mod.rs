@@ -18,16 +18,16 @@ mod two_phase;
 
 pub use gap::Gap;
 
-use super::{Difference, Frame};
+use super::{Difference, StepFrame};
 use crate::map::Topics;
 use driver::Sent;
 use fencepost::client::{Input, TransactionManager};
-use fencepost_spec::client::{Item, Outcome, Phase, Producer, Workload};
-use fencepost_spec::fault::Fault;
+use fencepost_spec::actors::manager::Manager;
+use fencepost_spec::actors::producer::{Item, Outcome, Phase, Producer, Workload};
 use fencepost_spec::message::Message;
-use fencepost_spec::scenario::Granularity;
+use fencepost_spec::scenario::{Granularity, Seed};
+use fencepost_spec::system::Fault;
 use fencepost_spec::types::*;
-use fencepost_spec::world::{Manager, Seed};
 use machine::Machine;
 
 /// A producer instance.
@@ -104,7 +104,7 @@ struct StepContext<'a> {
 }
 
 impl<'a> StepContext<'a> {
-    fn new(frame: &Frame<'a>, index: ProducerIndex) -> Self {
+    fn new(frame: &StepFrame<'a>, index: ProducerIndex) -> Self {
         Self {
             index,
             workload: &frame.scenario.workloads[usize::from(index.0)],
@@ -190,9 +190,9 @@ impl Client {
     ///
     /// # Errors
     /// [`Difference`] if the production client does something that the model cannot represent.
-    pub fn take(
+    pub(crate) fn step(
         &mut self,
-        frame: &Frame<'_>,
+        frame: &StepFrame<'_>,
         index: ProducerIndex,
         input: &ClientInput,
     ) -> Result<ClientOutput, Difference> {

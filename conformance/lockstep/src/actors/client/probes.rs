@@ -1,7 +1,7 @@
 //! Stale responses at a producer.
 
 use super::Client;
-use crate::actors::{Difference, Frame, expect_ignored};
+use crate::actors::{Difference, StepFrame, expect_ignored};
 use crate::map::Topics;
 use fencepost::client::Input;
 use fencepost::error_code::ErrorCode;
@@ -11,7 +11,7 @@ impl Client {
     pub(in crate::actors) fn probe(
         &self,
         before: &Self,
-        frame: &Frame<'_>,
+        frame: &StepFrame<'_>,
     ) -> Result<(), Difference> {
         let (Self::Running(after), Self::Running(before)) = (self, before) else {
             return Ok(());

@@ -7,7 +7,7 @@ use crate::actors::Difference;
 use crate::map::{self, impl_error};
 use fencepost::client::{Api, BatchId, Class, Input, Request, Response, classify};
 use fencepost::error_code::ErrorCode as ImplError;
-use fencepost_spec::client::Item;
+use fencepost_spec::actors::producer::Item;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::*;
 use fencepost_spec::types::*;

@@ -4,7 +4,7 @@ use super::{ClientOutput, Running, StepContext};
 use crate::actors::Difference;
 use crate::map;
 use fencepost::client::{State, TwoPhaseInput};
-use fencepost_spec::client::Outcome;
+use fencepost_spec::actors::producer::Outcome;
 use fencepost_spec::types::*;
 
 impl Running {

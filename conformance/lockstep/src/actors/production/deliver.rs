@@ -1,7 +1,7 @@
 //! Delivers a message to the state machine that it is addressed to.
 
 use super::pre_state::{awaiting, is_current, stored};
-use super::{Frame, Production, StepOutput};
+use super::{Production, StepFrame, StepOutput};
 use crate::actors::{ClientInput, Difference, Outbox};
 use crate::map::{Clock, impl_error};
 use fencepost::coordinator::MarkerOutcome;
@@ -13,7 +13,7 @@ use std::sync::Arc;
 impl Production {
     pub(super) fn deliver(
         &mut self,
-        frame: &Frame<'_>,
+        frame: &StepFrame<'_>,
         message: &Message,
         broker: Option<BrokerId>,
         mut out: Outbox,
@@ -82,20 +82,20 @@ impl Production {
     /// Takes a client's step. Responses to arbitrary clients have no recipient.
     pub(super) fn client(
         &mut self,
-        frame: &Frame<'_>,
+        frame: &StepFrame<'_>,
         producer: ProducerIndex,
         input: &ClientInput,
     ) -> Result<StepOutput, Difference> {
         let Some(client) = self.clients.get_mut(usize::from(producer.0)) else {
             return Ok(StepOutput::Own);
         };
-        let output = Arc::make_mut(client).take(frame, producer, input)?;
+        let output = Arc::make_mut(client).step(frame, producer, input)?;
         Ok(StepOutput::Client(producer, output))
     }
 
     pub(super) fn request(
         &mut self,
-        frame: &Frame<'_>,
+        frame: &StepFrame<'_>,
         message: &Message,
         broker: Option<BrokerId>,
         when: impl FnOnce(Clock) -> fencepost::types::Timestamp,
@@ -109,7 +109,7 @@ impl Production {
 
     pub(super) fn verified(
         &mut self,
-        frame: &Frame<'_>,
+        frame: &StepFrame<'_>,
         message: &Message,
         response: Result<(), ImplError>,
         out: &mut Outbox,
@@ -136,7 +136,7 @@ impl Production {
 
     pub(super) fn no_leader(
         &mut self,
-        frame: &Frame<'_>,
+        frame: &StepFrame<'_>,
         marker: &WriteTxnMarkers,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
@@ -150,7 +150,7 @@ impl Production {
 
     pub(super) fn marker_lost(
         &mut self,
-        frame: &Frame<'_>,
+        frame: &StepFrame<'_>,
         marker: &WriteTxnMarkers,
         out: &mut Outbox,
     ) -> Result<(), Difference> {

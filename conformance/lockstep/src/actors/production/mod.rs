@@ -13,24 +13,23 @@ use super::{Broker, Client, ClientOutput, Difference, Offsets, Outbox, Replica};
 use crate::map::Topics;
 use fencepost::protocol_fixes::ProtocolFixes;
 use fencepost_search::Fingerprint;
-use fencepost_spec::client::Item;
-use fencepost_spec::fault::Fault;
-use fencepost_spec::rules::Rules;
+use fencepost_spec::actors::producer::Item;
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::Scenario;
+use fencepost_spec::system::{Actors, Fault};
 use fencepost_spec::types::*;
-use fencepost_spec::world::State;
 use std::hash::Hash;
 use std::sync::Arc;
 
 /// The context of a step: the scenario, its rules, and the model's state before the step.
 #[derive(Clone, Copy, Debug)]
-pub struct Frame<'a> {
+pub(crate) struct StepFrame<'a> {
     /// The scenario.
     pub scenario: &'a Scenario,
     /// The rules.
-    pub rules: &'a Rules,
+    pub rules: &'a ProtocolRules,
     /// The model's state before the step.
-    pub before: &'a State,
+    pub before: &'a Actors,
     /// Whether a request that would get a retriable error is treated as not yet enabled.
     pub blocking: bool,
 }
@@ -72,7 +71,11 @@ impl Production {
     ///
     /// # Errors
     /// [`Difference`] for an initial state that production cannot represent.
-    pub fn new(scenario: &Scenario, rules: &Rules, initial: &State) -> Result<Self, Difference> {
+    pub(crate) fn start(
+        scenario: &Scenario,
+        rules: &ProtocolRules,
+        initial: &Actors,
+    ) -> Result<Self, Difference> {
         let topics = Topics {
             data: scenario.partitions,
         };
@@ -121,7 +124,7 @@ impl Production {
             replicas: replicas.collect::<Result<_, Difference>>()?,
             offsets,
             clients: clients.map(Arc::new).collect(),
-            fixes: crate::protocol_fixes::of(rules),
+            fixes: crate::deviations::protocol_fixes::of(rules),
         };
         production.configure();
         Ok(production)
@@ -144,7 +147,7 @@ impl Production {
     }
 
     /// Replaces the search's fixed times by clocks that advance with every step. No step may have been taken yet.
-    pub(crate) fn with_running_clocks(mut self, initial: &State) -> Self {
+    pub(crate) fn with_running_clocks(mut self, initial: &Actors) -> Self {
         for broker in &mut self.brokers {
             Arc::make_mut(broker).start_clock(&initial.log);
         }

@@ -1,24 +1,24 @@
 //! Queries on the model's state before a step, limited to what a state machine's driver would know.
 
-use super::Frame;
+use super::StepFrame;
 use fencepost_spec::coordinator::{Stage, TransactionMetadata};
 use fencepost_spec::message::*;
 use fencepost_spec::partition::Partition;
+use fencepost_spec::system::Actors;
 use fencepost_spec::types::*;
-use fencepost_spec::world::State;
 
-pub(super) fn is_offsets(frame: &Frame<'_>, partition: PartitionIndex) -> bool {
+pub(super) fn is_offsets(frame: &StepFrame<'_>, partition: PartitionIndex) -> bool {
     frame.scenario.offsets && partition.0 == frame.scenario.partitions
 }
 
 /// A partition before the step.
-pub(super) fn partition(before: &State, index: PartitionIndex) -> &Partition {
+pub(super) fn partition(before: &Actors, index: PartitionIndex) -> &Partition {
     &before.partitions[usize::from(index.0)]
 }
 
 /// A broker's metadata for a transactional ID before the step.
 pub(super) fn stored(
-    before: &State,
+    before: &Actors,
     broker: Option<BrokerId>,
     id: Option<TransactionalId>,
 ) -> Option<TransactionMetadata> {
@@ -27,17 +27,17 @@ pub(super) fn stored(
 }
 
 /// The completion round that a marker sent now belongs to, which the marker sender tracks.
-pub(super) fn round(before: &State, broker: BrokerId, id: TransactionalId) -> u8 {
+pub(super) fn round(before: &Actors, broker: BrokerId, id: TransactionalId) -> u8 {
     before.coordinators[usize::from(broker.0)].slots[usize::from(id.0)].round
 }
 
 /// Whether a marker response belongs to the coordinator's current completion.
-pub(super) fn is_current(before: &State, response: &MarkerAnswer) -> bool {
+pub(super) fn is_current(before: &Actors, response: &MarkerAnswer) -> bool {
     awaiting(before, response).is_some()
 }
 
 /// The partitions whose markers are outstanding, if the response belongs to the coordinator's current completion.
-pub(super) fn awaiting(before: &State, response: &MarkerAnswer) -> Option<PartitionSet> {
+pub(super) fn awaiting(before: &Actors, response: &MarkerAnswer) -> Option<PartitionSet> {
     let coordinator = &before.coordinators[usize::from(response.broker.0)];
     let slot = &coordinator.slots[usize::from(response.transactional_id.0)];
     let current = coordinator.epoch == response.coordinator_epoch && slot.round == response.round;

@@ -2,9 +2,9 @@
 //!
 //! Each is applied to a copy of every state machine that a step has changed, so the state space does not grow.
 
-use super::{Frame, Production};
+use super::{Production, StepFrame};
 use crate::actors::Difference;
-use fencepost_spec::world::State;
+use fencepost_spec::system::Actors;
 use std::sync::Arc;
 
 impl Production {
@@ -12,8 +12,8 @@ impl Production {
     pub(crate) fn probe(
         &self,
         before: &Self,
-        frame: &Frame<'_>,
-        model: &State,
+        frame: &StepFrame<'_>,
+        model: &Actors,
     ) -> Result<(), Difference> {
         for (after, before) in changed(&self.brokers, &before.brokers) {
             after.probe_stale_responses(before)?;

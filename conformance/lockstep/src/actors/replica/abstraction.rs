@@ -119,7 +119,7 @@ pub(in crate::actors) fn abstract_leading_without_log(
         producers: core
             .producers()
             .iter()
-            .map(|(id, state)| abstract_producer(id, state))
+            .map(|(id, state)| abstracted(id, state))
             .collect::<Result<_, _>>()?,
         parked: core
             .parked()
@@ -136,7 +136,7 @@ pub(in crate::actors) fn abstract_leading_without_log(
     Ok(partition)
 }
 
-fn abstract_producer(
+fn abstracted(
     id: fencepost::types::ProducerId,
     state: &fencepost::partition::ProducerState,
 ) -> Result<s::ProducerEntry, Unmapped> {
@@ -164,7 +164,7 @@ fn abstract_producer(
 /// Keeps only each producer's last batch, as the model and Kafka do.
 fn abstract_snapshot(snapshot: &Snapshot) -> Result<s::Snapshot, Difference> {
     let with_last = |(id, state)| {
-        let mut entry = abstract_producer(id, state)?;
+        let mut entry = abstracted(id, state)?;
         let earlier = entry.batches.len().saturating_sub(1);
         entry.batches.drain(..earlier);
         Ok(entry)

@@ -14,7 +14,7 @@ pub(super) use abstraction::{abstract_leading, abstract_leading_without_log};
 pub(super) use batch::{abstract_batch, seed_batch};
 
 use super::limits::MAX_COPIES;
-use super::{Difference, Frame, Outbox, Write};
+use super::{Difference, Outbox, StepFrame, Write};
 use crate::map::{self, Clock, PartitionToken, partition_response};
 use fencepost::batch::RecordBatch;
 use fencepost::error_code::ErrorCode as ImplError;
@@ -181,7 +181,7 @@ impl Replica {
     /// Handles Produce.
     pub(super) fn produce(
         &mut self,
-        frame: &Frame<'_>,
+        frame: &StepFrame<'_>,
         request: &Produce,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
@@ -212,7 +212,7 @@ impl Replica {
     /// Handles a marker.
     pub(super) fn write_txn_marker(
         &mut self,
-        frame: &Frame<'_>,
+        frame: &StepFrame<'_>,
         marker: &WriteTxnMarkers,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
@@ -250,7 +250,7 @@ impl Replica {
     /// Delivers the verification result for a batch. Ignored if the batch is no longer awaiting verification.
     pub(super) fn verified(
         &mut self,
-        frame: &Frame<'_>,
+        frame: &StepFrame<'_>,
         (identity, sequence): (Identity, Sequence),
         response: Result<(), ImplError>,
         out: &mut Outbox,
@@ -324,7 +324,7 @@ impl Replica {
 
     fn step(
         &mut self,
-        frame: &Frame<'_>,
+        frame: &StepFrame<'_>,
         input: Event,
         out: &mut Outbox,
     ) -> Result<(), Difference> {

@@ -1,7 +1,7 @@
 //! An operator's abort marker (KIP-664).
 
 use super::Replica;
-use crate::actors::{Difference, Frame, Outbox};
+use crate::actors::{Difference, Outbox, StepFrame};
 use fencepost::partition::{Event, WriteTxnMarker};
 use fencepost::types::{CoordinatorEpoch, RequestId, TransactionResult, TransactionVersion};
 
@@ -17,7 +17,7 @@ impl Replica {
     /// Aborts the open transaction of the lowest producer ID, with the epochs that DescribeProducers reports.
     pub(in crate::actors) fn abort_as_operator(
         &mut self,
-        frame: &Frame<'_>,
+        frame: &StepFrame<'_>,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
         let core = self.core()?;

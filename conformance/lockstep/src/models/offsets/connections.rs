@@ -10,7 +10,7 @@ use fencepost::types::{
     ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp, TransactionResult, TransactionalId,
 };
 use fencepost_search::Fingerprint;
-use fencepost_spec::connections::{Action, Api, Connection, Connections, State};
+use fencepost_spec::models::connections::{Action, Api, Connection, Connections, State};
 use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use std::collections::BTreeMap;
 
@@ -136,7 +136,7 @@ impl Production<Connections> for Fences {
 mod tests {
     use super::super::search;
     use super::*;
-    use fencepost_spec::connections::{Entry, MUTANTS};
+    use fencepost_spec::models::connections::{Entry, MUTANTS};
     use fencepost_spec::scenario::RuleSet;
 
     /// N07 and N11 change only what a cluster member does around the fence, which the tests of a real cluster cover.

@@ -14,7 +14,7 @@ use fencepost::types::{
     CoordinatorEpoch, Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, TopicPartition,
 };
 use fencepost_search::Fingerprint;
-use fencepost_spec::offsets::{Action, Commit, Group, State, TOPICS, violated};
+use fencepost_spec::models::offsets::{Action, Commit, Group, State, TOPICS, violated};
 use fencepost_spec::types::TransactionVersion;
 
 /// A group coordinator whose appends and verifications succeed at once.

@@ -19,7 +19,7 @@ use fencepost::types::{
     ProducerIdAndEpoch, TopicPartition,
 };
 use fencepost_search::Fingerprint;
-use fencepost_spec::consumer_group::{
+use fencepost_spec::models::consumer_group::{
     self as spec, Action, ConsumerGroup, GroupError, MEMBERS, PARTITIONS, Partitions, State,
 };
 use fencepost_spec::types::{TransactionResult, TransactionVersion};

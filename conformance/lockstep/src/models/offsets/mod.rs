@@ -8,14 +8,14 @@ mod members;
 mod search;
 
 use crate::deviations::{Deviation, LAGGING_MEMBER};
-use crate::path_replay::replay_path;
-use crate::reachable::{count, reachable_offsets_states};
+use crate::search::path_replay::replay_path;
+use crate::search::reachable::{count, reachable_offsets_states};
 use crate::{ReplayError, Run};
 use connections::Fences;
 use coordinator::Coordinator;
-use fencepost_spec::connections::{self as connections_model, Connections};
-use fencepost_spec::consumer_group::{self, ConsumerGroup};
-use fencepost_spec::offsets::catalogue::{CATALOGUE, Entry};
+use fencepost_spec::models::connections::{self as connections_model, Connections};
+use fencepost_spec::models::consumer_group::{self, ConsumerGroup};
+use fencepost_spec::models::offsets::catalogue::{CATALOGUE, Entry};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
 use members::Members;
@@ -148,7 +148,7 @@ mod tests {
             let model = ConsumerGroup::new(entry, RuleSet::Tv2, Some(mutant)).fixed();
             let found = search::run::<_, Members>(&model, entry.name, RuleSet::Tv2, &[]).divergence;
             found.is_some_and(|found| {
-                let path = crate::path_replay::tests::path_of(&model, &found);
+                let path = crate::search::path_replay::tests::path_of(&model, &found);
                 search::follow::<_, Members>(&model, &path) == Some(found)
             })
         });

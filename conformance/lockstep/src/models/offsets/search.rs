@@ -1,6 +1,6 @@
 //! The search that the small models share.
 
-use crate::report::Properties;
+use crate::report::run::Properties;
 use crate::{Divergence, Mismatch, PropertyVerdicts, Run};
 use fencepost_search::Fingerprint;
 use fencepost_spec::properties::Id;

@@ -2,12 +2,12 @@
 
 use crate::Mismatch;
 use crate::actors::{Difference, Replica};
-use crate::compacted::align;
-use crate::compare::rejected;
 use crate::map::{self, normal_partition};
+use crate::step::compacted::align;
+use crate::step::compare::rejected;
 use fencepost::types::LeaderEpoch;
+use fencepost_spec::models::replicas::{Event, State};
 use fencepost_spec::partition::RecordKind;
-use fencepost_spec::replicas::{Event, State};
 use std::collections::BTreeMap;
 
 /// By replica number.

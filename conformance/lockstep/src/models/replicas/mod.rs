@@ -9,10 +9,10 @@ mod search;
 mod txn_log;
 
 use crate::deviations::{COMPACTION, Deviation, UNCLEAN_ELECTION};
-use crate::path_replay::replay_path;
-use crate::reachable::count;
+use crate::search::path_replay::replay_path;
+use crate::search::reachable::count;
 use crate::{Options, ReplayError, Run};
-use fencepost_spec::replicas::{Entry, Replicas};
+use fencepost_spec::models::replicas::{Entry, Replicas};
 use fencepost_spec::scenario::RuleSet;
 
 /// Runs a scenario of the replicas model under one rule set. The trace of a divergence lists the model's actions.
@@ -59,20 +59,20 @@ fn has_fault(entry: &Entry, name: &str) -> bool {
 
 /// Whether the scenario's cleaners may remove what a follower has not fetched.
 fn outruns_followers(entry: &Entry, rules: RuleSet) -> bool {
-    let storage = Replicas::new(entry, rules, None).world.rules.storage;
+    let storage = Replicas::new(entry, rules, None).system.rules.storage;
     has_fault(entry, "compaction") && !storage.compact_after_replicas
 }
 
 fn implemented(entry: &Entry, rules: RuleSet) -> Replicas {
     let mut model = Replicas::new(entry, rules, None).compacting_after_replicas();
-    crate::enable_default_fixes(&mut model.world.rules);
+    crate::enable_default_fixes(&mut model.system.rules);
     model
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use fencepost_spec::replicas::MUTANTS;
+    use fencepost_spec::models::replicas::MUTANTS;
 
     /// I03 and I04 change what a follower does. The others change when it may, which the harness takes from the model.
     #[test]
@@ -82,7 +82,7 @@ mod tests {
             let model = Replicas::new(entry, RuleSet::Tv2, Some(mutant));
             let run = search::run(model.clone(), entry, RuleSet::Tv2, Options::default());
             let divergence = run.divergence.expect(mutant.id);
-            let path = crate::path_replay::tests::path_of(&model, &divergence);
+            let path = crate::search::path_replay::tests::path_of(&model, &divergence);
             assert_eq!(search::follow(model, &path).as_ref(), Some(&divergence));
             assert!(
                 divergence.differences[0].starts_with("p0-replica/"),

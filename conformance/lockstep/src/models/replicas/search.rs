@@ -4,19 +4,17 @@ use super::data::Followers;
 use super::outruns_followers;
 use super::txn_log::TxnLogs;
 use crate::actors::{Excluded, Production};
-use crate::compare::{compare, rejected};
 use crate::map::Topics;
-use crate::properties::with_ghosts;
-use crate::report::{Properties, crash_rows, rows};
-use crate::{
-    After, Counters, Divergence, Edge, Lockstep, Mismatch, Options, PropertyVerdicts, Run,
-};
+use crate::report::run::{Properties, crash_rows, rows};
+use crate::search::properties::with_ghosts;
+use crate::step::Comparison;
+use crate::step::compare::{compare, rejected};
+use crate::{After, Counters, Divergence, Edge, Mismatch, Options, PropertyVerdicts, Run};
 use fencepost_search::Fingerprint;
-use fencepost_spec::fault::Fault;
-use fencepost_spec::replicas::{Action, Entry, Event, Replicas, State, Topic};
+use fencepost_spec::models::replicas::{Action, Entry, Event, Replicas, State, Topic};
 use fencepost_spec::scenario::RuleSet;
+use fencepost_spec::system::{Actors, BaseAction, Fault};
 use fencepost_spec::types::{BrokerId, PartitionIndex};
-use fencepost_spec::world;
 use stateright::Model;
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::time::Instant;
@@ -45,7 +43,7 @@ struct Pair {
 
 struct Search {
     model: Replicas,
-    lockstep: Lockstep,
+    lockstep: Comparison,
     topics: Topics,
     /// The production states seen with each model state.
     seen: HashMap<u128, HashSet<u128>>,
@@ -97,9 +95,9 @@ pub(super) fn follow(model: Replicas, path: &[Action]) -> Option<Divergence> {
 impl Search {
     fn new(model: Replicas) -> Self {
         Self {
-            lockstep: Lockstep::new(model.world.clone()),
+            lockstep: Comparison::new(model.system.clone()),
             topics: Topics {
-                data: model.world.scenario.partitions,
+                data: model.system.scenario.partitions,
             },
             model,
             seen: HashMap::new(),
@@ -169,7 +167,7 @@ impl Search {
         pair: &Pair,
         action: Action,
         after: &State,
-    ) -> Result<(Cluster, world::State), Mismatch> {
+    ) -> Result<(Cluster, Actors), Mismatch> {
         let (mut cluster, states) = (pair.cluster.clone(), (&pair.state, after));
         let found = match action {
             Action::Step(step) => self.leader_step(&mut cluster, step, states)?,
@@ -200,14 +198,14 @@ impl Search {
     fn leader_step(
         &mut self,
         cluster: &mut Cluster,
-        step: world::Action,
+        step: BaseAction,
         (before, after): (&State, &State),
-    ) -> Result<world::State, Mismatch> {
+    ) -> Result<Actors, Mismatch> {
         if let Some(logs) = &mut cluster.txn_logs {
-            if step == world::Action::CommitRecord {
+            if step == BaseAction::CommitRecord {
                 logs.commit(self.topics, before).map_err(rejected)?;
                 logs.fetch((before, after));
-            } else if let world::Action::Load(broker) = step {
+            } else if let BaseAction::Load(broker) = step {
                 let records = logs.records().map_err(rejected)?;
                 let broker = cluster.leaders.broker(broker).map_err(rejected)?;
                 broker.load_next(records);
@@ -251,18 +249,18 @@ impl Search {
         &mut self,
         leaders: &mut Production,
         topic: Topic,
-        before: &world::State,
+        before: &Actors,
     ) -> Result<(), Mismatch> {
         let (stop, fault) = match topic {
-            Topic::Data => (world::Action::Restart(PartitionIndex(0)), Fault::Restart),
+            Topic::Data => (BaseAction::Restart(PartitionIndex(0)), Fault::Restart),
             _ => (
-                world::Action::CrashCoordinator(BrokerId(0)),
+                BaseAction::CrashCoordinator(BrokerId(0)),
                 Fault::CoordinatorCrash,
             ),
         };
         let mut before = before.clone();
         before.budgets = before.budgets.with(fault, 1);
-        let stopped = self.model.world.take(&before, &stop);
+        let stopped = self.model.system.take_base(&before, &stop);
         let stopped =
             stopped.ok_or_else(|| Mismatch::Refused("the leader cannot stop".to_owned()))?;
         self.step(leaders, &before, stop, &stopped).map(drop)
@@ -271,13 +269,13 @@ impl Search {
     fn step(
         &mut self,
         leaders: &mut Production,
-        before: &world::State,
-        action: world::Action,
-        after: &world::State,
-    ) -> Result<world::State, Mismatch> {
+        before: &Actors,
+        action: BaseAction,
+        after: &Actors,
+    ) -> Result<Actors, Mismatch> {
         match self
             .lockstep
-            .step(before, &action, after, leaders, &mut self.counters)?
+            .base_step(before, &action, after, leaders, &mut self.counters)?
         {
             Edge::Taken(after) => {
                 *leaders = after.production;
@@ -292,7 +290,7 @@ impl Search {
         &mut self,
         state: State,
         cluster: Cluster,
-        found: world::State,
+        found: Actors,
         parent: Option<(&Pair, Action)>,
     ) -> Result<(), Mismatch> {
         let leaders = &cluster.leaders;
@@ -321,7 +319,7 @@ impl Search {
         Ok(())
     }
 
-    fn check_properties(&mut self, state: &State, found: world::State) -> Result<(), Mismatch> {
+    fn check_properties(&mut self, state: &State, found: Actors) -> Result<(), Mismatch> {
         let mut production = state.clone();
         production.world = with_ghosts(&state.world, found, false);
         let mut actions = Vec::new();

@@ -2,14 +2,14 @@
 
 use crate::Mismatch;
 use crate::actors::{Difference, clean, log_batch, records_of};
-use crate::compare::rejected;
 use crate::map::{self, Clock, RecordForm, Topics, log_record, read_log_record};
+use crate::step::compare::rejected;
 use fencepost::batch::RecordBatch;
 use fencepost::coordinator::LogRecord;
 use fencepost::partition::{self, Partition, PartitionConfig};
 use fencepost::types::Offset;
 use fencepost_spec::coordinator::TransactionMetadata;
-use fencepost_spec::replicas::{Event, State, TxnLog};
+use fencepost_spec::models::replicas::{Event, State, TxnLog};
 use fencepost_spec::types::{self as model, Ghost, TransactionalId};
 use std::collections::BTreeMap;
 

@@ -1,0 +1,12 @@
+//! The ways to choose the steps that are compared: every one, seeded walks, and saved traces.
+
+pub(crate) mod fingerprint_map;
+pub(crate) mod hidden;
+pub(crate) mod path_replay;
+pub(crate) mod product;
+pub(crate) mod properties;
+pub(crate) mod reachable;
+pub(crate) mod replay;
+pub(crate) mod sample;
+mod step_cache;
+pub(crate) mod walk;

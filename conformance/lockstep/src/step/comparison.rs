@@ -1,0 +1,49 @@
+//! The model and production side by side.
+
+use super::crash::Passed;
+use super::tamper::Tamper;
+use crate::actors::StepFrame;
+use fencepost_spec::scenario::Granularity;
+use fencepost_spec::system::{Actors, System};
+
+/// Runs a scenario on the model and on production. The model's rules must be Fencepost's wherever a step depends on them.
+#[derive(Clone, Debug)]
+pub(crate) struct Comparison {
+    pub model: System,
+    /// The model with one delivery per step and no message pruning, which exposes what each state machine sends.
+    pub(super) single: System,
+    /// `single` with retriable errors actually sent, which exposes the response that a waiting request would get.
+    pub(super) answering: System,
+    /// A fault that a test injects into production.
+    pub tamper: Option<Tamper>,
+    /// If false, production takes the model's steps and is checked only against the properties.
+    pub compares: bool,
+    pub(super) passed: Passed,
+}
+
+impl Comparison {
+    pub(crate) fn new(model: System) -> Self {
+        let mut single = model.clone();
+        single.scenario.granularity = Granularity::E0;
+        single.scenario.prune = false;
+        let mut answering = single.clone();
+        answering.scenario.blocking = false;
+        Self {
+            model,
+            single,
+            answering,
+            tamper: None,
+            compares: true,
+            passed: Passed::default(),
+        }
+    }
+
+    pub(crate) fn frame<'a>(&'a self, before: &'a Actors) -> StepFrame<'a> {
+        StepFrame {
+            scenario: &self.model.scenario,
+            rules: &self.model.rules,
+            before,
+            blocking: self.model.scenario.blocking,
+        }
+    }
+}

@@ -1,0 +1,169 @@
+//! One delivery or timer on both sides. A step of the model with eager responses consists of several.
+
+use super::Comparison;
+use super::compare::rejected;
+use super::crash::Taken;
+use super::known_differences::{known_difference, stale_member};
+use super::messages::{consume, new_messages, same_messages};
+use crate::actors::{ClientOutput, Difference, Outbox, Production, StepOutput, THIRD_COPY};
+use crate::{Counters, Exclusion, Mismatch};
+use fencepost_spec::coordinator::Stage;
+use fencepost_spec::message::Message;
+use fencepost_spec::scenario::Granularity;
+use fencepost_spec::system::{Actors, BaseAction};
+use fencepost_spec::types::TransactionalId;
+
+/// Who has taken a delivery in production. The boxes hold the model's state after it.
+pub(super) enum Delivery {
+    /// A state machine of a broker, which has sent the model's messages.
+    Broker(Box<Actors>),
+    /// A client, which has sent the model's messages.
+    Client(Box<Actors>),
+    /// Nobody: it belongs to the network or the transaction log, which both sides share.
+    Environment,
+    /// Production cannot take it.
+    Excluded(Exclusion),
+}
+
+impl Comparison {
+    /// Takes one delivery or timer, and compares the messages sent. `crashed` keeps the first difference in the state that production
+    /// recovers after a crash during it.
+    pub(super) fn deliver(
+        &self,
+        before: &Actors,
+        action: &BaseAction,
+        production: &mut Production,
+        crashed: &mut Result<(), Mismatch>,
+        tally: &mut Counters,
+    ) -> Result<Delivery, Mismatch> {
+        let began = production.clone();
+        let Outbox {
+            messages: sent,
+            writes,
+        } = match self.take(before, action, production) {
+            Ok(StepOutput::Own) => return Ok(Delivery::Environment),
+            Ok(StepOutput::Client(producer, output)) => {
+                let then = self.client_step(before, action, (producer, output), tally)?;
+                return Ok(Delivery::Client(Box::new(then)));
+            }
+            Ok(StepOutput::Excluded(excluded)) => {
+                return Ok(Delivery::Excluded(Exclusion::Action(excluded)));
+            }
+            Err(Difference::ThirdCopy) => {
+                return Ok(Delivery::Excluded(Exclusion::Action(THIRD_COPY)));
+            }
+            Err(difference) => return Err(rejected(difference)),
+            Ok(StepOutput::Core(out)) => out,
+        };
+        // Only E2 loses an unsent marker without a budget. No delivery follows that, so it is a single step there too.
+        let model = match action {
+            BaseAction::LoseMarker(_) if before.budgets.loses_only_unsent_markers() => &self.model,
+            _ => &self.single,
+        };
+        let Some(then) = model.take_base(before, action) else {
+            return Err(Mismatch::Refused(
+                "the model's single step is not enabled".to_owned(),
+            ));
+        };
+        let expected = new_messages(before, action, &then);
+        let known = known_difference(before, action, &expected, &sent);
+        let stale = stale_member(&self.frame(before), action, &expected, &sent);
+        match (same_messages(expected.clone(), sent), known) {
+            (Ok(()), _) => {}
+            (Err(_), _) if !self.compares => {}
+            (Err(_), Some(exclusion)) => tally.exclusions.meet(exclusion),
+            (Err(mismatch), None) => tally.exclusions.adapt(stale.ok_or(mismatch)?),
+        }
+        if self.compares && crashed.is_ok() && !writes.is_empty() {
+            let taken = Taken {
+                model: (before, &then),
+                sent: &expected,
+                production: (&began, production),
+                writes: &writes,
+            };
+            *crashed = self.crash(taken, &mut tally.crash_points);
+        }
+        Ok(Delivery::Broker(Box::new(then)))
+    }
+
+    /// Takes the step on production, or a different one if a fault is injected.
+    pub(super) fn take(
+        &self,
+        before: &Actors,
+        action: &BaseAction,
+        production: &mut Production,
+    ) -> Result<StepOutput, Difference> {
+        let frame = self.frame(before);
+        let Some(tamper) = self.tamper else {
+            return production.step(&frame, action);
+        };
+        let took = match (tamper.takes)(*action) {
+            None => return Ok(StepOutput::Core(Outbox::default())),
+            Some(action) => production.step(&frame, &action)?,
+        };
+        Ok(match took {
+            StepOutput::Core(out) => StepOutput::Core(Outbox {
+                messages: out.messages.into_iter().filter_map(tamper.sends).collect(),
+                ..out
+            }),
+            StepOutput::Client(producer, output) => {
+                let messages = output.messages.into_iter().filter_map(tamper.sends);
+                StepOutput::Client(
+                    producer,
+                    ClientOutput {
+                        messages: messages.collect(),
+                        ..output
+                    },
+                )
+            }
+            StepOutput::Own | StepOutput::Excluded(_) => took,
+        })
+    }
+
+    /// Takes the steps that follow immediately when responses are eager: sends queued markers, and delivers responses to
+    /// markers and to producers.
+    pub(crate) fn settle(
+        &self,
+        mut state: Actors,
+        production: &mut Production,
+        crashed: &mut Result<(), Mismatch>,
+        tally: &mut Counters,
+    ) -> Result<(), Mismatch> {
+        if self.model.scenario.granularity == Granularity::E0 {
+            return Ok(());
+        }
+        while let Some(action) = next_to_settle(&state) {
+            match self.deliver(&state, &action, production, crashed, tally)? {
+                Delivery::Broker(then) | Delivery::Client(then) => state = *then,
+                // A response to an arbitrary client.
+                Delivery::Environment => consume(&mut state, &action),
+                Delivery::Excluded(_) => {
+                    return Err(Mismatch::Refused(
+                        "an internal step belongs to no state machine".to_owned(),
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The first queued marker, or else the first response to a marker or to a producer.
+fn next_to_settle(state: &Actors) -> Option<BaseAction> {
+    for coordinator in &state.coordinators {
+        for (id, slot) in (0..).map(TransactionalId).zip(&coordinator.slots) {
+            if let Some(Stage::WritingMarkers { queued, .. }) = slot.pending.map(|it| it.stage)
+                && let Some(partition) = queued.iter().next()
+            {
+                return Some(BaseAction::SendMarker(coordinator.broker, id, partition));
+            }
+        }
+    }
+    let response = state.network.iter().find(|message| {
+        matches!(message, Message::WriteTxnMarkersAnswer(_)) || message.is_answer_to_producer()
+    })?;
+    Some(BaseAction::Deliver {
+        message: *response,
+        broker: None,
+    })
+}

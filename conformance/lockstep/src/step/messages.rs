@@ -1,0 +1,78 @@
+//! The messages of a step, and their comparison.
+
+use crate::Mismatch;
+use crate::map::without_ghost;
+use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::message::Message;
+use fencepost_spec::system::{Actors, BaseAction};
+use fencepost_spec::trace::Line;
+
+/// Takes the message that an action delivers out of the network.
+pub(crate) fn consume(state: &mut Actors, action: &BaseAction) {
+    if let Some(message) = action.carried()
+        && let Some(position) = state.network.iter().position(|sent| *sent == message)
+    {
+        state.network.remove(position);
+    }
+}
+
+/// The messages that a single step sent: those that are new in the network, allowing for the one that it consumed.
+pub(crate) fn new_messages(before: &Actors, action: &BaseAction, after: &Actors) -> Vec<Message> {
+    let mut old: Vec<Message> = before.network.to_vec();
+    if let Some(message) = action.carried()
+        && let Some(at) = old.iter().position(|it| *it == message)
+    {
+        old.swap_remove(at);
+    }
+    let mut sent = Vec::new();
+    for message in &after.network {
+        match old.iter().position(|it| it == message) {
+            Some(at) => {
+                old.swap_remove(at);
+            }
+            None => sent.push(*message),
+        }
+    }
+    sent
+}
+
+/// Compares the two sides' messages, ignoring order and ghost variables.
+pub(crate) fn same_messages(model: Vec<Message>, production: Vec<Message>) -> Result<(), Mismatch> {
+    let sorted = |messages: Vec<Message>| {
+        let mut messages: Vec<Message> = messages.into_iter().map(without_ghost).collect();
+        for message in &mut messages {
+            // A client ignores the offset beside an error.
+            if let Message::OffsetFetchAnswer {
+                error: ErrorCode::UnstableOffsetCommit,
+                offset,
+                ..
+            } = message
+            {
+                offset.0 = 0;
+            }
+        }
+        messages.sort_unstable();
+        messages
+    };
+    let (model, production) = (sorted(model), sorted(production));
+    if model == production {
+        return Ok(());
+    }
+    let as_line: fn(&Message) -> String = |&message| {
+        Line::from(&BaseAction::Deliver {
+            message,
+            broker: None,
+        })
+        .to_string()
+    };
+    // The syntax of traces omits some fields, and the difference may be in one of them.
+    let text = if model.iter().map(as_line).eq(production.iter().map(as_line)) {
+        |message: &Message| format!("{message:?}")
+    } else {
+        as_line
+    };
+    Err(Mismatch::Sent {
+        model: model.iter().map(text).collect(),
+        production: production.iter().map(text).collect(),
+    })
+}
