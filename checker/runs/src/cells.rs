@@ -4,18 +4,10 @@ use std::collections::BTreeMap;
 
 use fencepost_search::{Checks, Options, run_bfs};
 use fencepost_spec::coverage::Cell;
-use fencepost_spec::world::World;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 
-use crate::Found;
 use crate::layer::{Layer, OutcomeOf};
-
-/// Searches a world without checking properties, and counts the states in which each cell applies.
-#[inline(never)]
-pub fn cells(world: &World, options: &Options) -> (Found, BTreeMap<Cell, u64>) {
-    count(world, options)
-}
 
 /// A delivery that leaves its request pending counts too.
 pub(crate) fn count<W: Layer>(model: &W, options: &Options) -> (OutcomeOf<W>, BTreeMap<Cell, u64>) {

@@ -1,16 +1,16 @@
-//! Finds the guard orders that are observable in a world.
+//! Finds the guard orders that are observable in a system.
 
-use crate::Found;
+use crate::layer::OutcomeOf;
 use fencepost_search::{Checks, Observer, Options, run_bfs_observed};
 use fencepost_spec::precedence::Precedence;
-use fencepost_spec::world::{Action, State, World};
+use fencepost_spec::system::{BaseAction, State, System};
 use std::collections::HashSet;
 
 /// Guard orders under which some request gets a different response than under Kafka's order.
 struct Contested<'a> {
     orders: &'a [Precedence],
     seen: HashSet<Precedence>,
-    candidates: Vec<Action>,
+    candidates: Vec<BaseAction>,
 }
 
 impl<'a> Contested<'a> {
@@ -23,7 +23,7 @@ impl<'a> Contested<'a> {
     }
 }
 
-impl Observer<World> for Contested<'_> {
+impl Observer<System> for Contested<'_> {
     fn fork(&self) -> Self {
         Self::new(self.orders)
     }
@@ -32,11 +32,12 @@ impl Observer<World> for Contested<'_> {
         self.seen.extend(other.seen);
     }
 
-    fn state(&mut self, world: &World, state: &State) {
+    fn state(&mut self, system: &System, state: &State) {
+        let state = &state.world;
         self.candidates.clear();
-        world.candidates(state, &mut self.candidates);
+        system.base_candidates(state, &mut self.candidates);
         for action in &self.candidates {
-            let response = |order| world.first_refusal(state, action, order);
+            let response = |order| system.first_refusal(state, action, order);
             let Some(kafkas) = response(&Precedence::KAFKA) else {
                 continue;
             };
@@ -47,14 +48,14 @@ impl Observer<World> for Contested<'_> {
     }
 }
 
-/// Searches a world, without checking properties, for guard orders that change some response relative to Kafka's order.
+/// Searches a system, without checking properties, for guard orders that change some response relative to Kafka's order.
 #[inline(never)]
 pub fn contested(
-    world: &World,
+    system: &System,
     orders: &[Precedence],
     options: &Options,
-) -> (Found, HashSet<Precedence>) {
+) -> (OutcomeOf<System>, HashSet<Precedence>) {
     let (found, contested) =
-        run_bfs_observed(world, &Checks::none(), options, Contested::new(orders));
+        run_bfs_observed(system, &Checks::none(), options, Contested::new(orders));
     (found, contested.seen)
 }

@@ -2,18 +2,13 @@
 
 use crate::layer::Layer;
 use fencepost_search::{Goal, Liveness, LivenessOutcome, Options, Strength, run_liveness};
-use fencepost_spec::extended::{self, ExtendedWorld, WITH_LASSOS};
+use fencepost_spec::properties::WITH_LASSOS;
 use fencepost_spec::properties::fair::FAIR_CLASSES;
 use fencepost_spec::query::{QueryModel, QueryState};
-use fencepost_spec::world::{Action, State, World};
+use fencepost_spec::system::{Action, BaseAction, State, System};
 use stateright::Model;
 
-/// Looks for a fair run of the world that violates each liveness property, or the liveness clause of S1.
-#[inline]
-pub fn cycles(world: &World, options: &Options) -> LivenessOutcome<State, Action> {
-    lassos(world, options)
-}
-
+/// Looks for a fair run that violates each liveness property, or the liveness clause of S1.
 pub(crate) fn lassos<W: Layer>(
     world: &W,
     options: &Options,
@@ -34,16 +29,18 @@ pub(crate) fn lassos<W: Layer>(
 #[doc(hidden)]
 #[inline(never)]
 pub fn find_cycle(
-    query: &QueryModel<ExtendedWorld>,
+    query: &QueryModel<System>,
     may_rest: bool,
     options: &Options,
-) -> LivenessOutcome<QueryState<extended::State>, extended::Action> {
-    let mut liveness = fairness::<ExtendedWorld, _>();
+) -> LivenessOutcome<QueryState<State>, Action> {
+    let mut liveness = fairness::<System, _>();
     if !may_rest {
-        let is_fetch = |action: &extended::Action| {
+        let is_fetch = |action: &Action| {
             matches!(
                 action.base(),
-                Some(Action::TakeBound(_) | Action::TakeData(_) | Action::TakeAborted(_))
+                Some(
+                    BaseAction::TakeBound(_) | BaseAction::TakeData(_) | BaseAction::TakeAborted(_)
+                )
             )
         };
         liveness = liveness
@@ -52,8 +49,7 @@ pub fn find_cycle(
                 is_fetch(action)
             });
     }
-    let is_false =
-        |query: &QueryModel<ExtendedWorld>, state: &QueryState<_>| !query.holds_on_cycle(state);
+    let is_false = |query: &QueryModel<System>, state: &QueryState<_>| !query.holds_on_cycle(state);
     let liveness = liveness.property("condition", Goal::AlwaysEventually(Box::new(is_false)));
     run_liveness(query, &liveness, options)
 }

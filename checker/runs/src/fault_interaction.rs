@@ -3,9 +3,8 @@
 use fencepost_search::{
     Checks, Observer, Options, Simulation, TooManyProperties, run_bfs, run_bfs_observed,
 };
-use fencepost_spec::fault::AllBudgets;
 use fencepost_spec::scenario::pairs::Faults;
-use fencepost_spec::world::{Action, State};
+use fencepost_spec::system::{Actors, BaseAction, Budgets};
 use std::collections::HashSet;
 
 use crate::Path;
@@ -21,7 +20,7 @@ type WithInteraction<W> = (
 type PathOf<W> = Path<<W as Model>::State, <W as Model>::Action>;
 
 /// The interaction of two faults in one search.
-pub struct FaultInteraction<S = State, A = Action> {
+pub struct FaultInteraction<S = Actors, A = BaseAction> {
     /// The number of states in which all of the faults have been injected.
     pub struck: u64,
     /// The number of those states that are unreachable without all of the faults, ignoring remaining budgets.
@@ -33,7 +32,7 @@ pub struct FaultInteraction<S = State, A = Action> {
 /// The states of a run, ignoring budgets, partitioned by whether all of the faults have been injected.
 struct InteractionObserver {
     faults: Faults,
-    budgets: AllBudgets,
+    budgets: Budgets,
     injected: HashSet<u128>,
     others: HashSet<u128>,
 }
@@ -48,7 +47,7 @@ impl InteractionObserver {
         }
     }
 
-    fn all_injected(&self, left: AllBudgets) -> bool {
+    fn all_injected(&self, left: Budgets) -> bool {
         let spent = |fault| left.left(fault) < self.budgets.left(fault);
         self.faults.members().all(spent)
     }

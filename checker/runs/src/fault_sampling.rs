@@ -6,8 +6,8 @@
 use fencepost_search::{
     Hit, HitPlace, Options, Random, Simulation, TooManyProperties, Trace, run_simulation,
 };
-use fencepost_spec::fault::{AllBudgets, AnyFault, Fault};
 use fencepost_spec::scenario::pairs::Faults;
+use fencepost_spec::system::{Budgets, Fault};
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -60,16 +60,14 @@ impl FaultCoverage {
 
     fn draw(&self, random: &mut Random) -> Faults {
         // The run's rules determine the upgrade, so it is always included.
-        let (mut drawn, mut left): (Vec<_>, Vec<_>) = self
-            .faults
-            .members()
-            .partition(|it| *it == Fault::Upgrade.into());
+        let (mut drawn, mut left): (Vec<_>, Vec<_>) =
+            self.faults.members().partition(|it| *it == Fault::Upgrade);
         while drawn.len() < AT_ONCE
             && let Some(at) = random.below(left.len())
         {
             drawn.push(left.swap_remove(at));
         }
-        Faults::of_any(drawn)
+        Faults::from_iter(drawn)
     }
 
     fn score(&self, chosen: Faults) -> u64 {
@@ -106,7 +104,7 @@ struct Counterexample<W: Layer> {
 impl<W: Layer> Instrumented<W> {
     /// Whether the scenario enables more faults than one walk should have.
     pub fn has_many_faults(&self) -> bool {
-        self.world.budgets().iter().count() > AT_ONCE
+        self.world.budgets().faults().count() > AT_ONCE
     }
 
     /// Runs random walks with fault sampling. `known` returns the bitmask of properties that a fault set is known to violate.
@@ -124,7 +122,7 @@ impl<W: Layer> Instrumented<W> {
     ) -> Result<(OutcomeOf<W>, FaultCoverage), TooManyProperties> {
         let budgets = self.world.budgets();
         let mut coverage =
-            FaultCoverage::none(Faults::of_any(budgets.iter().map(|(fault, _)| fault)));
+            FaultCoverage::none(Faults::from_iter(budgets.faults().map(|(fault, _)| fault)));
         let mut kept: BTreeMap<u32, Counterexample<W>> = BTreeMap::new();
         let mut sum = Sum::new(options, self.empty_outcome(walks)?);
         for walk in 0..walks.walks {
@@ -182,7 +180,7 @@ impl<W: Layer> Instrumented<W> {
         let injected = budgets.spent(*left.lock().unwrap_or_else(PoisonError::into_inner));
         Ok((
             found,
-            Faults::of_any(injected.iter().map(|(fault, _)| fault)),
+            Faults::from_iter(injected.faults().map(|(fault, _)| fault)),
         ))
     }
 }
@@ -196,7 +194,7 @@ impl<W: Layer> Counterexample<W> {
             .minimised(&Instrumented::new(self.world.clone()), &checks);
         // Dependent steps, such as a restart and the subsequent recovery, can only be removed together.
         let budgets = self.world.budgets();
-        for (fault, _) in budgets.iter() {
+        for (fault, _) in budgets.faults() {
             if let Some(without) = self.without(fault) {
                 let world = Instrumented::new(without.world.clone());
                 let hit = without.hit.minimised(&world, &checks);
@@ -207,9 +205,9 @@ impl<W: Layer> Counterexample<W> {
     }
 
     /// The counterexample without this fault's steps, if it still violates the property.
-    fn without(&self, fault: AnyFault) -> Option<Self> {
+    fn without(&self, fault: Fault) -> Option<Self> {
         // The run's rules determine the upgrade, so it cannot be removed.
-        if fault == Fault::Upgrade.into() {
+        if fault == Fault::Upgrade {
             return None;
         }
         let budgets = self.world.budgets().with(fault, 0);
@@ -251,9 +249,9 @@ impl<W: Layer> Counterexample<W> {
 }
 
 /// Small budgets for these faults only.
-fn only(faults: Faults, budgets: AllBudgets) -> AllBudgets {
-    let chosen = budgets.iter().filter(|(fault, _)| faults.has(*fault));
-    chosen.fold(AllBudgets::default(), |chosen, (fault, n)| {
+fn only(faults: Faults, budgets: Budgets) -> Budgets {
+    let chosen = budgets.faults().filter(|(fault, _)| faults.has(*fault));
+    chosen.fold(Budgets::default(), |chosen, (fault, n)| {
         chosen.with(fault, n.min(FAULT_BUDGET))
     })
 }
@@ -262,14 +260,14 @@ fn only(faults: Faults, budgets: AllBudgets) -> AllBudgets {
 mod tests {
     use super::*;
     use fencepost_spec::scenario::{RuleSet, named};
-    use fencepost_spec::world::World;
+    use fencepost_spec::system::System;
 
     const WALKS: u64 = 60;
 
     /// The scenario with this name or inline definition.
-    fn watched(scenario: &str, rules: RuleSet) -> Instrumented {
+    fn watched(scenario: &str, rules: RuleSet) -> Instrumented<System> {
         let entry = named(scenario).expect("a scenario");
-        Instrumented::new(World::new(entry.scenario(rules), entry.rules(rules)))
+        Instrumented::new(System::of(entry, rules))
     }
 
     fn walks(walks: u64) -> Simulation {
@@ -285,7 +283,7 @@ mod tests {
         let crowd = watched("crowd", RuleSet::Tv2);
         let budgets = crowd.world.budgets();
         let mut coverage =
-            FaultCoverage::none(Faults::of_any(budgets.iter().map(|(fault, _)| fault)));
+            FaultCoverage::none(Faults::from_iter(budgets.faults().map(|(fault, _)| fault)));
         for walk in 0..WALKS {
             let mut random = Random::new(0, walk);
             let chosen = choose(&coverage, &mut random);
@@ -341,9 +339,9 @@ mod tests {
             let (Some(first), Some(last)) = states else {
                 panic!("a trace has a state");
             };
-            let faults = first.budgets.iter();
-            let needed = |(fault, n): (Fault, u8)| last.budgets.left(fault) < n;
-            assert!(faults.count() <= AT_ONCE && first.budgets.iter().all(needed));
+            let faults = first.world.budgets.faults();
+            let needed = |(fault, n): (Fault, u8)| last.world.budgets.left(fault) < n;
+            assert!(faults.count() <= AT_ONCE && first.world.budgets.faults().all(needed));
         }
     }
 }

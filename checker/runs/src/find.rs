@@ -2,10 +2,10 @@
 
 use fencepost_search::{Checks, Options, Reason, SearchModel, TooManyProperties, run_bfs};
 use fencepost_spec::query::{Observable, QueryModel};
-use fencepost_spec::world::{Action, State};
+use fencepost_spec::system::{Actors, BaseAction};
 
 /// The result of a search for a condition.
-pub struct QueryResult<S = State, A = Action> {
+pub struct QueryResult<S = Actors, A = BaseAction> {
     /// The shortest path to a state that satisfies the condition, if any.
     pub way: Option<Path<S, A>>,
     /// The number of states visited. A state counts once for each distinct observation history that reaches it.
@@ -15,26 +15,17 @@ pub struct QueryResult<S = State, A = Action> {
 }
 
 /// A path: its actions, and the states before, between and after them.
-pub struct Path<S = State, A = Action> {
+pub struct Path<S = Actors, A = BaseAction> {
     /// The steps.
     pub actions: Vec<A>,
     /// The states, one more than there are steps.
     pub states: Vec<S>,
 }
 
-/// Finds the shortest path to a state that satisfies the condition.
+/// Finds the shortest path to a state that satisfies the condition. It is compiled in the caller's crate.
 ///
 /// # Errors
 /// Never returns [`TooManyProperties`]: there is only one condition.
-#[inline]
-pub fn find(query: &QueryModel, options: &Options) -> Result<QueryResult, TooManyProperties> {
-    find_in(query, options)
-}
-
-/// [`find`] for any model. It is compiled in the caller's crate.
-///
-/// # Errors
-/// As [`find`].
 pub fn find_in<M: Observable + SearchModel + 'static>(
     query: &QueryModel<M>,
     options: &Options,

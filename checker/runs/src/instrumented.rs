@@ -5,24 +5,14 @@ use fencepost_search::{
     run_bfs_within, run_dfs, run_simulation,
 };
 use fencepost_spec::coverage::Cell;
-use fencepost_spec::precedence::Precedence;
+use fencepost_spec::system::Activity;
 use fencepost_spec::trace::vocabulary::VERBS;
-use fencepost_spec::world::{Activity, World};
 use stateright::Model;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::Found;
 use crate::layer::{Layer, OutcomeOf, property_checks};
-
-type StepInOrder<W> = fn(
-    &W,
-    &Precedence,
-    &<W as Model>::State,
-    &<W as Model>::Action,
-    &mut <W as Model>::State,
-) -> bool;
 
 /// The number of 64-bit words in a bitset of this size.
 const fn words(numbers: usize) -> usize {
@@ -30,11 +20,9 @@ const fn words(numbers: usize) -> usize {
 }
 
 /// A world that records coverage. Recording costs only a read of shared memory, unless the coverage is new.
-pub struct Instrumented<W: Layer = World> {
+pub struct Instrumented<W: Layer = crate::compat::DefaultModel> {
     /// The world.
     pub world: W,
-    /// A guard order that overrides Kafka's.
-    order: Option<(Precedence, StepInOrder<W>)>,
     tried: [AtomicU64; words(VERBS.len() + 1)],
     taken: [AtomicU64; words(VERBS.len() + 1)],
     known: Vec<AtomicU64>,
@@ -67,7 +55,6 @@ impl<W: Layer> Instrumented<W> {
     pub fn new(world: W) -> Self {
         Self {
             world,
-            order: None,
             tried: Default::default(),
             taken: Default::default(),
             known: (0..words(Cell::NUMBERS))
@@ -97,15 +84,12 @@ impl<W: Layer> Instrumented<W> {
         Activity(self.activity.load(Ordering::Relaxed))
     }
 
-    /// Takes a step like [`World::take_into`], and records it.
+    /// Takes a step in place, and records it.
     pub fn step(&self, state: &W::State, action: &W::Action, next: &mut W::State) -> bool {
         let verb = W::verb_number(action);
         set(&self.tried, verb);
-        let (world, mut cell) = (&self.world, None);
-        let taken = match &self.order {
-            None => world.step_into(state, action, next, &mut cell),
-            Some((order, step)) => step(world, order, state, action, next),
-        };
+        let mut cell = None;
+        let taken = self.world.step_into(state, action, next, &mut cell);
         if let Some(cell) = cell {
             self.note(cell);
         }
@@ -184,6 +168,7 @@ impl<W: Layer> Model for Instrumented<W> {
 ///
 /// # Errors
 /// Never returns [`TooManyProperties`]: the model is within the limit.
+#[inline]
 pub fn checks() -> Result<Checks<Instrumented>, TooManyProperties> {
     checks_of()
 }
@@ -285,21 +270,17 @@ impl<W: Layer> Instrumented<W> {
     }
 }
 
-impl Instrumented {
-    /// Wraps a world whose guards are evaluated in this order.
-    pub fn in_order(world: World, order: Precedence) -> Self {
-        Self {
-            order: Some((order, World::take_in_order)),
-            ..Self::new(world)
-        }
-    }
-
+impl<W: Layer> Instrumented<W> {
     /// Searches breadth first until a property outside the bitmask `known` is violated.
     ///
     /// # Errors
     /// Never returns [`TooManyProperties`]: the model is within the limit.
-    pub fn search_news(&self, known: u32, options: &Options) -> Result<Found, TooManyProperties> {
-        let checks = property_checks(|it: &Instrumented| &it.world, known)?;
+    pub fn search_news(
+        &self,
+        known: u32,
+        options: &Options,
+    ) -> Result<OutcomeOf<W>, TooManyProperties> {
+        let checks = property_checks(|it: &Self| &it.world, known)?;
         let checks = checks.stepping(|watched, from, action, to| watched.step(from, &action, to));
         let options = Options {
             stop_at_first: true,
@@ -318,7 +299,7 @@ mod tests {
     fn coverage_records_taken_actions_and_distinct_cells() {
         let entry = find("smoke").expect("a scenario of the catalogue");
         let rules = RuleSet::Tv2;
-        let watched = Instrumented::new(World::new(entry.scenario(rules), entry.rules(rules)));
+        let watched = Instrumented::new(fencepost_spec::system::System::of(entry, rules));
         let mut state = watched.init_states().remove(0);
         assert!(watched.seen().taken.is_empty());
         for _ in 0..10 {

@@ -1,11 +1,8 @@
-//! What the searches need of the protocol model. The released functions take its inner layer, `World`, so both implement this.
+//! What the searches need of a model. They are generic only because the released ones take a `World`: see `compat.rs`.
 
 use fencepost_search::{Checks, Fingerprint, Outcome, SearchModel, TooManyProperties};
-use fencepost_spec::extended::{self, ExtendedWorld};
-use fencepost_spec::fault::AllBudgets;
-use fencepost_spec::properties::{self, fair};
 use fencepost_spec::query::Observable;
-use fencepost_spec::world::{self, Activity, World};
+use fencepost_spec::system::{self, Activity, Budgets, State, System};
 use stateright::Model;
 use std::hash::Hash;
 
@@ -17,9 +14,9 @@ pub trait Layer:
 
     fn violated(&self, state: &Self::State) -> u32;
     fn violated_terminally(&self, state: &Self::State) -> u32;
-    fn budgets(&self) -> AllBudgets;
-    fn with_budgets(self, budgets: AllBudgets) -> Self;
-    fn faults_left(state: &Self::State) -> AllBudgets;
+    fn budgets(&self) -> Budgets;
+    fn with_budgets(self, budgets: Budgets) -> Self;
+    fn faults_left(state: &Self::State) -> Budgets;
     fn digest_without_budgets(state: &Self::State) -> Fingerprint;
     fn verb_number(action: &Self::Action) -> usize;
     fn fair_class(action: &Self::Action) -> Option<usize>;
@@ -47,8 +44,8 @@ pub(crate) fn property_checks<W: Layer, M: SearchModel<State = W::State, Action 
         }))
 }
 
-impl Layer for ExtendedWorld {
-    const PROPERTIES: &[&str] = extended::NAMES;
+impl Layer for System {
+    const PROPERTIES: &[&str] = system::NAMES;
 
     fn violated(&self, state: &Self::State) -> u32 {
         self.violated(state)
@@ -58,16 +55,16 @@ impl Layer for ExtendedWorld {
         self.violated_terminally(state)
     }
 
-    fn budgets(&self) -> AllBudgets {
-        self.budgets()
+    fn budgets(&self) -> Budgets {
+        self.scenario.budgets
     }
 
-    fn with_budgets(self, budgets: AllBudgets) -> Self {
+    fn with_budgets(self, budgets: Budgets) -> Self {
         self.with_budgets(budgets)
     }
 
-    fn faults_left(state: &Self::State) -> AllBudgets {
-        state.faults_left()
+    fn faults_left(state: &Self::State) -> Budgets {
+        state.world.budgets
     }
 
     fn digest_without_budgets(state: &Self::State) -> Fingerprint {
@@ -83,63 +80,14 @@ impl Layer for ExtendedWorld {
     }
 
     fn activity(action: &Self::Action, next: &Self::State) -> Activity {
-        Self::activity(action, next)
+        Activity::of(action, &next.world)
     }
 
     fn encode_all(states: &[&Self::State], bytes: &mut Vec<u8>) {
-        extended::State::encode_all(states, bytes);
+        State::encode_all(states, bytes);
     }
 
     fn decode_all(bytes: &[u8], slots: &mut Vec<Self::State>) -> Option<usize> {
-        extended::State::decode_all(bytes, slots)
-    }
-}
-
-impl Layer for World {
-    const PROPERTIES: &[&str] = properties::NAMES;
-
-    fn violated(&self, state: &Self::State) -> u32 {
-        properties::violated(self, state)
-    }
-
-    fn violated_terminally(&self, state: &Self::State) -> u32 {
-        properties::violated_terminally(self, state)
-    }
-
-    fn budgets(&self) -> AllBudgets {
-        self.scenario.budgets.into()
-    }
-
-    fn with_budgets(mut self, budgets: AllBudgets) -> Self {
-        self.scenario.budgets = budgets.base;
-        self
-    }
-
-    fn faults_left(state: &Self::State) -> AllBudgets {
-        state.budgets.into()
-    }
-
-    fn digest_without_budgets(state: &Self::State) -> Fingerprint {
-        state.digest_without_budgets()
-    }
-
-    fn verb_number(action: &Self::Action) -> usize {
-        action.verb_number()
-    }
-
-    fn fair_class(action: &Self::Action) -> Option<usize> {
-        fair::fair_class(action)
-    }
-
-    fn activity(action: &Self::Action, next: &Self::State) -> Activity {
-        Activity::of(action, next)
-    }
-
-    fn encode_all(states: &[&Self::State], bytes: &mut Vec<u8>) {
-        world::State::encode_all(states, bytes);
-    }
-
-    fn decode_all(bytes: &[u8], slots: &mut Vec<Self::State>) -> Option<usize> {
-        world::State::decode_all(bytes, slots)
+        State::decode_all(bytes, slots)
     }
 }

@@ -1,12 +1,11 @@
 //! Finds the smallest fault budgets under which properties are violated.
 
 use fencepost_search::{Checks, Options, Reason, TooManyProperties, run_bfs};
-use fencepost_spec::extended::{ExtendedWorld, Id, NAMES, State};
-use fencepost_spec::fault::AllBudgets;
+use fencepost_spec::system::{Budgets, Id, NAMES, State, System};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
-type MinimalFaults = (Vec<(Id, AllBudgets)>, Option<Reason>);
+type MinimalFaults = (Vec<(Id, Budgets)>, Option<Reason>);
 
 /// Each property of the bit mask `wanted`, with every minimal combination of injected faults that violates it, fewest faults first;
 /// and why the search stopped early, if it did.
@@ -15,32 +14,32 @@ type MinimalFaults = (Vec<(Id, AllBudgets)>, Option<Reason>);
 /// Never: the model has too few properties for [`TooManyProperties`].
 #[doc(hidden)]
 pub fn minimal_faults(
-    world: &ExtendedWorld,
+    world: &System,
     wanted: u32,
     options: &Options,
 ) -> Result<MinimalFaults, TooManyProperties> {
     let seen = Arc::new(Mutex::new(BTreeSet::new()));
-    let recording = |violated: fn(&ExtendedWorld, &State) -> u32| {
+    let recording = |violated: fn(&System, &State) -> u32| {
         let seen = Arc::clone(&seen);
-        move |world: &ExtendedWorld, state: &State| {
+        move |world: &System, state: &State| {
             for id in Id::in_mask(violated(world, state) & wanted) {
                 let mut seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
-                seen.insert((id, world.budgets().spent(state.faults_left())));
+                seen.insert((id, world.scenario.budgets.spent(state.world.budgets)));
             }
             0
         }
     };
     let checks = Checks::new(
         NAMES.iter().copied(),
-        recording(ExtendedWorld::violated),
-        recording(ExtendedWorld::violated_terminally),
+        recording(System::violated),
+        recording(System::violated_terminally),
     )?
     .packing(State::encode_all, State::decode_all)
     .stepping(|world, from, action, to| world.take_into(from, &action, to));
     let incomplete = run_bfs(world, &checks, options).incomplete;
     let seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
-    let is_minimal = |(id, faults): &(Id, AllBudgets)| {
-        let is_within = |other: &AllBudgets| other.iter().all(|(fault, n)| n <= faults.left(fault));
+    let is_minimal = |(id, faults): &(Id, Budgets)| {
+        let is_within = |other: &Budgets| other.faults().all(|(fault, n)| n <= faults.left(fault));
         let mut others = seen.iter().filter(|it| it.0 == *id && it.1 != *faults);
         !others.any(|it| is_within(&it.1))
     };

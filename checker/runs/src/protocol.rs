@@ -1,50 +1,69 @@
 //! The searches of the protocol model that the commands run. None is generic, so all are compiled here, with full optimization.
 
 use crate::layer::property_checks;
-use crate::{FaultCoverage, QueryResult, SAMPLE_SIZE, instrumented};
+use crate::{FaultCoverage, QueryResult, instrumented};
 use fencepost_search::{
     Checks, Estimate, LivenessOutcome, Options, Outcome, Simulation, Storage, StorageError,
     TooManyProperties, run_bfs,
 };
 use fencepost_spec::coverage::Cell;
-use fencepost_spec::extended::{Action, ExtendedWorld, State};
 use fencepost_spec::query::QueryModel;
 use fencepost_spec::scenario::pairs::Faults;
+use fencepost_spec::system::{Action, State, System};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+pub use crate::contested::contested;
+
+/// The states per level from which the size of a model is estimated.
+pub(crate) const SAMPLE_SIZE: usize = 1_500;
+
 pub type Found = Outcome<State, Action>;
-pub type Instrumented = instrumented::Instrumented<ExtendedWorld>;
+pub type Instrumented = instrumented::Instrumented<System>;
 pub type FaultInteraction = crate::FaultInteraction<State, Action>;
 
 /// Checks every property, breadth first and without recording coverage.
+pub fn search(model: &System, options: &Options) -> Result<Found, TooManyProperties> {
+    search_except(model, 0, options)
+}
+
+/// Checks every property outside the bit mask `ignored`, breadth first and without recording coverage.
 #[inline(never)]
-pub fn search(model: &ExtendedWorld, options: &Options) -> Result<Found, TooManyProperties> {
-    let checks = property_checks(|model: &ExtendedWorld| model, 0)?;
+pub fn search_except(
+    model: &System,
+    ignored: u32,
+    options: &Options,
+) -> Result<Found, TooManyProperties> {
+    let checks = property_checks(|model: &System| model, ignored)?;
     let checks = checks.stepping(|model, from, action, to| model.take_into(from, &action, to));
-    Ok(run_bfs(model, &checks, options))
+    Ok(search_with(model, &checks, options))
 }
 
 #[inline(never)]
-pub fn cycles(model: &ExtendedWorld, options: &Options) -> LivenessOutcome<State, Action> {
+pub fn search_with(model: &System, checks: &Checks<System>, options: &Options) -> Found {
+    run_bfs(model, checks, options)
+}
+
+#[inline(never)]
+pub fn cycles(model: &System, options: &Options) -> LivenessOutcome<State, Action> {
     crate::cycles::lassos(model, options)
 }
 
 #[inline(never)]
-pub fn cells(model: &ExtendedWorld, options: &Options) -> (Found, BTreeMap<Cell, u64>) {
+pub fn cells(model: &System, options: &Options) -> (Found, BTreeMap<Cell, u64>) {
     crate::cells::count(model, options)
 }
 
 #[inline(never)]
 pub fn find(
-    query: &QueryModel<ExtendedWorld>,
+    query: &QueryModel<System>,
     options: &Options,
 ) -> Result<QueryResult<State, Action>, TooManyProperties> {
     crate::find_in(query, options)
 }
 
 #[inline(never)]
-pub fn estimate_within(model: &ExtendedWorld, limit: Duration) -> (Estimate, bool) {
+pub fn estimate_within(model: &System, limit: Duration) -> (Estimate, bool) {
     fencepost_search::estimate_within(model, SAMPLE_SIZE, limit)
 }
 

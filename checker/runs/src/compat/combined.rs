@@ -1,6 +1,6 @@
 //! The world with all safety properties combined into one, so that stateright evaluates each state once, as this engine does.
 
-use crate::property_checks;
+use crate::layer::property_checks;
 use fencepost_search::{
     BenchReport, BenchRow, Checks, Effort, TooManyProperties, bench_bfs, bench_spawn_bfs,
 };
