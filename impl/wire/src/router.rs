@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::time::{Duration, Instant};
 
+use kafka_protocol::messages::MetadataRequest;
+
 use crate::{
     Connection, CoordinatorKey, Endpoint, ErrorCode, TopicPartition, VersionRange, WireError,
 };
@@ -113,6 +115,18 @@ impl Router {
     /// The bootstrap broker.
     pub fn any(&mut self) -> Result<&mut Connection, WireError> {
         self.at(self.bootstrap.address())
+    }
+
+    /// The broker that Metadata names as the controller, or the bootstrap broker if it names none.
+    #[doc(hidden)]
+    pub fn controller(&mut self) -> Result<&mut Connection, WireError> {
+        let request = MetadataRequest::default().with_topics(Some(Vec::new()));
+        let response = self.any()?.call_within(4..=12, &request)?;
+        let mut brokers = response.brokers.iter();
+        let controller = brokers.find(|it| it.node_id == response.controller_id);
+        let address =
+            controller.and_then(|it| Some((it.host.to_string(), it.port.try_into().ok()?)));
+        self.at(address.unwrap_or_else(|| self.bootstrap.address()))
     }
 
     /// Sleeps briefly. Returns false after the deadline.

@@ -1,10 +1,29 @@
 //! Sequences of a producer at one partition.
 
+use fencepost_spec::types::{Identity, ProducerEpoch};
+
 use super::*;
 use crate::suite::context::{Abort, Commit};
 use crate::suite::steps::{compare, coordinator, partition, setup};
 
 const KIP_98: &str = "KIP-98: idempotent producer";
+const KIP_360: &str = "KIP-360: an idempotent producer bumps its own epoch";
+const IDEMPOTENT: &[Need] = &[INIT_4, PRODUCE_11];
+
+/// Sends an idempotent producer's batches, each with an epoch and a sequence number, and compares the log.
+fn write(s: &mut TestContext, producer: Identity, batches: &[(i16, i32)]) -> Outcome {
+    for &(epoch, sequence) in batches {
+        let who = Identity::new(producer.producer_id, ProducerEpoch(epoch));
+        partition::produce_plain(s, 11, who, sequence)?;
+    }
+    compare::log(s)
+}
+
+/// Starts an idempotent producer, and [writes](write) its batches.
+fn idempotent(s: &mut TestContext, batches: &[(i16, i32)]) -> Outcome {
+    let producer = coordinator::init_idempotent(s)?;
+    write(s, producer, batches)
+}
 
 pub(super) const CASES: &[Case] = &[
     core(
@@ -208,6 +227,76 @@ pub(super) const CASES: &[Case] = &[
             partition::produce(s, 12, s.me(), 0)?;
             compare::transaction(s)?;
             compare::log(s)
+        },
+    )
+    .should()
+    .at(Level::Full),
+    core(
+        "seq/16",
+        "idempotent-bump-starts-at-zero",
+        IDEMPOTENT,
+        KIP_360,
+        "At a new epoch, sequence numbers restart at 0, and only that epoch's batches count as duplicates.",
+        |s| idempotent(s, &[(0, 0), (0, 1), (1, 0), (1, 0), (1, 1), (3, 0)]),
+    ),
+    core(
+        "seq/17",
+        "idempotent-bump-rejects-other-sequences",
+        IDEMPOTENT,
+        KIP_360,
+        "A new epoch that does not start at sequence 0 is rejected, and the old epoch stays valid.",
+        |s| idempotent(s, &[(0, 0), (1, 1), (0, 1), (1, 0), (1, 2)]),
+    ),
+    core(
+        "seq/18",
+        "idempotent-bump-fences-the-old-epoch",
+        IDEMPOTENT,
+        KIP_360,
+        "After a batch at a new epoch, the old epoch's new and retried batches return INVALID_PRODUCER_EPOCH.",
+        |s| idempotent(s, &[(0, 0), (1, 0), (0, 1), (0, 0), (1, 1)]),
+    ),
+    core(
+        "seq/19",
+        "idempotent-five-batches-are-remembered",
+        IDEMPOTENT,
+        KIP_98,
+        "An idempotent producer's last five batches are recognised; the one before them is out of order.",
+        |s| idempotent(s, &[0, 1, 2, 3, 4, 5, 1, 0, 6].map(|sequence| (0, sequence))),
+    ),
+    core(
+        "seq/20",
+        "idempotent-state-is-per-producer-and-partition",
+        IDEMPOTENT,
+        KIP_360,
+        "An epoch and its sequence numbers affect neither another producer nor another partition.",
+        |s| {
+            let first = coordinator::init_idempotent(s)?;
+            write(s, first, &[(0, 0), (1, 0)])?;
+            idempotent(s, &[(0, 0), (0, 1)])?;
+            s.topics.select(1);
+            write(s, first, &[(0, 0), (0, 1), (1, 0)])
+        },
+    ),
+    core(
+        "seq/21",
+        "idempotent-highest-epoch",
+        IDEMPOTENT,
+        KIP_360,
+        "An idempotent producer may use epoch 32767, which fences epoch 32766.",
+        |s| {
+            let (max, below) = (i16::MAX, i16::MAX - 1);
+            idempotent(s, &[(0, 0), (below, 0), (max, 0), (max, 0), (below, 1), (max, 1)])
+        },
+    ),
+    core(
+        "seq/22",
+        "idempotent-sequence-wraps",
+        IDEMPOTENT,
+        OBSERVED,
+        "An idempotent producer that the partition does not know may begin anywhere, and 0 follows the highest sequence number.",
+        |s| {
+            let max = i32::MAX;
+            idempotent(s, &[max - 1, max, 1, 0, max, 1].map(|sequence| (0, sequence)))
         },
     )
     .should()

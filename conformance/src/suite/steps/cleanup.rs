@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use fencepost_wire::{CoordinatorKey, ErrorCode, InitProducerId};
 
 use super::setup::DESCRIBE_TRANSACTIONS;
+use super::setup::administer;
 use super::{broker, consumer};
 use crate::suite::context::{RETRY_DELAY, SendMode, Stop, TRANSIENT, TestContext};
 
@@ -112,8 +113,8 @@ fn delete_empty_group(s: &mut TestContext, group: &str) -> Result<(), Stop> {
 fn delete_topics(s: &mut TestContext) -> Result<(), Stop> {
     s.features
         .require(DELETE_TOPICS, "DeleteTopics", DELETE_TOPICS_VERSION)?;
-    for topic in s.topics.all() {
-        match s.router.any()?.delete_topic(topic)? {
+    for topic in Vec::from_iter(s.topics.all().map(ToOwned::to_owned)) {
+        match administer(s, |broker| broker.delete_topic(&topic))? {
             ErrorCode::NONE | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => {}
             error => return Err(Stop::Unclear(error.to_string())),
         }

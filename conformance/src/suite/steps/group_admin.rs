@@ -2,6 +2,7 @@
 
 use super::consumer;
 use super::consumer::Consumer;
+use super::setup::administer;
 use crate::suite::context::{Outcome, RETRY_DELAY, TRANSIENT, TestContext};
 use fencepost_wire::{CoordinatorKey, GroupMember, TopicPartition, TopicSpec};
 
@@ -121,7 +122,7 @@ pub(crate) fn create_topic(s: &mut TestContext, name: &str, partitions: usize) -
         replicas: vec![first; partitions],
         ..TopicSpec::one_partition(&name)
     };
-    let error = s.router.any()?.create_topic(&spec)?;
+    let error = administer(s, |broker| broker.create_topic(&spec))?;
     s.topics.add(name, !s.group.has_consumers());
     s.expect("CreateTopics", &error.to_string(), &["NONE"], KIP)
 }
@@ -129,13 +130,13 @@ pub(crate) fn create_topic(s: &mut TestContext, name: &str, partitions: usize) -
 /// Gives it more partitions.
 pub(crate) fn add_partitions(s: &mut TestContext, name: &str, partitions: i32) -> Outcome {
     let name = format!("{}{name}", s.topics.name());
-    let error = s.router.any()?.grow_topic(&name, partitions)?;
+    let error = administer(s, |broker| broker.grow_topic(&name, partitions))?;
     s.expect("CreatePartitions", &error.to_string(), &["NONE"], KIP)
 }
 
 /// Deletes it.
 pub(crate) fn delete_topic(s: &mut TestContext, name: &str) -> Outcome {
     let name = format!("{}{name}", s.topics.name());
-    let error = s.router.any()?.delete_topic(&name)?;
+    let error = administer(s, |broker| broker.delete_topic(&name))?;
     s.expect("DeleteTopics", &error.to_string(), &["NONE"], KIP)
 }

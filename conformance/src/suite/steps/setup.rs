@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 use fencepost_spec::types::TransactionResult;
 use fencepost_wire::{
-    CoordinatorKey, ErrorCode, InitProducerId, IsolationLevel, Router, TopicPartition, TopicSpec,
-    timed_out,
+    Connection, CoordinatorKey, ErrorCode, InitProducerId, IsolationLevel, Router, TopicPartition,
+    TopicSpec, WireError, timed_out,
 };
 use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use kafka_protocol::messages::{CreateTopicsRequest, TopicName};
@@ -17,6 +17,7 @@ use crate::suite::managed_broker::Configuration;
 /// API key.
 pub(super) const DESCRIBE_TRANSACTIONS: i16 = 65;
 const CREATE_TOPICS: i16 = 19;
+const NOT_CONTROLLER: ErrorCode = ErrorCode(41);
 /// A century, because some records have timestamp 0. Not every broker reads -1 as unlimited.
 const RETENTION: (&str, &str) = ("retention.ms", "3153600000000");
 /// The last epoch that a producer receives.
@@ -55,7 +56,7 @@ pub(crate) fn create_named_topic(s: &mut TestContext, name: &str) -> Outcome {
         s.router.any()?.ask_for_topic(name)?;
         ErrorCode::NONE
     } else {
-        create_on_any_broker(s, name)?
+        create_with_defaults(s, name)?
     };
     if error != ErrorCode::NONE {
         return Err(Stop::Unclear(format!("CreateTopics: {error}")));
@@ -77,8 +78,20 @@ pub(crate) fn create_named_topic(s: &mut TestContext, name: &str) -> Outcome {
     Ok(())
 }
 
+/// Sends a request that only the controller handles. Kafka's brokers forward it, but those of kfake return NOT_CONTROLLER.
+pub(super) fn administer(
+    s: &mut TestContext,
+    send: impl Fn(&mut Connection) -> Result<ErrorCode, WireError>,
+) -> Result<ErrorCode, Stop> {
+    // Kafka names a random broker as the controller, which may be one that a case has paused.
+    match send(s.router.any()?)? {
+        NOT_CONTROLLER => Ok(send(s.router.controller()?)?),
+        error => Ok(error),
+    }
+}
+
 /// Prefers the default replication factor and long retention, but a broker's policy may reject either.
-fn create_on_any_broker(s: &mut TestContext, name: &str) -> Result<ErrorCode, Stop> {
+fn create_with_defaults(s: &mut TestContext, name: &str) -> Result<ErrorCode, Stop> {
     let retention = CreatableTopicConfig::default()
         .with_name(RETENTION.0.into())
         .with_value(Some(RETENTION.1.into()));
@@ -91,11 +104,15 @@ fn create_on_any_broker(s: &mut TestContext, name: &str) -> Result<ErrorCode, St
                 .with_replication_factor(replication_factor)
                 .with_configs(configs.clone());
             let request = CreateTopicsRequest::default().with_topics(vec![topic]);
-            let results = s.router.any()?.call_within(2..=5, &request)?.topics;
-            match results.iter().find(|result| result.error_code != 0) {
-                Some(result) => first_error = first_error.or(Some(ErrorCode(result.error_code))),
-                None => return Ok(ErrorCode::NONE),
+            let error = administer(s, |broker| {
+                let results = broker.call_within(2..=5, &request)?.topics;
+                let mut codes = results.iter().map(|result| result.error_code);
+                Ok(ErrorCode(codes.find(|code| *code != 0).unwrap_or(0)))
+            })?;
+            if error == ErrorCode::NONE {
+                return Ok(error);
             }
+            first_error.get_or_insert(error);
         }
     }
     Ok(first_error.unwrap_or(ErrorCode::NONE))

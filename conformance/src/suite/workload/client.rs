@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
@@ -21,6 +22,8 @@ use crate::suite::steps::setup;
 const BUSY: [i16; 4] = [7, 19, 20, 51];
 /// UNKNOWN_TOPIC_ID and INCONSISTENT_TOPIC_ID, after which clients refresh their metadata.
 const STALE_TOPIC_ID: [i16; 2] = [100, 103];
+/// UNKNOWN_PRODUCER_ID and TRANSACTION_ABORTABLE, from which a producer recovers by an epoch bump or an abort.
+const RECOVERABLE: [i16; 2] = [59, 120];
 pub(super) const BACKOFF: Duration = Duration::from_millis(20);
 
 /// The resources and limits of one run.
@@ -35,6 +38,8 @@ pub(super) struct Run {
     /// How long a consumer may stay blocked after the last request.
     pub hang_limit: Duration,
     pub history: History,
+    /// The first response to a valid request that a real client would not have survived.
+    pub fatal_error: OnceLock<String>,
     numbers: AtomicU64,
 }
 
@@ -63,6 +68,7 @@ impl Run {
             retry_limit: s.outcome_limit,
             hang_limit: s.hang_limit(),
             history: History::default(),
+            fatal_error: OnceLock::new(),
             numbers: AtomicU64::new(sentinel(2, 0)),
         })
     }
@@ -91,7 +97,7 @@ impl Run {
     }
 }
 
-pub(super) fn is_retriable(error: ErrorCode) -> bool {
+fn is_retriable(error: ErrorCode) -> bool {
     TRANSIENT.contains(&error.0)
         || RETRIABLE.contains(&error.0)
         || STALE_TOPIC_ID.contains(&error.0)
@@ -109,6 +115,8 @@ pub(super) struct Client<'a> {
     pub number: u32,
     /// The number of its current transaction or, without transactions, of its requests in flight.
     pub txn: u64,
+    /// From this time on the broker may reject its requests, as after a transaction's timeout.
+    pub valid_until: Option<Instant>,
     pub random: Random,
     pub router: Router,
     /// The broker ID of each partition's leader, once it has been looked up.
@@ -123,6 +131,7 @@ impl<'a> Client<'a> {
             run,
             number,
             txn: 0,
+            valid_until: None,
             random: Random::new(Random::new(run.seed).number() ^ u64::from(number)),
             router: s.router.fork(s.router.timeout()),
             leaders: BTreeMap::new(),
@@ -133,6 +142,17 @@ impl<'a> Client<'a> {
     pub(super) fn record(&self, subject: Subject, fact: Fact, text: String) {
         let source = (self.number, self.txn);
         self.run.history.record(source, subject, fact, text);
+    }
+
+    /// Ends an operation with an error that is not retriable. If the error is fatal and the request valid, the run fails.
+    pub(super) fn rejected(&self, request: &str, error: ErrorCode) -> Stop {
+        let is_valid = self.valid_until.is_none_or(|end| Instant::now() < end);
+        if is_valid && !RECOVERABLE.contains(&error.0) {
+            let text =
+                format!("a valid {request} fails with {error}, which a client does not retry");
+            self.run.fatal_error.get_or_init(|| text);
+        }
+        Stop::Wrong(format!("{request}: {error}"))
     }
 
     /// Divides the partitions into one list per leader.
@@ -190,7 +210,7 @@ impl<'a> Client<'a> {
             let error = match send(self).map_err(Stop::from) {
                 Ok(ErrorCode::NONE) => return Ok(()),
                 Ok(error) if is_retriable(error) => error,
-                Ok(error) => return Err(Stop::Wrong(format!("{api}: {error}"))),
+                Ok(error) => return Err(self.rejected(api, error)),
                 Err(Stop::ResponseFailure(failure))
                     if failure.is_malformed() && disconnects < 5 =>
                 {

@@ -63,6 +63,9 @@ fn execute(s: &mut TestContext, seed: u64) -> Outcome {
     if let Some((_, reason, _)) = findings.first() {
         return Err(Stop::Wrong(reason.clone()));
     }
+    if let Some(error) = run.fatal_error.get() {
+        return Err(Stop::Wrong(error.clone()));
+    }
     outcome?;
     wrong_offset.map_or(Ok(()), |reason| Err(Stop::Wrong(reason)))
 }

@@ -12,13 +12,14 @@ use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProdu
 use kafka_protocol::messages::{self, ProduceRequest, TransactionalId};
 
 use super::batches::Batch;
-use super::client::{Client, first_error, is_retriable};
+use super::client::{Client, first_error};
 use super::history::{ABANDONS, Fact, PARTITIONS, Subject, sentinel};
 use super::offsets;
 use crate::suite::context::{Outcome, Stop, TestContext};
 use crate::suite::steps::coordinator::DEFAULT_TIMEOUT_MS;
 
-/// Each producer takes these in turn. `None` is a crash, after which the successor's InitProducerId aborts.
+/// Each producer takes these in turn. `None` is a crash, after which the successor's InitProducerId aborts. An idempotent
+/// producer bumps its epoch in place of an abort.
 const ENDINGS: [Option<TransactionResult>; 8] = {
     let (commit, abort) = (Some(Commit), Some(Abort));
     [commit, abort, commit, None, commit, abort, commit, abort]
@@ -29,6 +30,14 @@ const ABANDONED_TIMEOUT_MS: i32 = 3000;
 /// Clients have up to five requests in flight, and a broker must recognize a retry of each.
 const MAX_IN_FLIGHT: u64 = 5;
 const MAX_RECORDS: u64 = 16;
+/// The size of the batches that cross an idempotent producer's boundaries.
+const BOUNDARY_RECORDS: u64 = 3;
+/// UNKNOWN_SERVER_ERROR, CORRUPT_MESSAGE, UNSUPPORTED_FOR_MESSAGE_FORMAT, UNSUPPORTED_COMPRESSION_TYPE and INVALID_RECORD: what
+/// brokers return for a codec that they lack.
+const LACKS_CODEC: [i16; 5] = [-1, 2, 43, 76, 87];
+
+/// An offset that no log reaches.
+const BEYOND_LOG: i64 = i64::MAX / 2;
 
 /// The batches of one Produce request, by partition.
 type Request = BTreeMap<usize, Batch>;
@@ -41,6 +50,8 @@ pub(super) struct Producer<'a> {
     /// The partitions for which it commits offsets.
     inputs: Vec<usize>,
     identity: wire::Producer,
+    /// The transaction timeout of `identity`.
+    timeout: Duration,
     sequences: [i32; PARTITIONS],
 }
 
@@ -52,6 +63,7 @@ impl<'a> Producer<'a> {
             is_tv2: false,
             inputs: Vec::new(),
             identity: wire::Producer::NONE,
+            timeout: Duration::ZERO,
             sequences: [0; PARTITIONS],
         }
     }
@@ -70,6 +82,15 @@ impl<'a> Producer<'a> {
 
     /// Runs a transaction for each ending: fewer if the broker is slow, and more until one commits. Otherwise it is inconclusive.
     pub(super) fn produce(&mut self) -> Outcome {
+        if self.id.is_none() {
+            for boundary in [Self::cross_epochs, Self::cross_last_sequence] {
+                self.init(DEFAULT_TIMEOUT_MS)?;
+                match boundary(self) {
+                    Ok(()) | Err(Stop::Wrong(_)) => {}
+                    Err(stop) => return Err(stop),
+                }
+            }
+        }
         self.init(DEFAULT_TIMEOUT_MS)?;
         let deadline = Instant::now() + self.client.run.retry_limit / 3;
         let first = self.client.random.below(ENDINGS.len() as u64) as usize;
@@ -78,7 +99,7 @@ impl<'a> Producer<'a> {
             let ending = ENDINGS[(first + count) % ENDINGS.len()];
             match self.transact(ending) {
                 Ok(()) => has_committed |= ending == Some(Commit),
-                // A broker may reject any request. The application then starts a new producer.
+                // A new producer continues, so that the guarantees are judged even after a fatal error.
                 Err(Stop::Wrong(error)) => {
                     rejection = error;
                     self.init(DEFAULT_TIMEOUT_MS)?;
@@ -91,6 +112,55 @@ impl<'a> Producer<'a> {
             }
         }
         has_committed.then_some(()).ok_or(Stop::Unclear(rejection))
+    }
+
+    /// Sends batches with the same sequence numbers at the lowest and the highest epochs, which an idempotent producer bumps
+    /// on its own (KIP-360). A broker that ignores the epoch drops them as duplicates.
+    fn cross_epochs(&mut self) -> Outcome {
+        for epoch in [self.identity.epoch, 1, 2, i16::MAX - 1, i16::MAX] {
+            self.start_epoch(epoch.max(self.identity.epoch));
+            self.write_to_all()?;
+        }
+        Ok(())
+    }
+
+    /// Sends batches that end just before, end at, and span the highest sequence number, after which numbers start again at 0.
+    fn cross_last_sequence(&mut self) -> Outcome {
+        let size = BOUNDARY_RECORDS as i32;
+        self.sequences = std::array::from_fn(|at| i32::MAX - size - at as i32 % size);
+        // Kafka accepts any first sequence number, because it may have evicted the producer. Other brokers require 0.
+        self.client.valid_until = Some(Instant::now());
+        if self.write_to_all().is_err() {
+            return Ok(());
+        }
+        self.client.valid_until = None;
+        self.write_to_all()?;
+        self.write_to_all()
+    }
+
+    /// Sends every partition a small batch, and retries it.
+    fn write_to_all(&mut self) -> Outcome {
+        let run = self.client.run;
+        self.client.txn = run.numbers(1).start;
+        let batch = |it| {
+            (
+                it,
+                self.batch(it, run.numbers(BOUNDARY_RECORDS), Compression::None),
+            )
+        };
+        let request = Request::from_iter((0..PARTITIONS).map(batch));
+        let written = self
+            .send(request.clone(), "Produce")
+            .and_then(|()| self.send(request, "Produce again"));
+        self.ended(Kind::Ok, "");
+        written
+    }
+
+    /// Sequence numbers start at 0 in each epoch.
+    fn start_epoch(&mut self, epoch: i16) {
+        if epoch != self.identity.epoch {
+            (self.identity.epoch, self.sequences) = (epoch, [0; PARTITIONS]);
+        }
     }
 
     /// Leaves a transaction to time out. Returns whether all of its writes were acknowledged.
@@ -110,6 +180,7 @@ impl<'a> Producer<'a> {
 
     /// Tries to commit the abandoned transaction. If the broker acknowledges that, it owes the records.
     pub(super) fn commit_late(&mut self) {
+        self.client.valid_until = Some(Instant::now());
         if self.end_txn(self.identity, Commit).is_ok() {
             self.ended(Kind::Ok, "EndTxn Commit -> NONE");
         }
@@ -132,7 +203,13 @@ impl<'a> Producer<'a> {
         let written = self.write();
         if self.id.is_none() {
             self.ended(Kind::Ok, "");
-            return written;
+            written?;
+            match ending {
+                Some(Commit) => {}
+                Some(Abort) => self.start_epoch(self.identity.epoch.saturating_add(1)),
+                None => self.init(DEFAULT_TIMEOUT_MS)?,
+            }
+            return Ok(());
         }
         let (Ok(()), Some(result)) = (&written, ending) else {
             self.ended(Kind::Fail, "restarts, which aborts its transaction");
@@ -156,6 +233,7 @@ impl<'a> Producer<'a> {
     /// Begins a transaction, and writes its records and offsets.
     fn write(&mut self) -> Outcome {
         self.client.txn = self.client.run.numbers(1).start;
+        self.client.valid_until = self.id.as_ref().map(|_| Instant::now() + self.timeout);
         let (mut added, mut in_flight) = (BTreeSet::new(), Vec::new());
         for _ in 0..=self.client.random.below(MAX_IN_FLIGHT) {
             let request = self.request();
@@ -196,7 +274,8 @@ impl<'a> Producer<'a> {
 
     fn batch(&mut self, partition: usize, values: Range<u64>, codec: Compression) -> Batch {
         let sequence = self.sequences[partition];
-        self.sequences[partition] += (values.end - values.start) as i32;
+        let count = (values.end - values.start) as i32;
+        self.sequences[partition] = sequence.wrapping_add(count) & i32::MAX;
         Batch {
             producer: self.identity,
             sequence,
@@ -217,29 +296,34 @@ impl<'a> Producer<'a> {
                     let response = responses.as_ref().ok().and_then(|it| it.get(&partition));
                     let (error, base) = response
                         .copied()
-                        .unwrap_or((ErrorCode::NETWORK_EXCEPTION, 0));
+                        .unwrap_or((ErrorCode::NETWORK_EXCEPTION, None));
                     let mut batch = pending[&partition].clone();
                     let is_acknowledged =
                         [ErrorCode::NONE, ErrorCode::DUPLICATE_SEQUENCE_NUMBER].contains(&error);
                     let subject = Subject::Records(partition);
                     let part = format!("{api} {subject} ({nth} of {})", partitions.len());
-                    for (value, offset) in batch.values.clone().zip(base..) {
-                        let text = format!("{part}, record {value} {batch} -> {error} at {offset}");
+                    for (value, nth) in batch.values.clone().zip(0..) {
+                        let place =
+                            base.map_or("no offset".to_owned(), |it| format!("{}", it + nth));
+                        let text = format!("{part}, record {value} {batch} -> {error} at {place}");
+                        // A record without an offset must not seem to have taken another's place.
+                        let offset = base.map_or(BEYOND_LOG + value as i64, |it| it + nth);
                         let offset = is_acknowledged.then_some(offset);
                         client.record(subject, Fact::Sent { value, offset }, text);
                     }
-                    let may_lack_codec = !is_retriable(error) || responses.is_err();
+                    let may_lack_codec = LACKS_CODEC.contains(&error.0) || responses.is_err();
                     if is_acknowledged {
                         pending.remove(&partition);
                         continue;
                     } else if error == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
                         && id.is_none()
                         && outcome.is_ok()
+                        && batch.producer.epoch < i16::MAX
                     {
                         // The broker denies having the batch, so Kafka's producer sends it again under a new epoch (KIP-360).
-                        batch.producer.epoch = batch.producer.epoch.saturating_add(1);
+                        batch.producer.epoch += 1;
                         batch.sequence = 0;
-                        outcome = Err(Stop::Wrong(format!("{api}: {error}")));
+                        outcome = Err(client.rejected(api, error));
                         errors.push(ErrorCode::NETWORK_EXCEPTION.0);
                     } else if batch.codec != Compression::None && may_lack_codec {
                         batch.codec = Compression::None;
@@ -257,7 +341,8 @@ impl<'a> Producer<'a> {
     }
 
     fn init(&mut self, timeout_ms: i32) -> Outcome {
-        self.sequences = [0; PARTITIONS];
+        (self.sequences, self.client.valid_until) = ([0; PARTITIONS], None);
+        self.timeout = Duration::from_millis(timeout_ms.unsigned_abs().into());
         let mut request = InitProducerId::plain("");
         (request.transactional_id, request.timeout_ms) = (self.id.as_deref(), timeout_ms);
         self.client.retry("InitProducerId", |client| {
@@ -306,14 +391,14 @@ impl<'a> Producer<'a> {
     }
 }
 
-/// Sends one leader its batches. Returns each partition's error and base offset.
+/// Sends one leader its batches. Returns each partition's error, and its base offset if it has one.
 fn produce(
     client: &mut Client<'_>,
     id: Option<&str>,
     is_tv2: bool,
     partitions: &[usize],
     batches: &Request,
-) -> Result<BTreeMap<usize, (ErrorCode, i64)>, WireError> {
+) -> Result<BTreeMap<usize, (ErrorCode, Option<i64>)>, WireError> {
     let run = client.run;
     let mut request = ProduceRequest::default().with_acks(-1);
     request.timeout_ms = 10_000;
@@ -333,7 +418,7 @@ fn produce(
     for topic in leader.call_within(3..=newest, &request)?.responses {
         for it in topic.partition_responses {
             if let Some(index) = run.index(&topic.name, it.index) {
-                let base = it.base_offset.clamp(0, i64::MAX / 2);
+                let base = Some(it.base_offset).filter(|it| (0..BEYOND_LOG).contains(it));
                 results.insert(index, (ErrorCode(it.error_code), base));
             }
         }
