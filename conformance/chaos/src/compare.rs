@@ -80,15 +80,24 @@ fn identify(output: &[Output], comparison: &Comparison) -> Result<Vec<String>> {
     })
 }
 
-/// Splits the text of a whole record into its topic and key, and its value.
-pub(crate) fn key_and_value(record: &str) -> (&str, &str) {
-    // Between its first and last character, a value has only escaped quotation marks.
-    let start = record
-        .strip_suffix('"')
-        .and_then(|it| it.rfind(", value \""));
-    start.map_or((record, ""), |it| {
-        (&record[..it], &record[it + ", value ".len()..])
-    })
+/// Splits the text of a compared record into its topic and key, if that is compared, and its value. `None` without a value.
+pub(crate) fn key_and_value<'a>(
+    record: &'a str,
+    comparison: &Comparison,
+) -> Option<(&'a str, &'a str)> {
+    match comparison {
+        Comparison::Key => None,
+        Comparison::Value => record.split_once(": value "),
+        Comparison::Command(_) => record.split_once(": "),
+        Comparison::Record | Comparison::Latest | Comparison::Distinct => {
+            let start = match record.strip_suffix('"') {
+                // Between its first and last character, a value has only escaped quotation marks.
+                Some(unclosed) => unclosed.rfind(", value \"")?,
+                None => record.strip_suffix(", value null")?.len(),
+            };
+            Some((&record[..start], &record[start + ", value ".len()..]))
+        }
+    }
 }
 
 /// The topics whose records differ, but not in the part that the user has selected for comparison.

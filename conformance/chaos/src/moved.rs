@@ -7,6 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 use itertools::Itertools;
 
 use crate::compare::{Difference, Output, key_and_value};
+use crate::experiment::Comparison;
 use crate::input::Input;
 
 #[derive(Debug)]
@@ -56,7 +57,10 @@ impl Moved {
             return None;
         }
         // If every result shows its input, the dead letters must have those of the missing results.
-        let sources = |record: &String| inputs_in(key_and_value(record).1.as_bytes());
+        let sources = |record: &String| {
+            let (_, value) = key_and_value(record, &Comparison::Record).unwrap_or_default();
+            inputs_in(value.as_bytes())
+        };
         let are_others = expected.iter().all(|it| !sources(it).is_empty())
             && lost.iter().any(|it| sources(it).is_disjoint(&moved));
         let from = format!("{:?} (-{missing})", counts.keys().sorted().format(", "));

@@ -11,7 +11,6 @@ use crate::context::{Context, MARGIN, Tracking};
 use crate::diagnosis::diagnose;
 use crate::discovery::discover;
 use crate::error::{Error, Result};
-use crate::experiment::Comparison;
 use crate::input::Order;
 use crate::judge::rests_on_timeout;
 use crate::outcome::Outcome;
@@ -115,9 +114,7 @@ fn run_and_check(baseline: &Baseline<'_>, disturbance: Disturbance<'_>) -> Resul
         return Ok(run);
     }
     diagnose(&mut run, &failed, usual, context.experiment);
-    if context.experiment.comparison == Comparison::Latest {
-        run.violations = Violation::paired_by_key(run.violations);
-    }
+    run.violations = Violation::with_wrong_values(run.violations, &context.experiment.comparison);
     let pinned;
     if let Disturbance::Fault(fault) = disturbance
         && fault.target().is_none()

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use crate::compare::{Difference, key_and_value};
+use crate::experiment::Comparison;
 
 /// What went wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -92,45 +93,66 @@ impl Violation {
         violations
     }
 
-    /// Reports a lost and an unexpected record with the same key as one wrong value. Each key must occur once per list.
-    pub(crate) fn paired_by_key(violations: Vec<Self>) -> Vec<Self> {
-        use ViolationKind::{LostOutput, UnexpectedOutput};
-        let (output, others): (Vec<_>, Vec<_>) = violations
-            .into_iter()
-            .partition(|it| matches!(it.kind, LostOutput | UnexpectedOutput));
-        let records = |kind| {
-            let violations = output.iter().filter(move |it| it.kind == kind);
-            violations.flat_map(|it| &it.records)
+    /// Reports wrong values instead of lost and surplus records, for each key that has as many records as expected and at least one
+    /// value that no run without faults has.
+    pub(crate) fn with_wrong_values(
+        mut violations: Vec<Self>,
+        comparison: &Comparison,
+    ) -> Vec<Self> {
+        use ViolationKind::{DuplicateOutput, LostOutput, UnexpectedOutput};
+        #[derive(Default)]
+        struct Values<'a> {
+            expected: Vec<&'a str>,
+            actual: Vec<&'a str>,
+            has_unexpected: bool,
+        }
+        let is_output =
+            |it: &Self| matches!(it.kind, LostOutput | DuplicateOutput | UnexpectedOutput);
+        let output = Vec::from_iter(violations.iter().filter(|it| is_output(it)).cloned());
+        let mut keys = BTreeMap::<_, Values<'_>>::new();
+        for violation in &output {
+            for (key, value) in violation
+                .records
+                .iter()
+                .filter_map(|it| key_and_value(it, comparison))
+            {
+                let values = keys.entry(key).or_default();
+                values.has_unexpected |= violation.kind == UnexpectedOutput;
+                match violation.kind == LostOutput {
+                    true => values.expected.push(value),
+                    false => values.actual.push(value),
+                }
+            }
+        }
+        keys.retain(|_, it| it.has_unexpected && it.expected.len() == it.actual.len());
+        let is_paired = |record: &str| {
+            key_and_value(record, comparison).is_some_and(|it| keys.contains_key(it.0))
         };
-        let values = |kind| BTreeMap::from_iter(records(kind).map(|it| key_and_value(it)));
-        let (expected, actual) = (values(LostOutput), values(UnexpectedOutput));
-        let wrong = expected.iter().filter_map(|(key, value)| {
-            Some(format!("{key}: expected {value}, got {}", actual.get(key)?))
+        violations.retain_mut(|it| !is_output(it) || it.remove_records(is_paired));
+        let wrong = keys.iter().flat_map(|(key, values)| {
+            let pairs = values.expected.iter().zip(&values.actual);
+            pairs.map(move |(expected, actual)| format!("{key}: expected {expected}, got {actual}"))
         });
-        let unpaired = |kind, other: &BTreeMap<&str, &str>| {
-            let records = records(kind).filter(|it| !other.contains_key(key_and_value(it).0));
-            records.cloned().collect()
-        };
-        let paired = Self::counted([
-            (UnexpectedOutput, "wrong value", wrong.collect()),
-            (LostOutput, "lost record", unpaired(LostOutput, &actual)),
-            (
-                UnexpectedOutput,
-                "unexpected record",
-                unpaired(UnexpectedOutput, &expected),
-            ),
-        ]);
-        [paired, others].concat()
+        let wrong = Self::counted([(UnexpectedOutput, "wrong value", wrong.collect())]);
+        [wrong, violations].concat()
     }
 
-    fn counted(lists: [(ViolationKind, &str, Vec<String>); 3]) -> Vec<Self> {
-        let violation = |(kind, noun, records): (_, _, Vec<String>)| {
-            let plural = if records.len() == 1 { "" } else { "s" };
-            Self {
-                kind,
-                message: format!("{} {noun}{plural}", records.len()),
-                records,
-            }
+    /// Removes records, and corrects the count in the message. Returns false if that has removed the last one.
+    fn remove_records(&mut self, is_removed: impl Fn(&str) -> bool) -> bool {
+        if !self.records.iter().any(|it| is_removed(it)) {
+            return true;
+        }
+        self.records.retain(|it| !is_removed(it));
+        let noun = self.message.split_once(' ').map_or("", |(_, noun)| noun);
+        self.message = count(self.records.len(), noun.trim_end_matches('s'));
+        !self.records.is_empty()
+    }
+
+    fn counted<const N: usize>(lists: [(ViolationKind, &str, Vec<String>); N]) -> Vec<Self> {
+        let violation = |(kind, noun, records): (_, _, Vec<String>)| Self {
+            kind,
+            message: count(records.len(), noun),
+            records,
         };
         lists
             .into_iter()
@@ -140,30 +162,56 @@ impl Violation {
     }
 }
 
+fn count(number: usize, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn report(expected: &[(&str, &str)], actual: &[(&str, &str)]) -> Vec<String> {
+        let records = |pairs: &[(&str, &str)]| {
+            Vec::from_iter(
+                pairs
+                    .iter()
+                    .map(|(key, value)| format!("t: key {key:?}, value {value:?}")),
+            )
+        };
+        let violations =
+            Violation::of_output(Difference::between(&records(expected), &records(actual)));
+        let violations = Violation::with_wrong_values(violations, &Comparison::Record);
+        let line = |it: &Violation| format!("{}: {}", it.message, it.records.join("; "));
+        violations.iter().map(line).collect()
+    }
+
     #[test]
     fn a_changed_last_value_is_one_record() {
-        let records = |pairs: [(&str, &str); 2]| {
-            pairs.map(|(key, value)| format!("t: key {key:?}, value {value:?}"))
-        };
-        let difference = Difference::between(
-            &records([(", value ", "8, value "), ("b", "1")]),
-            &records([(", value ", "10"), ("c", "1")]),
-        );
-        let violations = Violation::paired_by_key(Violation::of_output(difference));
-        let lines = violations
-            .iter()
-            .map(|it| format!("{}: {}", it.message, it.records.concat()));
-        itertools::assert_equal(
-            lines,
+        assert_eq!(
+            report(
+                &[(", value ", "8, value "), ("b", "1")],
+                &[(", value ", "10"), ("c", "1")]
+            ),
             [
                 r#"1 wrong value: t: key ", value ": expected "8, value ", got "10""#,
                 r#"1 lost record: t: key "b", value "1""#,
                 r#"1 unexpected record: t: key "c", value "1""#,
             ],
+        );
+    }
+
+    #[test]
+    fn values_are_wrong_only_if_their_key_has_every_record() {
+        let totals = [("a", "1"), ("a", "3"), ("a", "6")];
+        assert_eq!(
+            report(&totals, &[("a", "1"), ("a", "4"), ("a", "7")]),
+            [
+                r#"2 wrong values: t: key "a": expected "3", got "4"; t: key "a": expected "6", got "7""#
+            ],
+        );
+        assert!(report(&totals, &[("a", "1"), ("a", "4")])[0].starts_with("2 lost records"));
+        assert!(
+            report(&totals, &[("a", "1"), ("a", "3"), ("a", "3")])[0].starts_with("1 lost record")
         );
     }
 }

@@ -217,7 +217,6 @@ impl Rules<'_> {
         let last = last.filter(|(write, _)| write.instance == instance);
         match (aborted.rfind(|it| (since..commit).contains(&it.end)), last) {
             (_, Some((_, None))) => Some(PlainBesideTransaction),
-            (_, Some((_, Some(other)))) if other.end > commit => Some(OffsetsInOtherTransaction),
             (Some(_), _) if work.writes.iter().any(is_dead_letter) => Some(MissingDeadLetters),
             (Some(abort), _) if fetch < abort.end => Some(NoRewind),
             (Some(abort), Some(_)) if !self.restores(abort.end..commit) => Some(DropsRetried),
@@ -285,7 +284,45 @@ impl Rules<'_> {
             let next = next.filter(|it| !self.restores(abort.end..it.row));
             found.extend(next.map(|it| (NoRollback, vec![abort.rows[0], it.row])));
         }
+        found.extend(self.lost_state());
         found.into_iter().unique_by(|it| it.0).exactly_one().ok()
+    }
+
+    /// Whether the results show state that only the memory of an earlier instance had. There are as many as without faults, and
+    /// the first wrong one is a new instance's first for a key that its predecessor had processed.
+    fn lost_state(&self) -> Option<(Cause, Vec<usize>)> {
+        if !self.state_topics.is_empty() || self.failed.has_files {
+            return None;
+        }
+        let (work, usual) = (self.work, Work::of(&self.usual.trace.history));
+        let expected = usual.writes.iter().filter(|it| usual.is_visible(it));
+        let mut expected = expected.map(|it| &it.record.content).counts();
+        let results = work
+            .writes
+            .iter()
+            .filter(|it| work.is_visible(it))
+            .collect_vec();
+        if results.len() != expected.values().sum::<usize>() {
+            return None;
+        }
+        let first_wrong = results.iter().position(|it| {
+            let left = expected
+                .get_mut(&it.record.content)
+                .filter(|left| **left > 0);
+            left.map(|left| *left -= 1).is_none()
+        })?;
+        let wrong = results[first_wrong];
+        let (topic, key) = (&wrong.record.content.topic, &wrong.record.content.key);
+        let previous = results[..first_wrong]
+            .iter()
+            .rfind(|it| it.record.content.topic == *topic && it.record.content.key == *key)?;
+        // After an abort of its own, the instance may instead have failed to roll back.
+        let has_aborted = work
+            .transactions
+            .iter()
+            .any(|it| !it.is_committed && it.instance == wrong.instance && it.end < wrong.row);
+        (previous.instance != wrong.instance && !has_aborted)
+            .then(|| (StateInMemory, vec![previous.row, wrong.row]))
     }
 
     /// Whether the application reads a state topic in these rows, as it does to roll back after an abort.

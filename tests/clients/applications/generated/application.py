@@ -206,7 +206,8 @@ class Processor(Pipeline):
     """Writes results, state and offsets in one Kafka transaction."""
 
     def __init__(self) -> None:
-        self.topics = ["output", *["audit"] * has("fan-out"), *["changelog"] * has("count", "window", "join")]
+        has_changelog = has("count", "window", "join") and not has("no-changelog")
+        self.topics = ["output", *["audit"] * has("fan-out"), *["changelog"] * has_changelog]
         # Without a group, only a shared transactional ID fences the previous instance.
         is_single = has("assign", "static") and not has("changing-id")
         self.name = "app" if is_single else "app-" + os.environ["FENCEPOST_INSTANCE"]
@@ -258,7 +259,8 @@ class Processor(Pipeline):
                 self.states[number] = restore(number) if "changelog" in self.topics else {}
             state, before = self.states[number], dict(self.states[number])
             writes += [(topic, text(record.key()), value, number) for topic, value in transform(state, record)]
-            writes += [("changelog", key, value, number) for key, value in state.items() - before.items()]
+            if "changelog" in self.topics:
+                writes += [("changelog", key, value, number) for key, value in state.items() - before.items()]
         return writes
 
     def transact(

@@ -119,7 +119,8 @@ fn a_held_request_appears_where_the_broker_received_it() {
 fn advice_follows_from_the_requests() {
     let _cores = cpu::reserve(1);
     #[rustfmt::skip]
-    let cases: [Case; 4] = [
+    let cases: [Case; 5] = [
+        ("count no-changelog", "--partitions 1 --fault kill@EndTxn:default", 1, &["predecessor's state"]),
         ("join assign no-restore", "--input payments --partitions 1 --fault sigterm@EndTxn", 1, &["its changelog"]),
         ("count sentinel discards-restored", "--partitions 1 --fault kill@EndTxn:default", 1, &[r#""fix":null"#]),
         ("copy assign changing-id", "--fault takeover@AddOffsetsToTxn", 1, &["same transactional.id"]),
