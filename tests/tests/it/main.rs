@@ -21,6 +21,7 @@ mod docs;
 mod evidence;
 mod explorer;
 mod fixed;
+mod harm;
 #[cfg(target_os = "linux")]
 mod hosts;
 mod json;

@@ -9,8 +9,6 @@ use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use fencepost_spec::types::{Ghost, IsolationLevel, Offset};
 use fencepost_spec::world::Seed;
 
-const REPROCESSED: &str = "The next owner of the input will process it again.";
-
 /// S1.
 pub(super) fn lost_commit(run: &Evidence<'_>) -> Option<Harm> {
     for producer in &run.last.producers {
@@ -50,9 +48,14 @@ fn loss(run: &Evidence<'_>, ghost: Ghost) -> Option<String> {
     };
     if let Some(write) = own().find(|write| is_aborted(run, write)) {
         let result = if write.is_consumer_offset() {
-            REPROCESSED
+            after_lost_offset(run, Some(write.record.payload.0))
+        } else if is_visible(run, &write) {
+            "Here a read_committed consumer receives it all the same.".to_owned()
+        } else if has_committed_copy(run, &write) {
+            "Here a consumer happens to receive a copy of it. Otherwise it would be lost."
+                .to_owned()
         } else {
-            "No read_committed consumer will receive it."
+            "No read_committed consumer will receive it.".to_owned()
         };
         return Some(format!("its {} is aborted. {result}", write.name()));
     }
@@ -95,15 +98,71 @@ fn loss(run: &Evidence<'_>, ghost: Ghost) -> Option<String> {
     {
         let is_pending = group.staged.iter().any(|pending| pending.ghost == ghost);
         let result = if is_pending {
-            "It stays pending, so the next owner of the input cannot start."
+            "It stays pending, so the next owner of the input cannot start.".to_owned()
         } else {
-            REPROCESSED
+            let offset = own().filter(Write::is_consumer_offset).last();
+            let output =
+                own().find(|write| !write.is_consumer_offset() && is_output(run, write.record));
+            let sent = offset.map(|write| write.record.payload.0);
+            after_lost_offset(run, sent.or(output.map(|write| write.record.payload.0 + 1)))
         };
         return Some(format!(
             "the group has not committed its consumer offset. {result}"
         ));
     }
     None
+}
+
+/// Where the next owner of the input starts, once the group has applied the markers in its log.
+fn resume_offset(run: &Evidence<'_>) -> u8 {
+    let Some(group) = &run.last.group else {
+        return 0;
+    };
+    let commits = run
+        .writes()
+        .filter(|write| write.is_consumer_offset() && write.is_committed());
+    match commits.last() {
+        Some(write) if !group.unapplied.is_empty() || write.partition.recovering => {
+            write.record.payload.0
+        }
+        Some(_) | None => group.committed.0,
+    }
+}
+
+/// What follows if the group lacks this offset of a transaction. Another request may have committed the same value.
+fn after_lost_offset(run: &Evidence<'_>, offset: Option<u8>) -> String {
+    match (resume_offset(run), offset) {
+        (resume, Some(offset)) if resume >= offset => format!(
+            "Here another request happens to commit offset {resume}. Otherwise the next owner of \
+             the input would process it again."
+        ),
+        (0, _) | (_, Some(_)) => "The next owner of the input will process it again.".to_owned(),
+        (resume, None) => format!("The next owner of the input will start at offset {resume}."),
+    }
+}
+
+/// Whether the same partition has committed this record's value too: as a retry, or as the output for the same input.
+fn has_committed_copy(run: &Evidence<'_>, write: &Write<'_>) -> bool {
+    run.writes().any(|other| {
+        let is_same_work = other.record.ghost == write.record.ghost
+            || is_output(run, write.record) && is_output(run, other.record);
+        other.actor == write.actor
+            && other.is_committed()
+            && other.record.payload == write.record.payload
+            && is_same_work
+    })
+}
+
+/// Whether the group has moved past the input that this offset covers, although no output for it is committed.
+fn skips_input(run: &Evidence<'_>, offset: &Write<'_>) -> bool {
+    let offset = offset.record.payload.0;
+    let is_its_output = |write: Write<'_>| {
+        !write.is_consumer_offset()
+            && write.is_committed()
+            && is_output(run, write.record)
+            && write.record.payload.0 + 1 == offset
+    };
+    resume_offset(run) >= offset && !run.writes().any(is_its_output)
 }
 
 /// Aborting a late copy of a committed record loses nothing.
@@ -229,6 +288,11 @@ pub(super) fn aborted_read(run: &Evidence<'_>) -> Option<Harm> {
                 "The group commits {name}, {reason}. Here another transaction happens to commit \
                  the same offset. Otherwise the next owner of the input would skip a record."
             )
+        } else if write.is_consumer_offset() && !skips_input(run, &write) {
+            format!(
+                "The group commits {name}, {reason}. Here that happens to lose nothing. \
+                 Otherwise the next owner of the input would skip a record."
+            )
         } else if write.is_consumer_offset() {
             format!(
                 "The group commits {name}, {reason}. The next owner of the input will skip an \
@@ -257,12 +321,22 @@ pub(super) fn split_transaction(run: &Evidence<'_>) -> Option<Harm> {
             let aborted = run
                 .writes()
                 .find(|write| write.record.ghost == ghost && is_aborted(run, write))?;
-            let result = if aborted.is_consumer_offset() {
+            let resume = resume_offset(run);
+            let result = if aborted.is_consumer_offset() && resume < aborted.record.payload.0 {
                 "The input will be processed again, and its output duplicated."
-            } else if committed.is_consumer_offset() {
+            } else if aborted.is_consumer_offset() {
+                "Here another request happens to commit that offset. Otherwise the input would be \
+                 processed again, and its output duplicated."
+            } else if has_committed_copy(run, &aborted) {
+                "Here a consumer happens to receive a copy of the aborted record. Otherwise it \
+                 would receive only part of the transaction."
+            } else if !committed.is_consumer_offset() {
+                "A read_committed consumer receives only part of the transaction."
+            } else if resume >= committed.record.payload.0 {
                 "The input counts as processed, but no consumer receives its output."
             } else {
-                "A read_committed consumer receives only part of the transaction."
+                "Here the group happens not to keep that offset. Otherwise the input would count \
+                 as processed, although no consumer receives its output."
             };
             Some(Harm::to(
                 &[ghost],
