@@ -1,6 +1,7 @@
 //! Exit codes and errors.
 
 use crate::{program, progress, wrap};
+use fencepost_junit::Outcome;
 use fencepost_search::StorageError;
 use fencepost_spec::spelling::did_you_mean;
 use fencepost_spec::trace::Unreadable;
@@ -15,7 +16,7 @@ pub enum Exit {
     AsExpected,
     /// 1: a finding.
     Finding,
-    /// 2: usage, or unreadable input.
+    /// 2: usage, unreadable input, or an inconclusive run.
     Usage,
     /// 3: no broker is reachable.
     Unreachable,
@@ -27,6 +28,16 @@ impl Exit {
     /// The exit code of a report.
     pub fn of_report(ok: bool) -> Self {
         if ok { Self::AsExpected } else { Self::Finding }
+    }
+}
+
+impl From<&Outcome> for Exit {
+    fn from(outcome: &Outcome) -> Self {
+        match outcome.exit_code() {
+            0 => Self::AsExpected,
+            1 => Self::Finding,
+            _ => Self::Usage,
+        }
     }
 }
 

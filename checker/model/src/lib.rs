@@ -23,6 +23,7 @@ mod grid;
 pub mod harm;
 pub mod idle;
 pub mod input;
+pub mod interrupt;
 mod memory;
 pub mod model;
 mod modes;

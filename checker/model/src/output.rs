@@ -29,7 +29,7 @@ pub fn print_text(text: &str) -> Result<(), Failure> {
 
 /// Writes text that a program may read. A broken pipe is not an error: the exit code still reports the result.
 pub fn print_verbatim(text: &str) -> Result<(), Failure> {
-    progress::clear();
+    progress::before_output();
     let mut stdout = io::stdout().lock();
     match stdout
         .write_all(text.as_bytes())

@@ -1,9 +1,12 @@
-//! Progress on stderr: one updating line on a terminal, otherwise periodic lines, so that a long search does not appear hung.
+//! Progress on stderr: one updating line on a terminal, otherwise periodic lines, so that long work does not appear hung.
+//!
+//! Work that can measure itself reports through a [`Pace`]. While it is silent, a [`Heartbeat`] shows the finished jobs and the time.
 
 use crate::numbers::count;
 use fencepost_search::ProgressFn;
 use std::io::{self, IsTerminal, Write};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread;
 use std::time::{Duration, Instant};
 
 /// The update interval on a terminal.
@@ -12,6 +15,8 @@ const TERMINAL: Duration = Duration::from_millis(200);
 const REQUESTED_INTERVAL: Duration = Duration::from_millis(500);
 /// The interval otherwise, as in a CI log.
 const ELSEWHERE: Duration = Duration::from_secs(30);
+/// How much longer than the interval a heartbeat waits, so that more specific lines take precedence.
+const HEARTBEAT_DELAY: Duration = Duration::from_millis(800);
 
 /// The progress state. It is global because there is only one stderr.
 static BOARD: Mutex<Board> = Mutex::new(Board {
@@ -19,6 +24,8 @@ static BOARD: Mutex<Board> = Mutex::new(Board {
     of: 0,
     last_report: None,
     shown: false,
+    is_requested: false,
+    beating: Beating::No,
 });
 
 struct Board {
@@ -28,6 +35,88 @@ struct Board {
     last_report: Option<Instant>,
     /// Whether the terminal shows a progress line that must be overwritten.
     shown: bool,
+    /// Whether the command has `--progress`.
+    is_requested: bool,
+    beating: Beating,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Beating {
+    No,
+    UntilOutput,
+    UntilDropped,
+}
+
+impl Board {
+    /// As in "3 of 40 done". `None` if there is only one job.
+    fn jobs(&self) -> Option<String> {
+        (self.of > 1).then(|| format!("{} of {} done", self.done, self.of))
+    }
+
+    fn clear(&mut self) {
+        if std::mem::take(&mut self.shown) {
+            write("\r\x1b[K");
+        }
+    }
+
+    /// Prints the job count and this message, if nothing was printed for `interval`.
+    fn report(&mut self, is_terminal: bool, interval: Duration, what: impl FnOnce() -> String) {
+        // The first line is also delayed, so most searches finish without printing one.
+        if self.last_report.get_or_insert_with(Instant::now).elapsed() < interval {
+            return;
+        }
+        self.last_report = Some(Instant::now());
+        let line = self.jobs().map_or_else(String::new, |it| it + ", ") + &what();
+        if is_terminal {
+            self.shown = true;
+            write(&format!("\r{line}\x1b[K"));
+        } else {
+            write(&format!("{line}\n"));
+        }
+    }
+}
+
+/// Shows that a command is running, until it is dropped.
+#[must_use]
+pub struct Heartbeat(());
+
+impl Heartbeat {
+    /// `requested` is the command's `--progress`, which from now on applies to every [`Pace`].
+    pub fn start(requested: bool) -> Self {
+        Self::beat(requested, Beating::UntilDropped)
+    }
+
+    /// For a server, whose work ends when it prints its address.
+    pub fn until_output(requested: bool) -> Self {
+        Self::beat(requested, Beating::UntilOutput)
+    }
+
+    fn beat(requested: bool, beating: Beating) -> Self {
+        let (started, pace) = (Instant::now(), Pace::of(requested));
+        let mut state = board();
+        (state.is_requested, state.beating) = (requested, beating);
+        state.last_report = Some(started);
+        let running = move || format!("running for {} s", started.elapsed().as_secs());
+        thread::spawn(move || {
+            loop {
+                thread::sleep(TERMINAL);
+                let mut board = board();
+                if board.beating == Beating::No {
+                    return;
+                }
+                board.report(pace.terminal, pace.every + HEARTBEAT_DELAY, running);
+            }
+        });
+        Self(())
+    }
+}
+
+impl Drop for Heartbeat {
+    fn drop(&mut self) {
+        let mut board = board();
+        board.beating = Beating::No;
+        board.clear();
+    }
 }
 
 fn board() -> MutexGuard<'static, Board> {
@@ -45,12 +134,24 @@ pub fn done() {
     board().done += 1;
 }
 
-/// Clears the progress line, so that a result can be printed.
+/// How many jobs are complete, as in "3 of 40 done". `None` if there is only one.
+pub(crate) fn jobs() -> Option<String> {
+    board().jobs()
+}
+
+/// Clears the progress line, so that a message can be printed.
 pub fn clear() {
+    board().clear();
+}
+
+/// Clears the progress line, so that a result can be printed, and delays the next one.
+pub(crate) fn before_output() {
     let mut board = board();
-    if std::mem::take(&mut board.shown) {
-        write("\r\x1b[K");
+    if board.beating == Beating::UntilOutput {
+        board.beating = Beating::No;
     }
+    board.last_report = Some(Instant::now());
+    board.clear();
 }
 
 /// Prints a one-off message, whether or not stderr is a terminal.
@@ -86,7 +187,7 @@ impl Pace {
     /// Uses a short interval on a terminal or if `requested` is set.
     pub fn of(requested: bool) -> Self {
         let terminal = io::stderr().is_terminal();
-        let every = match (terminal, requested) {
+        let every = match (terminal, requested || board().is_requested) {
             (true, _) => TERMINAL,
             (false, true) => REQUESTED_INTERVAL,
             (false, false) => ELSEWHERE,
@@ -96,23 +197,7 @@ impl Pace {
 
     /// Prints the job count and this message, if the interval has elapsed.
     pub fn report(self, what: impl FnOnce() -> String) {
-        let mut board = board();
-        // The first line is also delayed, so most searches finish without printing one.
-        if board.last_report.get_or_insert_with(Instant::now).elapsed() < self.every {
-            return;
-        }
-        board.last_report = Some(Instant::now());
-        let place = match board.of {
-            0 | 1 => String::new(),
-            of => format!("{} of {of} done, ", board.done),
-        };
-        let line = place + &what();
-        if self.terminal {
-            board.shown = true;
-            write(&format!("\r{line}\x1b[K"));
-        } else {
-            write(&format!("{line}\n"));
-        }
+        board().report(self.terminal, self.every, what);
     }
 }
 

@@ -1,14 +1,49 @@
-//! Keeps report files in agreement with the exit code, because CI publishes them however a command ends.
+//! Publishes a command's outcome, and keeps report files in agreement with the exit code, because CI publishes them however a
+//! command ends.
 
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use fencepost_junit::{self as junit, Case, Status};
+use fencepost_junit::{Case, Outcome, Verdict};
+use serde::Serialize;
 
 use crate::exit::{Exit, Failure};
-use crate::traces;
+use crate::output::{print_json, print_text};
+use crate::{interrupt, traces};
 
-/// Runs a command. No report of an earlier run survives it, and its JUnit reports fail unless it exits with 0.
+/// Where an outcome goes.
+#[derive(Clone, Copy)]
+pub struct Destination<'a> {
+    /// Whether stdout gets JSON instead of text.
+    pub json: bool,
+    pub junit: Option<&'a Path>,
+}
+
+impl Destination<'_> {
+    /// For a command without `--junit`.
+    pub fn stdout(json: bool) -> Self {
+        Self { json, junit: None }
+    }
+}
+
+/// Writes the JUnit report, prints the command's JSON `fields` or its `text`, and returns the exit code.
+pub fn publish(
+    outcome: &Outcome,
+    destination: Destination<'_>,
+    fields: &impl Serialize,
+    text: impl FnOnce() -> Result<String, Failure>,
+) -> Result<Exit, Failure> {
+    if let Some(path) = destination.junit {
+        traces::write(path, &outcome.junit())?;
+    }
+    match destination.json {
+        true => print_json(outcome.is_ok(), &outcome.after(fields))?,
+        false => print_text(&text()?)?,
+    }
+    Ok(outcome.into())
+}
+
+/// Runs a command. No report of an earlier run survives it, and an error replaces its JUnit reports.
 pub fn replacing<'a>(
     command: &str,
     junit_reports: impl IntoIterator<Item = &'a PathBuf>,
@@ -22,27 +57,18 @@ pub fn replacing<'a>(
             let _ = fs::remove_file(path);
         }
     }
+    interrupt::write_junit_to(command, junit_reports.iter().copied());
     let result = run();
-    let message = match &result {
-        Ok(Exit::AsExpected) => return result,
-        Ok(_) => "the command failed outside its test cases; see its output".to_owned(),
+    // A command that returns an exit code has published its outcome.
+    let reason = match &result {
+        Ok(_) => return result,
         Err(failure) => failure.to_string(),
     };
-    let case = Case {
-        status: Status::Error,
-        ..Case::new("the run".to_owned(), 0.0, Some(message))
-    };
-    let report = junit::report(command, &[case], None);
+    let case = Case::new("the run", Verdict::Inconclusive, &reason);
+    let report = Outcome::new(command, vec![case]).junit();
     for path in junit_reports {
-        // A pipe or a terminal has received the command's report, and cannot be read back.
-        let is_final = result.is_ok()
-            && path.exists()
-            && (!path.is_file()
-                || fs::read_to_string(path).is_ok_and(|text| junit::is_failing(&text)));
-        if !is_final {
-            // The command's own result determines the exit code.
-            let _ = traces::write(path, &report);
-        }
+        // The command's own result determines the exit code.
+        let _ = traces::write(path, &report);
     }
     result
 }
@@ -85,35 +111,40 @@ mod tests {
     fn a_report_fails_whenever_the_command_does() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("report.xml");
-        let report = |failure: Option<&str>| {
-            junit::report(
-                "check",
-                &[Case::new(
-                    "<error ".to_owned(),
-                    0.0,
-                    failure.map(str::to_owned),
-                )],
-                None,
-            )
-        };
-        let after = |written: Option<String>, result| {
-            fs::write(&path, report(None)).unwrap();
-            let _ = replacing("check", [&path], [], || {
-                written.inspect(|text| fs::write(&path, text).unwrap());
-                result
+        let after = |verdict: Option<Verdict>| {
+            fs::write(&path, "an earlier pass").unwrap();
+            let result = replacing("check", [&path], [], || {
+                let verdict = verdict.ok_or(Failure::Usage("no scenario\nat all".to_owned()))?;
+                let outcome = Outcome::new("check", vec![Case::new("smoke", verdict, "why")]);
+                let destination = Destination {
+                    json: false,
+                    junit: Some(&path),
+                };
+                publish(&outcome, destination, &(), || Ok(String::new()))
             });
-            fs::read_to_string(&path).unwrap()
+            let exit = result.unwrap_or_else(|failure| failure.exit());
+            (exit, fs::read_to_string(&path).unwrap())
         };
-        assert_eq!(
-            after(Some(report(None)), Ok(Exit::AsExpected)),
-            report(None)
-        );
-        assert_eq!(
-            after(Some(report(Some("S1"))), Ok(Exit::Finding)),
-            report(Some("S1"))
-        );
-        assert!(after(Some(report(None)), Ok(Exit::Finding)).contains("errors=\"1\""));
-        assert!(after(None, Ok(Exit::Usage)).contains("errors=\"1\""));
-        assert!(after(None, Err(Failure::Usage("no scenario".to_owned()))).contains("no scenario"));
+        for (verdict, exit, expected) in [
+            (
+                Some(Verdict::Held),
+                Exit::AsExpected,
+                r#"failures="0" errors="0""#,
+            ),
+            (
+                Some(Verdict::Violated),
+                Exit::Finding,
+                r#"<failure message="why">"#,
+            ),
+            (Some(Verdict::Inconclusive), Exit::Usage, r#"name="smoke""#),
+            (
+                None,
+                Exit::Usage,
+                "<error message=\"no scenario\">no scenario\nat all",
+            ),
+        ] {
+            let (actual, xml) = after(verdict);
+            assert!(actual == exit && xml.contains(expected), "{actual:?} {xml}");
+        }
     }
 }

@@ -1,22 +1,18 @@
 //! `fencepost conform --bootstrap`, `--probe` and `--list`: tests any broker's transactions, rule by rule.
 
-use super::replay_verdict::Violation;
 use crate::args::{ClientArgs, Conform};
 use crate::bootstrap::{CONNECT_TIMEOUT, first_reachable};
 use crate::failure;
 use fencepost_admin::check_sasl_is_not_required;
 use fencepost_conformance::suite::{
     self as cases, Assessment, CaseResult, Configuration, Format, Judge, KnownFailures, Level,
-    Options, Report, Status, SuiteError, Walks,
+    Options, Report, SuiteError, Walks,
 };
 use fencepost_model::args::RulesArg;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::input;
-use fencepost_model::output::{print_json, print_text, print_verbatim};
-use fencepost_model::progress::Pace;
-use fencepost_model::traces;
-use fencepost_model::wrap;
-use fencepost_spec::trace::TraceFile;
+use fencepost_model::output::{print_text, print_verbatim};
+use fencepost_model::{interrupt, progress, traces};
 use fencepost_wire::{ApiVersionsAnswer, Connection, Endpoint};
 use std::env;
 use std::fmt::Write;
@@ -128,7 +124,13 @@ pub(crate) fn run_against_serve(args: &Conform, json: bool) -> Result<Exit, Fail
     let program = env::current_exe().map_err(|error| Failure::Internal(error.to_string()))?;
     let options = options(args, None)?;
     let version = args.transaction_version.unwrap_or(TRANSACTION_VERSION);
-    let report = cases::assess_program(&program, version, &options, at_once(args), progress());
+    let report = cases::assess_program(
+        &program,
+        version,
+        &options,
+        at_once(args),
+        progress(&options),
+    );
     let report = report.map_err(failure)?;
     print_suite_report(args, report, cases::other_levels(&options), json)
 }
@@ -140,7 +142,7 @@ fn run_suite_with(
     json: bool,
 ) -> Result<Exit, Failure> {
     let options = options(args, broker)?;
-    let report = cases::assess(bootstrap, &options, at_once(args), progress());
+    let report = cases::assess(bootstrap, &options, at_once(args), progress(&options));
     let report = report.map_err(failure)?;
     // If the broker has become unreachable, the report already shows that.
     let lacks = api_versions(bootstrap).map(|it| cases::no_transactions(&it));
@@ -182,12 +184,17 @@ fn options(args: &Conform, broker: Option<Judge>) -> Result<Options, Failure> {
 }
 
 /// Counts the finished cases on stderr, so that the report can open with the guarantees.
-fn progress() -> impl FnMut(&CaseResult) {
-    let pace = Pace::of(false);
-    let mut finished = 0;
+fn progress(options: &Options) -> impl FnMut(&CaseResult) + use<> {
+    // The number of walks is not known in advance.
+    let ids = cases::assessed_ids(options)
+        .ok()
+        .filter(|_| options.walks.steps == 0);
+    progress::begin(ids.map_or(0, |ids| ids.len()));
+    let pace = progress::Pace::of(false);
     move |case| {
-        finished += 1;
-        pace.report(|| format!("{finished} cases done, up to {}", case.id));
+        progress::done();
+        interrupt::finished([case.judged()]);
+        pace.report(|| format!("up to {}", case.id));
     }
 }
 
@@ -199,14 +206,10 @@ fn print_suite_report(
     json: bool,
 ) -> Result<Exit, Failure> {
     add_command_config(&mut assessment.report, &args.client);
-    let exit = match args.guarantees {
-        true => conclude_guarantees(args, &mut assessment),
-        false if assessment.report.ok && assessment.is_partial() => {
-            assessment.report.ok = false;
-            Exit::Usage
-        }
-        false => conclude(&mut assessment.report),
-    };
+    assessment.guarantees_only = args.guarantees;
+    // The whole core level must reach every guarantee, and any other selection at least one.
+    let has_core = args.level.is_none_or(|level| level.includes(Level::Core));
+    assessment.needs_every_guarantee = has_core && args.names.is_empty() && args.shard.is_none();
     if let Some(path) = &args.write_known_failures {
         traces::write(path, &assessment.known_failures())?;
     }
@@ -222,97 +225,7 @@ fn print_suite_report(
         let notes = notes.into_iter().map(|note| format!("{note}\n"));
         print_text(&(assessment.text(!args.names.is_empty()) + &notes.collect::<String>()))?;
     }
-    Ok(exit)
-}
-
-/// The whole core level must reach every guarantee, and any other selection at least one.
-fn conclude_guarantees(args: &Conform, assessment: &mut Assessment) -> Exit {
-    let has = |verdict| assessment.with(verdict).next().is_some();
-    let has_core = args.level.is_none_or(|level| level.includes(Level::Core));
-    let needs_all = has_core && args.names.is_empty() && args.shard.is_none();
-    let has_gaps = assessment.gap().is_some();
-    let exit = if has(Status::Broken) {
-        Exit::of_report(false)
-    } else if has_gaps || !has(Status::Held) || needs_all && has(Status::NotReached) {
-        Exit::Usage
-    } else {
-        Exit::AsExpected
-    };
-    assessment.guarantees_only = true;
-    assessment.report.ok = exit == Exit::AsExpected;
-    exit
-}
-
-/// A run that executed no case is inconclusive, not a pass.
-fn conclude(report: &mut Report) -> Exit {
-    if report.skipped == report.cases.len() {
-        report.ok = false;
-        return Exit::Usage;
-    }
-    Exit::of_report(report.ok)
-}
-
-#[derive(serde::Serialize)]
-struct ReplayReport {
-    #[serde(flatten)]
-    report: Report,
-    violation: Violation,
-}
-
-/// Sends a trace's requests and checks the responses. A trace with a step that no client can cause is inconclusive.
-pub(crate) fn replay(
-    path: &Path,
-    file: &TraceFile,
-    bootstrap: &str,
-    client: &ClientArgs,
-    json: bool,
-) -> Result<Exit, Failure> {
-    let commands = match cases::plan(file) {
-        Ok(commands) => commands,
-        Err(reason) => {
-            if json {
-                print_json(
-                    false,
-                    &serde_json::json!({ "trace": path, "not_drivable": reason.to_string(), "step": reason.step }),
-                )?;
-            } else {
-                print_text(&format!(
-                    "{}: {reason}\nInconclusive: nothing was checked. `fencepost replay --list` marks the traces that run against a broker.\n",
-                    path.display()
-                ))?;
-            }
-            return Ok(Exit::Usage);
-        }
-    };
-    let options = Options::default();
-    let address = endpoint(bootstrap, client)?;
-    let (mut report, observation) =
-        cases::observe_replay(&address, file, commands, &options, |_| {}).map_err(failure)?;
-    for case in &mut report.cases {
-        // A trace is not a case of the suite, so it is reproduced from its file.
-        case.reproduce = format!("fencepost replay {} --bootstrap {address}", path.display());
-    }
-    add_command_config(&mut report, client);
-    let exit = conclude(&mut report);
-    let trace = traces::Trace::read(path)?;
-    let on_model = traces::replay(&trace)?;
-    let violation = Violation::of(&trace, &on_model, observation.as_ref());
-    if json {
-        print_raw_json(&ReplayReport { report, violation })?;
-        return Ok(exit);
-    }
-    if exit == Exit::AsExpected && observation.is_some() {
-        let checks: usize = report.cases.iter().map(|case| case.steps).sum();
-        print_text(&format!(
-            "The broker gave {checks} responses, all of which the model allows.\n{}",
-            wrap::lines(&report.leftovers())
-        ))?;
-    } else {
-        let lines = report.cases.iter().map(|case| format!("{}\n", case.line()));
-        print_text(&(lines.collect::<String>() + &report.told()))?;
-    }
-    print_text(&violation.text(&trace, &on_model))?;
-    Ok(exit)
+    Ok(Exit::from(&assessment.outcome()))
 }
 
 fn known(path: &Path) -> Result<KnownFailures, Failure> {
@@ -322,7 +235,7 @@ fn known(path: &Path) -> Result<KnownFailures, Failure> {
 }
 
 /// Completes the commands that rerun the cases.
-fn add_command_config(report: &mut Report, client: &ClientArgs) {
+pub(super) fn add_command_config(report: &mut Report, client: &ClientArgs) {
     if let Some(path) = &client.command_config {
         let quoted = path.display().to_string().replace('\'', r"'\''");
         for case in &mut report.cases {
@@ -332,7 +245,7 @@ fn add_command_config(report: &mut Report, client: &ClientArgs) {
 }
 
 /// The broker under test. Missing credentials must not be reported as its failures.
-fn endpoint(bootstrap: &str, client: &ClientArgs) -> Result<Endpoint, Failure> {
+pub(super) fn endpoint(bootstrap: &str, client: &ClientArgs) -> Result<Endpoint, Failure> {
     let endpoint = first_reachable(bootstrap, client)?;
     if Connection::connect(&endpoint, CONNECT_TIMEOUT).is_ok_and(|mut it| it.brokers().is_err()) {
         check_sasl_is_not_required(&endpoint).map_err(failure::of)?;
@@ -346,7 +259,7 @@ fn api_versions(bootstrap: &Endpoint) -> Result<ApiVersionsAnswer, Failure> {
         .map_err(|error| Failure::Unreachable(format!("{bootstrap}: {error}")))
 }
 
-fn failure(error: SuiteError) -> Failure {
+pub(super) fn failure(error: SuiteError) -> Failure {
     match error {
         SuiteError::NoBroker(_) => Failure::Unreachable(error.to_string()),
         SuiteError::NoCase(ref patterns) => {
@@ -369,7 +282,7 @@ fn nearest_cases(name: &str) -> String {
 }
 
 /// Writes a report that has `schema_version` and `ok` of its own.
-fn print_raw_json(report: &impl serde::Serialize) -> Result<(), Failure> {
+pub(super) fn print_raw_json(report: &impl serde::Serialize) -> Result<(), Failure> {
     let text = serde_json::to_string_pretty(report)
         .map_err(|error| Failure::Internal(error.to_string()))?;
     print_verbatim(&format!("{text}\n"))

@@ -2,12 +2,12 @@
 
 use crate::args::Conform;
 use fencepost_classes::{Difference, Report, Violation, compare};
-use fencepost_junit::{self as junit, Case, Status};
+use fencepost_junit::{Case, Outcome, Verdict};
 use fencepost_model::args::UserInputs;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::{count, several};
-use fencepost_model::output::{print_json, print_text};
-use fencepost_model::{progress, traces};
+use fencepost_model::progress;
+use fencepost_model::reports::{self, Destination};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
@@ -27,78 +27,79 @@ pub(super) fn run(args: &Conform, classpath: &str, json: bool) -> Result<Exit, F
         progress::note,
     )
     .map_err(|error| Failure::Usage(format!("no verdict: {error}")))?;
-    let (exit, verdict) = match (report.differences.len(), &report.inconclusive[..]) {
+    let (coordinator, coordinator_verdict) = judge_coordinator(&report);
+    let (producer, producer_verdict) = judge_producer(&report);
+    let summary = format!(
+        "Classpath: {}\n{}{}{coordinator_verdict}\n{producer_verdict}\n",
+        classpath.escape_debug(),
+        producer_summary(&report),
+        summary(&report)
+    );
+    let differences = report
+        .differences
+        .iter()
+        .map(|it| Case::new(&it.kind, Verdict::Differs, &it.kind).with_details(&sequence(it)));
+    let violations = new_violations(&report)
+        .map(|it| Case::new(&it.kind, Verdict::Violated, &it.kind).with_details(&schedule(it)));
+    let findings = Vec::from_iter(differences.chain(violations));
+    let text = String::from_iter(findings.iter().map(Case::details)) + &summary;
+    let mut cases = vec![
+        Case::new("the coordinator", coordinator, &coordinator_verdict).with_details(&summary),
+        Case::new("the producer", producer, &producer_verdict),
+    ];
+    cases.extend(findings);
+    let outcome =
+        Outcome::new("kafka-classes", cases).with_seconds(started.elapsed().as_secs_f64());
+    let junit = args.junit.as_deref();
+    reports::publish(&outcome, Destination { json, junit }, &report, || Ok(text))
+}
+
+fn judge_coordinator(report: &Report) -> (Verdict, String) {
+    match (report.differences.len(), &report.inconclusive[..]) {
         (0, []) => (
-            Exit::AsExpected,
+            Verdict::Held,
             "Kafka's coordinator matches the model in every compared step.".to_owned(),
         ),
         (0, reasons) => (
-            Exit::Usage,
+            Verdict::Inconclusive,
             format!(
                 "Inconclusive: no step differs, but {}.",
                 reasons.join(", and ")
             ),
         ),
         (kinds, _) => (
-            Exit::Finding,
+            Verdict::Differs,
             format!(
                 "Kafka's coordinator differs from the model: {} of difference.",
                 several(kinds, "kind")
             ),
         ),
-    };
-    let violations = report.producer.violations.iter();
-    let violations = Vec::from_iter(violations.filter(|violation| violation.known.is_none()));
-    let producer_verdict = match violations.len() {
-        0 if !report.producer.is_complete => "Kafka's producer has no verdict.".to_owned(),
-        0 => "Kafka's producer has no new violation.".to_owned(),
-        kinds => format!(
-            "Kafka's producer has {} of new violation.",
-            several(kinds, "kind")
+    }
+}
+
+fn judge_producer(report: &Report) -> (Verdict, String) {
+    match new_violations(report).count() {
+        0 if !report.producer.is_complete => (
+            Verdict::Inconclusive,
+            "Kafka's producer has no verdict.".to_owned(),
         ),
-    };
-    let summary = format!(
-        "Classpath: {}\n{}{}{verdict}\n{producer_verdict}\n",
-        classpath.escape_debug(),
-        producer_summary(&report),
-        summary(&report)
-    );
-    if let Some(path) = &args.junit {
-        let seconds = started.elapsed().as_secs_f64();
-        let status = match exit {
-            Exit::AsExpected => Status::Passed,
-            Exit::Finding => Status::Failed,
-            Exit::Usage | Exit::Unreachable | Exit::Internal => Status::Error,
-        };
-        let mut cases = vec![Case {
-            status,
-            details: summary.clone(),
-            ..Case::new("the coordinator".to_owned(), seconds, Some(verdict))
-        }];
-        cases.extend(report.differences.iter().map(|difference| Case {
-            details: sequence(difference),
-            ..Case::new(difference.kind.clone(), 0.0, Some(difference.kind.clone()))
-        }));
-        cases.extend(violations.iter().map(|violation| Case {
-            details: schedule(violation),
-            ..Case::new(violation.kind.clone(), 0.0, Some(violation.kind.clone()))
-        }));
-        traces::write(path, &junit::report("kafka-classes", &cases, None))?;
+        0 => (
+            Verdict::Held,
+            "Kafka's producer has no new violation.".to_owned(),
+        ),
+        kinds => (
+            Verdict::Violated,
+            format!(
+                "Kafka's producer has {} of new violation.",
+                several(kinds, "kind")
+            ),
+        ),
     }
-    let exit = if violations.is_empty() {
-        exit
-    } else {
-        Exit::Finding
-    };
-    match json {
-        true => print_json(exit == Exit::AsExpected, &report)?,
-        false => {
-            let differences = report.differences.iter().map(sequence);
-            let findings = differences.chain(violations.into_iter().map(schedule));
-            print_text(&(String::from_iter(findings) + &summary))?;
-        }
-    }
-    Ok(exit)
+}
+
+fn new_violations(report: &Report) -> impl Iterator<Item = &Violation> {
+    let violations = report.producer.violations.iter();
+    violations.filter(|violation| violation.known.is_none())
 }
 
 fn sequence(difference: &Difference) -> String {

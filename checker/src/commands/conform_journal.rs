@@ -2,7 +2,7 @@
 
 use super::conform_summary::{Coverage, Row};
 use fencepost_conformance::journal_replay::Replay;
-use fencepost_junit as junit;
+use fencepost_junit::{Case, Verdict, numbered};
 use fencepost_lockstep::Deviation;
 use fencepost_model::model::Kind;
 use fencepost_model::output::bold;
@@ -75,7 +75,18 @@ pub(super) fn row(kind: Kind, run: &Replay) -> Row<'_> {
     }
 }
 
-pub(super) fn case(run: &Replay) -> junit::Case {
+pub(super) fn case(run: &Replay) -> Case {
     let name = format!("{} {}", run.scenario, run.rules);
-    junit::Case::new(name, run.seconds, run.divergence.clone())
+    let Some(divergence) = &run.divergence else {
+        return Case::held(name).with_seconds(run.seconds);
+    };
+    // The steps are indented, and the difference follows them.
+    let steps = Vec::from_iter(divergence.lines().map_while(|line| line.strip_prefix("  ")));
+    let difference = Vec::from_iter(divergence.lines().skip(steps.len())).join("\n");
+    let reason = format!(
+        "the broker diverges from the model after {} steps",
+        steps.len()
+    );
+    let case = Case::new(name, Verdict::Differs, &reason).with_seconds(run.seconds);
+    case.with_details(&format!("{}{difference}\n", numbered(steps)))
 }

@@ -9,13 +9,16 @@ mod conform;
 pub(crate) mod conform_broker;
 mod conform_classes;
 mod conform_divergence;
+mod conform_in_process;
 mod conform_journal;
+mod conform_lockstep;
 pub(crate) mod conform_plan;
 mod conform_scenarios;
 mod conform_summary;
 mod man;
 mod record;
 mod replay;
+mod replay_broker;
 mod replay_impl;
 mod replay_list;
 mod replay_shards;
@@ -28,14 +31,38 @@ mod validate;
 
 use crate::args::{Arguments, Command};
 use crate::open_files;
+use fencepost_explorer::Command as ExplorerCommand;
 use fencepost_model::args::Command as ModelCommand;
 use fencepost_model::commands::prove;
 use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::interrupt::LongWork;
+use fencepost_model::progress::Heartbeat;
 use fencepost_model::{reports, warnings};
+
+/// Whether the command can take more than a few seconds to reach its verdict.
+const fn is_long_work(command: &Command) -> bool {
+    matches!(
+        command,
+        Command::Model(_)
+            | Command::Explain(_)
+            | Command::Replay(_)
+            | Command::Validate(_)
+            | Command::Conform(_)
+            | Command::Simulate(_)
+            | Command::Txn(_)
+    )
+}
 
 /// Runs the command.
 pub(crate) fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let (json, progress) = (arguments.output.json, arguments.output.progress);
+    let _work = is_long_work(&arguments.command).then(|| LongWork::start(json, progress));
+    // These have no cases for Ctrl-C to report, or report them on their own.
+    let _heartbeat = match &arguments.command {
+        Command::Chaos(_) | Command::Restore(_) => Some(Heartbeat::start(progress)),
+        Command::Explorer(ExplorerCommand::Explore(_)) => Some(Heartbeat::until_output(progress)),
+        _ => None,
+    };
     match &arguments.command {
         Command::Model(ModelCommand::Prove(args)) => {
             prove::run(args, arguments.output, Some(fencepost_refinement::check))

@@ -1,6 +1,6 @@
 //! `fencepost replay`: runs a trace on the model, the implementation or a broker.
 
-use super::{conform_broker, replay_impl, replay_list, replay_shards};
+use super::{replay_broker, replay_impl, replay_list, replay_shards};
 use crate::args::{On, Replay};
 use fencepost_model::commands::replay as on_model;
 use fencepost_model::exit::{Exit, Failure};
@@ -31,7 +31,7 @@ pub(super) fn run(args: &Replay, json: bool) -> Result<Exit, Failure> {
         }
     }
     match (&args.bootstrap, args.on) {
-        (Some(bootstrap), _) => conform_broker::replay(
+        (Some(bootstrap), _) => replay_broker::run(
             path,
             &protocol(Trace::read(path)?)?,
             bootstrap,

@@ -1,9 +1,11 @@
 //! `fencepost replay --on impl`: replays a trace on the production state machines, in lockstep with the model.
 
+use fencepost_junit::{Case, Outcome, Verdict};
 use fencepost_lockstep::{self as lockstep, Divergence, GroupCase, ReplayError};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::Source;
-use fencepost_model::output::{bold, print_json, print_text};
+use fencepost_model::output::bold;
+use fencepost_model::reports::{self, Destination};
 use fencepost_model::traces::{self, Trace};
 use fencepost_spec::mutants;
 use fencepost_spec::trace::{Expect, Line, TraceFile};
@@ -36,8 +38,8 @@ struct Difference {
     reason: &'static str,
 }
 
-/// The outcome of a replay.
-enum Outcome {
+/// How a replay ends.
+enum Ending {
     /// Both sides agreed on every step. For a mutant, this says why production cannot be expected to differ.
     Agreed(Option<&'static str>),
     /// The sides diverged.
@@ -82,20 +84,35 @@ pub(super) fn trace_file(trace: &Trace) -> Option<TraceFile> {
 /// Runs the command.
 pub(super) fn run(path: &Path, trace: &Trace, json: bool) -> Result<Exit, Failure> {
     let happened = match trace_file(trace) {
-        Some(file) => outcome(lockstep::replay(&file), Some(&file)),
+        Some(file) => ending(lockstep::replay(&file), Some(&file)),
         None => of_another_model(trace)?,
     };
-    let ok = is_expected(trace, &happened);
-    if json {
-        print_json(ok, &report(path, trace, happened))?;
-    } else {
-        print_text(&text(trace, &happened, ok))?;
-    }
-    Ok(Exit::of_report(ok))
+    let report = report(path, trace, &happened);
+    let outcome = outcome(
+        &report.trace,
+        is_expected(trace, &happened),
+        &report.happened,
+    );
+    reports::publish(&outcome, Destination::stdout(json), &report, || {
+        Ok(text(trace, &happened, outcome.is_ok()))
+    })
 }
 
-/// The outcome for the replicas model or a group's model.
-fn of_another_model(trace: &Trace) -> Result<Outcome, Failure> {
+/// The outcome of a replay on the implementation, given whether it ended as the trace's rules predict, and how.
+pub(super) fn outcome(trace: &str, is_expected: bool, happened: &str) -> Outcome {
+    let verdict = if is_expected {
+        Verdict::Held
+    } else {
+        Verdict::Differs
+    };
+    Outcome::new(
+        "fencepost replay",
+        vec![Case::new(trace, verdict, happened)],
+    )
+}
+
+/// The ending for the replicas model or a group's model.
+fn of_another_model(trace: &Trace) -> Result<Ending, Failure> {
     let (scenario, rules) = (trace.target.scenario, trace.target.rules);
     let run = traces::replay(trace)
         .map_err(|error| Failure::Usage(format!("the model rejects the trace: {error}")))?;
@@ -115,19 +132,19 @@ fn of_another_model(trace: &Trace) -> Result<Outcome, Failure> {
             )));
         }
     };
-    Ok(outcome(result, None))
+    Ok(ending(result, None))
 }
 
-fn outcome(result: Result<usize, ReplayError>, file: Option<&TraceFile>) -> Outcome {
+fn ending(result: Result<usize, ReplayError>, file: Option<&TraceFile>) -> Ending {
     match result {
-        Ok(_) => Outcome::Agreed(file.and_then(lockstep::out_of_sight)),
-        Err(ReplayError::Differs(divergence)) => Outcome::Diverged(divergence),
+        Ok(_) => Ending::Agreed(file.and_then(lockstep::out_of_sight)),
+        Err(ReplayError::Differs(divergence)) => Ending::Diverged(divergence),
         Err(ReplayError::Excluded { step, what, reason }) => {
             let deviation = file.and_then(|file| lockstep::deviation_at(file, step, what));
             let (rule, reason) = deviation.map_or((what, reason), |it| (it.rule, it.reason));
-            Outcome::LeftOut(Difference { step, rule, reason })
+            Ending::LeftOut(Difference { step, rule, reason })
         }
-        Err(ReplayError::NotEnabled(disabled)) => Outcome::NotEnabled {
+        Err(ReplayError::NotEnabled(disabled)) => Ending::NotEnabled {
             step: disabled.step,
             why: disabled.to_string(),
         },
@@ -136,60 +153,60 @@ fn outcome(result: Result<usize, ReplayError>, file: Option<&TraceFile>) -> Outc
 
 /// A trace under unmodified rules must agree. A mutant's trace must diverge from production where the mutated rule applies,
 /// unless that rule belongs to a component for which both sides use the model.
-fn is_expected(file: &Trace, happened: &Outcome) -> bool {
+fn is_expected(file: &Trace, happened: &Ending) -> bool {
     match happened {
-        Outcome::Agreed(unseen) => file.target.mutant.is_none() || unseen.is_some(),
-        Outcome::Diverged(_) => file.target.mutant.is_some(),
+        Ending::Agreed(unseen) => file.target.mutant.is_none() || unseen.is_some(),
+        Ending::Diverged(_) => file.target.mutant.is_some(),
         // The difference is deliberate, and every step before it agreed.
-        Outcome::LeftOut(_) => true,
-        Outcome::NotEnabled { .. } => false,
+        Ending::LeftOut(_) => true,
+        Ending::NotEnabled { .. } => false,
     }
 }
 
-fn agreed(file: &Trace, happened: &Outcome) -> usize {
+fn agreed(file: &Trace, happened: &Ending) -> usize {
     match happened {
-        Outcome::Agreed(_) => file.lines.len(),
-        Outcome::Diverged(divergence) if divergence.waiting.is_some() => divergence.steps,
-        Outcome::Diverged(divergence) => divergence.steps.saturating_sub(1),
-        Outcome::LeftOut(Difference { step, .. }) | Outcome::NotEnabled { step, .. } => step - 1,
+        Ending::Agreed(_) => file.lines.len(),
+        Ending::Diverged(divergence) if divergence.waiting.is_some() => divergence.steps,
+        Ending::Diverged(divergence) => divergence.steps.saturating_sub(1),
+        Ending::LeftOut(Difference { step, .. }) | Ending::NotEnabled { step, .. } => step - 1,
     }
 }
 
-fn sentence(file: &Trace, happened: &Outcome) -> String {
-    if let Outcome::Agreed(Some(why)) = happened {
+fn sentence(file: &Trace, happened: &Ending) -> String {
+    if let Ending::Agreed(Some(why)) = happened {
         return format!("The implementation takes every step: {why}.");
     }
     match (happened, file.target.mutant) {
-        (Outcome::Agreed(_), None) => {
+        (Ending::Agreed(_), None) => {
             "The implementation matches the model at every step.".to_owned()
         }
-        (Outcome::Agreed(_), Some(mutant)) => {
+        (Ending::Agreed(_), Some(mutant)) => {
             format!(
                 "The implementation takes every step, so it has the bug of {}.",
                 mutant.id
             )
         }
-        (Outcome::Diverged(_), None) if !file.target.changed_rules().is_empty() => format!(
+        (Ending::Diverged(_), None) if !file.target.changed_rules().is_empty() => format!(
             "The model and the implementation diverge. The trace changes the model's rules, which the implementation need not follow: {}.",
             file.target.changed_rules().join(", ")
         ),
-        (Outcome::Diverged(_), None) => "The model and the implementation diverge.".to_owned(),
-        (Outcome::Diverged(_), Some(mutant)) => {
+        (Ending::Diverged(_), None) => "The model and the implementation diverge.".to_owned(),
+        (Ending::Diverged(_), Some(mutant)) => {
             format!(
                 "The implementation diverges here because it does not have mutant {}.",
                 mutant.id
             )
         }
-        (Outcome::LeftOut(Difference { step, rule, reason }), _) => {
+        (Ending::LeftOut(Difference { step, rule, reason }), _) => {
             format!(
                 "At step {step} the implementation differs by design, so the rest was not compared: {rule} ({reason})."
             )
         }
-        (Outcome::NotEnabled { why, .. }, _) => format!("The model rejects the trace: {why}."),
+        (Ending::NotEnabled { why, .. }, _) => format!("The model rejects the trace: {why}."),
     }
 }
 
-fn report(trace: &Path, file: &Trace, happened: Outcome) -> Report {
+fn report(trace: &Path, file: &Trace, happened: &Ending) -> Report {
     Report {
         trace: trace.display().to_string(),
         on: "impl",
@@ -198,20 +215,20 @@ fn report(trace: &Path, file: &Trace, happened: Outcome) -> Report {
         rules: file.target.rules.name(),
         mutant: file.target.mutant.map(|mutant| mutant.id),
         steps: file.lines.len(),
-        agreed: agreed(file, &happened),
-        happened: sentence(file, &happened),
+        agreed: agreed(file, happened),
+        happened: sentence(file, happened),
         deviation: match happened {
-            Outcome::LeftOut(difference) => Some(difference),
-            Outcome::Agreed(_) | Outcome::Diverged(_) | Outcome::NotEnabled { .. } => None,
+            Ending::LeftOut(difference) => Some(*difference),
+            Ending::Agreed(_) | Ending::Diverged(_) | Ending::NotEnabled { .. } => None,
         },
         divergence: match happened {
-            Outcome::Diverged(divergence) => Some(*divergence),
-            Outcome::Agreed(_) | Outcome::LeftOut(_) | Outcome::NotEnabled { .. } => None,
+            Ending::Diverged(divergence) => Some(Divergence::clone(divergence)),
+            Ending::Agreed(_) | Ending::LeftOut(_) | Ending::NotEnabled { .. } => None,
         },
     }
 }
 
-fn text(file: &Trace, happened: &Outcome, ok: bool) -> String {
+fn text(file: &Trace, happened: &Ending, ok: bool) -> String {
     let mutant = file
         .target
         .mutant
@@ -237,7 +254,7 @@ fn text(file: &Trace, happened: &Outcome, ok: bool) -> String {
         file.lines.len(),
         sentence(file, happened)
     ));
-    if let (Outcome::Agreed(None), Ok(run)) = (happened, traces::replay(file)) {
+    if let (Ending::Agreed(None), Ok(run)) = (happened, traces::replay(file)) {
         for property in run.execution.violated {
             text += &format!(
                 "  Under the trace's rules, it violates {} too.\n",
@@ -251,7 +268,7 @@ fn text(file: &Trace, happened: &Outcome, ok: bool) -> String {
             );
         }
     }
-    if matches!(happened, Outcome::Agreed(None) | Outcome::LeftOut(_)) {
+    if matches!(happened, Ending::Agreed(None) | Ending::LeftOut(_)) {
         for (step, unapplied) in trace_file(file).iter().flat_map(lockstep::unapplied_rules) {
             text += &format!(
                 "  The replay does not apply our broker's rule {}, which changes step {step}: {}.\n",
@@ -259,7 +276,7 @@ fn text(file: &Trace, happened: &Outcome, ok: bool) -> String {
             );
         }
     }
-    if let Outcome::Diverged(divergence) = happened {
+    if let Ending::Diverged(divergence) = happened {
         let comments = divergence.to_string();
         let comments = comments.lines().filter_map(|line| line.strip_prefix("# "));
         text.extend(comments.map(|line| format!("  {line}\n")));

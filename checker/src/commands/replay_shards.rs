@@ -1,10 +1,12 @@
 //! `fencepost replay --on impl` for a trace of the shards model, which runs on real shard leaders.
 
 use super::conform_plan::require_replay;
+use super::replay_impl::outcome;
 use fencepost_conformance::journal_replay::replay_shards_trace;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::Model;
-use fencepost_model::output::{bold, print_json, print_text};
+use fencepost_model::output::bold;
+use fencepost_model::reports::{self, Destination};
 use fencepost_model::traces::{self, NotEnabled, Trace};
 use fencepost_spec::shards::{Action, Entry, Shards};
 use serde::Serialize;
@@ -37,7 +39,7 @@ pub(super) fn run(
         trace.target.mutant_id(),
         trace.lines.len(),
     );
-    let (ok, agreed, happened) =
+    let (is_expected, agreed, happened) =
         match actions(&model, trace).map(|it| replay_shards_trace(&model, &it)) {
             Ok(Ok(())) => (
                 mutant.is_none(),
@@ -51,36 +53,35 @@ pub(super) fn run(
             ),
             Err(error) => (false, 0, format!("The model rejects the trace: {error}.")),
         };
-    if json {
-        let report = Report {
-            trace: path.display().to_string(),
-            on: "impl",
-            story: &trace.description,
-            scenario: entry.name,
-            rules: trace.target.rules_name(),
-            mutant,
-            steps,
-            agreed,
-            happened,
-        };
-        print_json(ok, &report)?;
-    } else {
+    let report = Report {
+        trace: path.display().to_string(),
+        on: "impl",
+        story: &trace.description,
+        scenario: entry.name,
+        rules: trace.target.rules_name(),
+        mutant,
+        steps,
+        agreed,
+        happened,
+    };
+    let outcome = outcome(&report.trace, is_expected, &report.happened);
+    reports::publish(&outcome, Destination::stdout(json), &report, || {
         let lines = (1..=agreed + 1)
             .zip(&trace.lines)
             .map(|(number, (_, line))| format!("  {number:>3}. {line}\n"));
-        print_text(&format!(
-            "{}\n  {}, on the leaders of two shards\n{}  {agreed} of {steps} steps agree. {happened}\n  {}\n",
+        Ok(format!(
+            "{}\n  {}, on the leaders of two shards\n{}  {agreed} of {steps} steps agree. {}\n  {}\n",
             bold(&trace.description),
             trace.target.title(),
             String::from_iter(lines),
-            if ok {
+            report.happened,
+            if outcome.is_ok() {
                 "As expected."
             } else {
                 "NOT AS EXPECTED."
             }
-        ))?;
-    }
-    Ok(Exit::of_report(ok))
+        ))
+    })
 }
 
 fn actions(model: &Shards, trace: &Trace) -> Result<Vec<Action>, NotEnabled> {

@@ -21,7 +21,9 @@ use fencepost_simulation::{Counts, Coverage, CoverageItems};
 use serde::Serialize;
 
 use crate::args::{ProfileArg, Simulate};
+use fencepost_junit::{Case, Verdict};
 use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::interrupt;
 use fencepost_model::numbers::count;
 use fencepost_model::output::{bold, print_report};
 use fencepost_model::parallel::in_order;
@@ -168,6 +170,11 @@ fn report(first: u64, seeds: u64, size: Size, pace: Pace) -> Result<Report, Fail
         let (ran, covered) = one(seed, size);
         *coverage.lock().unwrap_or_else(PoisonError::into_inner) += covered;
         pace.report(|| format!("seed {seed}"));
+        let (verdict, evidence) = match ran.violations.first() {
+            Some(violation) => (Verdict::Violated, &*violation.evidence),
+            None => (Verdict::Held, ""),
+        };
+        interrupt::finished([Case::new(format!("seed {seed}"), verdict, evidence)]);
         Ok(ran)
     };
     let ran = in_order(threads, number, work, |_| Ok(()));

@@ -6,9 +6,10 @@ use fencepost_conformance::recording::{
 };
 use fencepost_incident::evidence::printable;
 use fencepost_incident::recording::Recording;
+use fencepost_junit::{Case, Conclusion, Outcome, Verdict};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::several;
-use fencepost_model::output::{print_json, print_text};
+use fencepost_model::reports::{self, Destination};
 use fencepost_spec::rules::Rules;
 use fencepost_spec::types::TransactionVersion;
 use serde::Serialize;
@@ -16,6 +17,8 @@ use std::time::Instant;
 
 /// How many partitions are printed for each kind of limitation.
 const PARTITIONS_SHOWN: usize = 5;
+
+const PARTIAL: &str = "no violation found, but part of the recording could not be checked";
 
 /// Consecutive transactions share an epoch, so the broker conforms and the recording looks like that of two transactions.
 const TV1_BLIND_SPOT: &str = "Under transaction version 1, a recording cannot show whether an EndTxn is a late copy of an earlier one, which can split a transaction (KAFKA-17754).";
@@ -100,58 +103,65 @@ pub(super) fn run(args: &Validate, json: bool) -> Result<Exit, Failure> {
         seconds,
         events_per_minute: summary.events as f64 / seconds.max(1e-9) * 60.0,
     };
-    // Requests that the recording lacks may explain a response.
-    let is_damaged = validator.is_damaged() || report.discontinuity.is_some();
-    let exit = match &report.refused {
-        Some(_) if !is_damaged => Exit::Finding,
-        None if summary.judged > 0 && !report.is_partial() => Exit::AsExpected,
-        Some(_) | None => Exit::Usage,
+    let is_corrupt = validator.is_damaged() || report.discontinuity.is_some();
+    let unusable = why_unusable(&report, is_corrupt);
+    let (verdict, reason) = match (&unusable, &report.refused) {
+        (Some(reason), _) => (Verdict::Inconclusive, reason.clone()),
+        (None, Some(violation)) => (Verdict::Violated, violation.to_string()),
+        (None, None) if report.is_partial() => (Verdict::Inconclusive, PARTIAL.to_owned()),
+        (None, None) => (Verdict::Held, String::new()),
     };
-    if json {
-        print_json(exit == Exit::AsExpected, &report)?;
+    let case = Case::new(&report.recording, verdict, &reason);
+    let outcome = Outcome::new("fencepost validate", vec![case]);
+    let exit = reports::publish(&outcome, Destination::stdout(json), &report, || {
+        Ok(match unusable {
+            Some(_) => String::new(),
+            None => text(&report, outcome.conclusion(), args.allow_expiry),
+        })
+    })?;
+    match unusable {
+        Some(reason) => Err(Failure::Usage(format!(
+            "{}: inconclusive: {reason}",
+            report.recording
+        ))),
+        None => Ok(exit),
     }
-    if let Some(corruption) = report.refused.as_ref().filter(|_| is_damaged) {
-        let cause = report.discontinuity.map(|it| format!(": {it}"));
-        return Err(Failure::Usage(format!(
-            "{}: inconclusive: {corruption}; the recording has lost, repeated or reordered a line{}",
-            report.recording,
-            cause.unwrap_or_default()
-        )));
+}
+
+/// Why the recording shows nothing about the broker, if that is so.
+fn why_unusable(report: &Report, is_corrupt: bool) -> Option<String> {
+    match &report.refused {
+        // Requests that the recording lacks may explain a response.
+        Some(rejection) if is_corrupt => {
+            let cause = report.discontinuity.as_ref().map(|it| format!(": {it}"));
+            let cause = cause.unwrap_or_default();
+            Some(format!(
+                "{rejection}; the recording has lost, repeated or reordered a line{cause}"
+            ))
+        }
+        None if report.summary.judged == 0 && !report.is_partial() => Some(nothing_checked(report)),
+        Some(_) | None => None,
     }
-    if exit == Exit::Usage && !report.is_partial() {
-        return Err(Failure::Usage(nothing_checked(&report)));
-    }
-    if !json {
-        print_text(&text(&report, args.allow_expiry))?;
-    }
-    Ok(exit)
 }
 
 fn nothing_checked(report: &Report) -> String {
-    let (file, it) = (&report.recording, &report.summary);
+    let it = &report.summary;
     let reason = match (it.events, it.unseen) {
         (0, _) => "it has no events".to_owned(),
         (_, 0) if report.begun > 0 => {
-            return format!(
-                "{file}: inconclusive: it ends after InitProducerId; record for longer"
-            );
+            return "it ends after InitProducerId; record for longer".to_owned();
         }
         (events, 0) => format!("none of its {events} events belongs to a transaction"),
         (_, unseen) => format!("it lacks the InitProducerId for all {unseen} responses"),
     };
-    format!(
-        "{file}: inconclusive: {reason}; start recording before the transactional producer starts"
-    )
+    format!("{reason}; start recording before the transactional producer starts")
 }
 
-fn text(report: &Report, allow_expiry: bool) -> String {
+fn text(report: &Report, conclusion: Conclusion, allow_expiry: bool) -> String {
     let summary = &report.summary;
     let mut lines = vec![match &report.refused {
         Some(violation) => format!("The broker violates the model at {violation}"),
-        None if report.is_partial() => {
-            "Inconclusive: no violation found, but part of the recording could not be checked."
-                .to_owned()
-        }
+        None if conclusion == Conclusion::Inconclusive => format!("Inconclusive: {PARTIAL}."),
         None => "The broker's responses conform to the model. Client behaviour was not checked."
             .to_owned(),
     }];

@@ -7,10 +7,12 @@ mod events;
 mod marker_race;
 mod repairs;
 mod response;
+mod suspicion;
 
 pub(crate) use events::Elapsed;
 pub(crate) use repairs::{repaired, with_setting};
 pub(crate) use response::{ModelResponse, take_response};
+pub(crate) use suspicion::Suspicion;
 
 use std::collections::{BTreeMap, HashSet};
 

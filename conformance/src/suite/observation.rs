@@ -8,6 +8,7 @@ use fencepost_spec::types::Identity;
 
 use super::case::Script;
 use super::context::{Outcome, TestContext};
+use crate::oracle::Suspicion;
 
 /// The responses and logs of a replay that agreed with the model.
 #[derive(Clone, Debug)]
@@ -16,6 +17,8 @@ pub struct Observation {
     pub responses: Vec<(ErrorCode, Option<Identity>)>,
     /// The data partitions, then the offsets partition.
     pub partitions: Vec<Partition>,
+    /// The first request whose response is impossible under the trace's rules, in any order of the broker's internal steps.
+    pub refutation: Option<String>,
 }
 
 /// A script that keeps its observation.
@@ -43,6 +46,10 @@ impl Script for Observed {
             partitions: partitions
                 .map(|partition| Partition::clone(partition))
                 .collect(),
+            refutation: match &s.suspicion {
+                Suspicion::Refuted(exchange) => Some(exchange.clone()),
+                Suspicion::Open(_) | Suspicion::Untestable => None,
+            },
         });
         Ok(())
     }

@@ -1,5 +1,7 @@
 //! The results of a run: a verdict for each case, and totals.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 
 use super::case::Requirement;
@@ -13,7 +15,7 @@ use super::watchdog::{GIVEN_UP, OUT_OF_TIME};
 pub enum Verdict {
     /// The model allows every response.
     Pass,
-    /// The model does not allow a response.
+    /// The model does not allow a response, or the case violates a guarantee.
     Fail,
     /// A prerequisite is missing, or the run reached its time limit.
     Skip,
@@ -86,6 +88,11 @@ impl CaseResult {
     pub fn is_settled(&self) -> bool {
         self.verdict != Verdict::Inconclusive || self.requirement == Requirement::May.name()
     }
+
+    /// Whether the run ended before this case.
+    pub(super) fn is_cut_off(&self) -> bool {
+        [GIVEN_UP, OUT_OF_TIME].contains(&&*self.reason)
+    }
 }
 
 /// The results of a run.
@@ -146,32 +153,42 @@ pub struct Assessment {
     pub guarantees: Vec<GuaranteeResult>,
     /// The cases whose outcome could not be read, so that they may hide a broken guarantee.
     pub unread: Vec<&'static str>,
+    /// Why each of those could not be read.
+    unread_reasons: BTreeMap<&'static str, String>,
     /// The cases.
     #[serde(flatten)]
     pub report: Report,
     /// Whether reports present differences from Kafka as information, not as failures.
     #[serde(skip)]
     pub guarantees_only: bool,
+    /// Whether a run for the guarantees must reach all of them.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub needs_every_guarantee: bool,
 }
 
 impl Assessment {
-    pub(super) fn new(mut report: Report, verdicts: &Verdicts) -> Self {
-        let guarantees = verdicts.results();
-        // The final reads can find a violation although every case passed.
-        report.ok &= report.known > 0 || guarantees.iter().all(|row| row.verdict != Status::Broken);
+    pub(super) fn new(report: Report, verdicts: &Verdicts) -> Self {
+        let unread_reasons = verdicts.unread();
         Self {
-            guarantees,
-            unread: verdicts.unread(),
+            guarantees: verdicts.results(),
+            unread: unread_reasons.keys().copied().collect(),
+            unread_reasons,
             report,
             guarantees_only: false,
+            needs_every_guarantee: false,
         }
+    }
+
+    /// Why the outcome of this case could not be read.
+    pub(super) fn unread_reason(&self, case: &CaseResult) -> Option<&str> {
+        self.unread_reasons.get(&*case.id).map(String::as_str)
     }
 
     /// Whether the run ended before it had tried every case.
     #[must_use]
     pub fn is_partial(&self) -> bool {
-        let mut cases = self.report.cases.iter();
-        cases.any(|case| [GIVEN_UP, OUT_OF_TIME].contains(&&*case.reason))
+        self.report.cases.iter().any(CaseResult::is_cut_off)
     }
 
     /// The guarantees with this verdict.

@@ -5,13 +5,20 @@ use std::time::{Duration, Instant};
 
 use super::case::{Case, Level};
 use super::context::{Exchange, RunConfig, Stop, TestContext};
+use super::guarantees::Verdicts;
 use super::steps::coordinator::DEFAULT_TIMEOUT_MS;
+use super::steps::observe::Missing;
 use super::steps::{cleanup, observe, setup};
 use super::workload;
+
+/// The final reads of a case that has passed so far, about two seconds, if it may give up on a guarantee that is already broken.
+const READS_BEFORE_GIVING_UP: u32 = 7;
 
 /// The result of running a case.
 pub(super) struct CaseRun {
     pub(super) stop: Option<Stop>,
+    /// How it has violated a guarantee.
+    pub(super) violation: Option<String>,
     pub(super) exchanges: Vec<Exchange>,
     pub(super) left: Vec<String>,
 }
@@ -21,6 +28,7 @@ impl CaseRun {
     pub(super) fn not(stop: Stop) -> Self {
         Self {
             stop: Some(stop),
+            violation: None,
             exchanges: Vec::new(),
             left: Vec::new(),
         }
@@ -29,7 +37,7 @@ impl CaseRun {
     /// A case whose outcome is unknown.
     fn lost(setting: &RunConfig, case: &Case, why: String) -> Self {
         if let Some(verdicts) = &setting.verdicts {
-            verdicts.could_not_read(case.id);
+            verdicts.could_not_read(case.id, why.clone());
         }
         Self {
             left: vec![format!(
@@ -53,8 +61,61 @@ fn allowing_for_timeout(stop: Stop, elapsed: Duration) -> Stop {
     }
 }
 
-/// Runs a case on its own thread. After the time limit, the thread is left to its socket timeout.
-pub(super) fn run_case(case: Case, setting: &RunConfig, time: Duration) -> CaseRun {
+/// Reads what the case has written, and adds the result to the run's verdicts. Returns how the case has violated a guarantee.
+/// If that is unknown, a case that has not stopped becomes inconclusive.
+fn judge(
+    s: &mut TestContext,
+    case: &Case,
+    is_listed: bool,
+    stop: &mut Option<Stop>,
+    verdicts: &Verdicts,
+) -> Option<String> {
+    let has_differed = matches!(stop, Some(Stop::Wrong(_)));
+    // Waiting in every case for a guarantee that is already broken would exhaust the run's time. But while only known failures
+    // have broken it, an unlisted case decides whether the run fails.
+    let may_give_up = |guarantee, reads| {
+        let is_decisive = !is_listed && !verdicts.has_unlisted_violation();
+        let has_waited = match has_differed {
+            true => reads > 1,
+            false => reads >= READS_BEFORE_GIVING_UP && !is_decisive,
+        };
+        has_waited && verdicts.is_broken(guarantee)
+    };
+    let mut overdue = Vec::new();
+    match observe::outcome(s, s.outcome_limit, may_give_up) {
+        Ok(Missing::Overdue(violations)) => overdue = violations,
+        Ok(Missing::NotAwaited(missing)) => {
+            let reason = "the case did not wait for a guarantee that is already broken";
+            stop.get_or_insert(Stop::Unclear(format!("{reason}: {}", missing.reason)));
+        }
+        Err(failure) => {
+            let reason = format!("the final reads failed: {}", failure.reason());
+            verdicts.could_not_read(case.id, reason.clone());
+            stop.get_or_insert(Stop::Unclear(reason));
+        }
+    }
+    // No other case tests what the workload does, so the guarantees are open unless it has finished.
+    if let Some(stop) = stop
+        && case.area() == workload::AREA
+        && !s.history.has_verdict()
+    {
+        verdicts.could_not_read(case.id, stop.clone().reason());
+    }
+    let violation = s.history.report(case.id, overdue, verdicts);
+    if violation.is_some() && !is_listed {
+        verdicts.add_unlisted_violation();
+    }
+    violation
+}
+
+/// Runs a case on its own thread. After the time limit, the thread is left to its socket timeout. `is_listed` says whether the
+/// case is a known failure.
+pub(super) fn run_case(
+    case: Case,
+    is_listed: bool,
+    setting: &RunConfig,
+    time: Duration,
+) -> CaseRun {
     let is_workload = case.area() == workload::AREA;
     let (timeout, may_restart_slowly) = match case.level {
         // It waits for a transaction timeout, and has limits of its own.
@@ -88,26 +149,13 @@ pub(super) fn run_case(case: Case, setting: &RunConfig, time: Duration) -> CaseR
             if may_restart_slowly {
                 stop = stop.map(|it| allowing_for_timeout(it, started.elapsed()));
             }
-            if let Some(verdicts) = &config.verdicts {
-                let overdue =
-                    observe::outcome(&mut s, verdicts, visibility).unwrap_or_else(|why| {
-                        verdicts.could_not_read(case.id);
-                        stop.get_or_insert(Stop::Unclear(format!(
-                            "the final reads failed: {}",
-                            why.reason()
-                        )));
-                        Vec::new()
-                    });
-                // No other case tests what the workload does, so the guarantees are open unless it has finished.
-                if is_workload && stop.is_some() && !s.history.has_verdict() {
-                    verdicts.could_not_read(case.id);
-                }
-                s.history.report(case.id, overdue, verdicts);
-            }
+            let verdicts = config.verdicts.as_ref();
+            let violation = verdicts.and_then(|it| judge(&mut s, &case, is_listed, &mut stop, it));
             let left = cleanup::remove_resources(&mut s);
             // The receiver is gone if the case timed out.
             let _ = sender.send(CaseRun {
                 stop,
+                violation,
                 exchanges,
                 left,
             });

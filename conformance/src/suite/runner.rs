@@ -293,6 +293,7 @@ fn one(
 ) -> CaseResult {
     let begun = Instant::now();
     let configuration = options.judge.as_ref().map(ManagedBroker::configuration);
+    let known = options.known_failures.reason(case.id);
     let outcome = if let Some(need) = lacks(&case, response, configuration) {
         CaseRun::not(Stop::Skip(format!("the broker lacks {need}")))
     } else if time.is_zero() {
@@ -300,10 +301,9 @@ fn one(
     } else if watchdog.is_over() {
         CaseRun::not(Stop::Skip(GIVEN_UP.to_owned()))
     } else {
-        run_case(case, setting, time)
+        run_case(case, known.is_some(), setting, time)
     };
     watchdog.record(outcome.stop.as_ref());
-    let known = options.known_failures.reason(case.id);
     let stop = match outcome.stop {
         // Only cases that act as a broker need a permission on the cluster.
         Some(Stop::Wrong(found))
@@ -320,7 +320,10 @@ fn one(
         }
         other => other,
     };
-    let (verdict, reason) = verdict_of(&case, stop, known);
+    let (verdict, reason) = match outcome.violation {
+        Some(violation) => verdict_of_violation(violation, stop, known),
+        None => verdict_of(&case, stop, known),
+    };
     let steps = outcome.exchanges.len();
     let kept = match verdict {
         Verdict::Fail | Verdict::Known | Verdict::Inconclusive => outcome.exchanges,
@@ -350,6 +353,23 @@ fn reproduce(setting: &RunConfig, id: &str) -> String {
             format!("fencepost conform {arguments}")
         }
         None => format!("fencepost conform --bootstrap {} {id}", setting.bootstrap),
+    }
+}
+
+/// A violation fails a case whatever else has happened, even one for optional behaviour. The reason is the first difference, if
+/// there is one.
+fn verdict_of_violation(
+    violation: String,
+    stop: Option<Stop>,
+    known: Option<&str>,
+) -> (Verdict, String) {
+    let found = match stop {
+        Some(Stop::Wrong(difference)) => difference,
+        Some(Stop::Skip(_) | Stop::Unclear(_) | Stop::ResponseFailure(_)) | None => violation,
+    };
+    match known {
+        Some(reason) => (Verdict::Known, format!("{found} ({reason})")),
+        None => (Verdict::Fail, found),
     }
 }
 

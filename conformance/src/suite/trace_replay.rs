@@ -1,14 +1,17 @@
 //! Replays a trace's requests over the wire. The broker's internal steps may occur in any order. A trace with a step that no
 //! client can cause cannot be replayed.
+//!
+//! A client controls that order only by waiting, so a replay waits for the markers wherever the trace has written them.
 
 use std::net::SocketAddr;
 use std::sync::OnceLock;
 
 use fencepost_spec::extended;
 use fencepost_spec::message::Message;
+use fencepost_spec::rules::Rules;
 use fencepost_spec::trace::TraceFile;
 use fencepost_spec::types::{Identity, ProducerId, TransactionVersion, TransactionalId};
-use fencepost_spec::world::{Action, Seed};
+use fencepost_spec::world::{Action, Seed, State};
 use fencepost_wire::Endpoint;
 
 use super::case::{Body, Case, Level, Need, Requirement, Script};
@@ -20,6 +23,7 @@ use super::runner::{self, Options};
 use super::steps::{compare, setup};
 use super::tour::drive;
 use super::tour::{Command, Target};
+use crate::oracle::Suspicion;
 
 /// Why a trace cannot be driven.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -36,6 +40,36 @@ pub struct NotDrivable {
 /// # Errors
 /// [`NotDrivable`] for the first step that no client can cause.
 pub fn plan(file: &TraceFile) -> Result<Vec<Command>, NotDrivable> {
+    Ok(timed_plan(file)?.iter().map(|it| it.command).collect())
+}
+
+/// A command with the timing that it has in the trace.
+#[derive(Clone, Copy, Debug)]
+struct Timed {
+    command: Command,
+    /// Whether it waits until the broker has written all markers.
+    waits: bool,
+    mode: SendMode,
+}
+
+impl Timed {
+    /// As a client sends it that overtakes nothing.
+    const fn patient(command: Command) -> Self {
+        Self {
+            command,
+            waits: true,
+            mode: SendMode::Retrying,
+        }
+    }
+}
+
+/// Whether a decided transaction is not yet complete.
+fn is_ending(state: &State) -> bool {
+    let mut entries = state.log.committed.iter().flatten();
+    entries.any(|entry| entry.state.prepared().is_some())
+}
+
+fn timed_plan(file: &TraceFile) -> Result<Vec<Timed>, NotDrivable> {
     let reject = |step, why: &str| NotDrivable {
         step,
         why: why.to_owned(),
@@ -61,18 +95,43 @@ pub fn plan(file: &TraceFile) -> Result<Vec<Command>, NotDrivable> {
         .map_err(|it| reject(it.step, "the model does not enable it"))?;
     let mut commands = Vec::new();
     let mut id = TransactionalId(0);
+    let mut state = world.initial();
+    let mut has_new_marker = false;
     for (step, action) in (1..).zip(&actions) {
         let extended::Action::Step(action) = action else {
             return Err(reject(step, "a fault inside a broker"));
         };
-        let Some((on, command)) = command(action).map_err(|why| reject(step, why))? else {
+        let request = command(action).map_err(|why| reject(step, why))?;
+        let overtakes_markers = is_ending(&state) && !has_new_marker;
+        let (next, cell) = world
+            .take_with_cell(&state, action)
+            .ok_or_else(|| reject(step, "the model does not enable it"))?;
+        state = next;
+        if let Action::Deliver { message, .. } = action {
+            has_new_marker |= matches!(message, Message::WriteTxnMarkers(_));
+        }
+        let Some((on, command)) = request else {
             continue;
         };
         if let Some(on) = on.filter(|on| *on != id) {
-            commands.push(Command::Switch);
+            commands.push(Timed {
+                waits: false,
+                ..Timed::patient(Command::Switch)
+            });
             id = on;
         }
-        commands.push(command);
+        // Where the trace gets a retriable error, its own retry is a later step.
+        let is_rejected = cell.is_some_and(|cell| cell.answer.is_retriable());
+        commands.push(Timed {
+            command,
+            waits: !overtakes_markers && !is_rejected,
+            mode: if is_rejected {
+                SendMode::Once
+            } else {
+                SendMode::Retrying
+            },
+        });
+        has_new_marker = false;
     }
     if commands.is_empty() {
         return Err(reject(0, "it has no client request"));
@@ -243,21 +302,23 @@ pub fn observe_replay(
     options: &Options,
     progress: impl FnMut(&CaseResult),
 ) -> Result<(Report, Option<Observation>), SuiteError> {
-    let tv2 = file.world().rules.transaction_version == TransactionVersion::Tv2;
-    let (level, script): (_, Box<dyn Script>) = match file.world().scenario.seed {
+    let world = file.world();
+    let tv2 = world.rules.transaction_version == TransactionVersion::Tv2;
+    // The caller may have edited the plan, and the trace then says nothing about its timing.
+    let commands = timed_plan(file)
+        .ok()
+        .filter(|timed| timed.iter().map(|it| &it.command).eq(&commands))
+        .unwrap_or_else(|| commands.into_iter().map(Timed::patient).collect());
+    let (level, start) = match world.scenario.seed {
         // The slow level has time for 32,766 epoch bumps.
-        Seed::Logged { identity, next } => (
-            Level::Slow,
-            Box::new(FromEpoch {
-                start: identity,
-                next,
-                commands,
-            }),
-        ),
-        Seed::Fresh | Seed::SequenceAt(_) | Seed::TakenOver { .. } => {
-            (Level::Full, Box::new(commands))
-        }
+        Seed::Logged { identity, next } => (Level::Slow, Some(Start { identity, next })),
+        Seed::Fresh | Seed::SequenceAt(_) | Seed::TakenOver { .. } => (Level::Full, None),
     };
+    let script = Box::new(Requests {
+        start,
+        rules: world.rules,
+        commands,
+    });
     // Leaks one short string and one plan per trace.
     let observed: &Observed = Box::leak(Box::new(Observed {
         script,
@@ -277,40 +338,43 @@ pub fn observe_replay(
     Ok((report, observed.observation.get().cloned()))
 }
 
-/// The requests of a trace whose first transactional ID already has a producer ID and epoch.
-#[derive(Debug)]
-struct FromEpoch {
-    start: Identity,
+/// The producer ID and epoch that the trace's first transactional ID already has.
+#[derive(Clone, Copy, Debug)]
+struct Start {
+    identity: Identity,
     /// The trace's name for the next producer ID that is assigned.
     next: ProducerId,
-    commands: Vec<Command>,
 }
 
-impl Script for FromEpoch {
-    fn execute(&self, s: &mut TestContext) -> Outcome {
-        s.oracle.allocate_from(self.start.producer_id);
-        setup::bump_to(s, self.start.producer_epoch.0)?;
-        s.oracle.allocate_from(self.next);
-        self.commands.execute(s)
-    }
+/// The requests of a trace.
+#[derive(Debug)]
+struct Requests {
+    start: Option<Start>,
+    /// The trace's rules, with its mutant.
+    rules: Rules,
+    commands: Vec<Timed>,
 }
 
-impl Script for Vec<Command> {
+impl Script for Requests {
     /// Runs the requests, then compares everything that can be read.
     fn execute(&self, s: &mut TestContext) -> Outcome {
-        s.set_mode(SendMode::Once);
-        for (at, command) in self.iter().enumerate() {
-            // A retry that overtakes the markers only gets CONCURRENT_TRANSACTIONS. The last one waits for them, so that
-            // the broker has to recognize it.
-            let is_retry = matches!(command, Command::End(..)) && self[..at].contains(command);
-            if is_retry && !self[at + 1..].contains(command) {
+        if let Some(Start { identity, next }) = self.start {
+            s.oracle.allocate_from(identity.producer_id);
+            setup::bump_to(s, identity.producer_epoch.0)?;
+            s.oracle.allocate_from(next);
+        }
+        s.suspicion = Suspicion::of(&s.oracle, self.rules.clone());
+        for timed in &self.commands {
+            if timed.waits {
                 setup::settle_if_busy(s)?;
             }
-            drive(s, *command)?;
+            s.set_mode(timed.mode);
+            drive(s, timed.command)?;
         }
         s.set_mode(SendMode::Retrying);
         setup::settle_if_busy(s)?;
-        if self.contains(&Command::DeleteTopic) {
+        let deletes_topic = |it: &Timed| it.command == Command::DeleteTopic;
+        if self.commands.iter().any(deletes_topic) {
             return Ok(());
         }
         compare::all(s)

@@ -3,8 +3,9 @@
 use crate::support::{code, fencepost, json, root, stderr};
 use fencepost::coordinator::{EndTxn, Input, Request};
 use fencepost::types::{TransactionResult, TransactionVersion};
-use fencepost_conformance::suite::loopback::{Loopback, LoopbackConfig, Tamper};
+use fencepost_conformance::suite::loopback::{FaultCommand, Loopback, LoopbackConfig, Tamper};
 use std::process::Output;
+use std::time::{Duration, Instant};
 
 /// The case that fails when the broker turns every abort into a commit.
 const FAILS: &str = "visible/02";
@@ -258,6 +259,66 @@ fn a_replay_says_whether_the_violation_occurred() {
             "{trace}: {printed}"
         );
     }
+}
+
+/// The field `violation` of a replay, whose exit code must be 2 exactly if that is inconclusive.
+fn violation(trace: &str, broker: &Loopback) -> String {
+    let address = broker.address().to_string();
+    let output = fencepost(&["replay", trace, "--bootstrap", &address, "--json"]);
+    let report = json(&output);
+    let violation = report["violation"].as_str().expect(trace);
+    assert_eq!(
+        code(&output) == 2,
+        violation == "inconclusive",
+        "{trace}: {report}"
+    );
+    assert_eq!(
+        code(&output) == 0,
+        report["ok"] == true,
+        "{trace}: {report}"
+    );
+    violation.to_owned()
+}
+
+/// Kafka writes its markers after EndTxn has returned.
+#[test]
+fn a_replay_waits_for_late_markers() {
+    let broker = right();
+    broker
+        .operate(FaultCommand::HoldMarkers)
+        .expect("the broker is running");
+    std::thread::scope(|scope| {
+        let replay = scope.spawn(|| violation("delayed_commit_tv1.trace", &broker));
+        let release = Instant::now() + Duration::from_secs(3);
+        while !replay.is_finished() && Instant::now() < release {
+            std::thread::sleep(Duration::from_millis(20));
+        }
+        broker
+            .operate(FaultCommand::LetGo)
+            .expect("the broker is running");
+        assert_eq!(replay.join().expect("a verdict"), "occurred");
+    });
+}
+
+/// The shortest counterexamples need an order inside the broker that no client can force.
+#[test]
+fn no_counterexample_clears_a_broker_that_has_its_defect() {
+    let broker = right();
+    assert_eq!(violation("delayed_commit_tv1.trace", &broker), "occurred");
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let path = folder.path().to_str().expect("a UTF-8 path");
+    fencepost(&["check", "retry", "--rules", "tv1", "--traces", path]);
+    let traces = std::fs::read_dir(&folder).expect("the folder is readable");
+    let traces = traces.map(|entry| entry.expect("an entry").path().display().to_string());
+    let verdicts = Vec::from_iter(traces.map(|trace| violation(&trace, &broker)));
+    assert!(
+        verdicts.iter().any(|it| it == "inconclusive"),
+        "{verdicts:?}"
+    );
+    assert!(
+        verdicts.iter().all(|it| it != "did_not_occur"),
+        "{verdicts:?}"
+    );
 }
 
 /// A trace with a step that no client can cause neither passes nor fails, and `--list` marks the replayable ones.

@@ -30,6 +30,7 @@ mod kafka_tools;
 mod model_binary;
 mod modes;
 mod one_model;
+mod outcome;
 mod output;
 mod overflow;
 mod pairs;

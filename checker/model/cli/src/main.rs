@@ -4,6 +4,8 @@ use clap::error::ContextKind;
 use clap::{Parser, Subcommand};
 use fencepost_model::args::{OutputOptions, help};
 use fencepost_model::exit::{Exit, Failure, abbreviated};
+use fencepost_model::interrupt::LongWork;
+use fencepost_model::progress::Heartbeat;
 use fencepost_model::{commands, progress, reports, wrap};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -62,8 +64,15 @@ fn parse() -> Result<Arguments, Failure> {
 
 fn run(Arguments { command, output }: Arguments) -> Result<Exit, Failure> {
     match &command {
-        Command::Model(command) => commands::run(command, output),
-        Command::Explorer(command) => fencepost_explorer::run(command, output.json),
+        Command::Model(command) => {
+            let _work = LongWork::start(output.json, output.progress);
+            commands::run(command, output)
+        }
+        Command::Explorer(command) => {
+            let is_for_user = matches!(command, fencepost_explorer::Command::Explore(_));
+            let _heartbeat = is_for_user.then(|| Heartbeat::until_output(output.progress));
+            fencepost_explorer::run(command, output.json)
+        }
         Command::Replay { trace, .. } => match trace {
             Some(trace) => commands::replay::run(trace, output.json),
             None => commands::replay::list(output.json),

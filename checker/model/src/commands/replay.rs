@@ -2,10 +2,12 @@
 
 use crate::builtin_traces;
 use crate::exit::{Exit, Failure};
-use crate::output::{bold, print_json, print_report, print_text, property_names};
+use crate::output::{bold, print_report, property_names};
 use crate::plan::properties::omitted;
+use crate::reports::{self, Destination};
 use crate::traces::{Cause, NotEnabled, Replay, Trace, replay, text};
 use crate::wrap;
+use fencepost_junit::{Case, Outcome, Verdict};
 use fencepost_spec::extended::Expect;
 use serde::Serialize;
 use std::path::Path;
@@ -44,7 +46,6 @@ fn expectation(expect: &Expect) -> String {
 pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
     let trace = Trace::read(path)?;
     let replayed = replay(&trace);
-    let ok = replayed.as_ref().is_ok_and(|it| it.as_expected);
     let violated = replayed.iter().flat_map(|it| &it.execution.violated);
     let report = Report {
         trace: path.display().to_string(),
@@ -59,23 +60,31 @@ pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
         not_enabled: replayed.as_ref().err(),
         skipped: Vec::from_iter(omitted(trace.target, None)),
     };
-    if json {
-        print_json(ok, &report)?;
-        return Ok(Exit::of_report(ok));
-    }
-    let body = match &replayed {
-        Err(error) => format!(
-            "{error}\n  Enabled there:\n    {}\n",
-            error.enabled.join("\n    ")
-        ),
-        Ok(run) => text::all_steps(&run.execution, trace.loop_start()) + &conclusion(&trace, run),
+    let expected = expectation(&trace.expect);
+    let (verdict, reason) = match &replayed {
+        Err(error) => (Verdict::Differs, error.to_string()),
+        Ok(run) if !run.as_expected => (Verdict::Differs, format!("expected: {expected}")),
+        Ok(run) if run.violation(&trace).is_some() => (Verdict::Known, expected),
+        Ok(_) => (Verdict::Held, String::new()),
     };
-    let (heading, title) = (bold(&wrap::lines(report.story)), trace.target.title());
-    print_text(&format!(
-        "{heading}\n  {title}, {} steps\n{body}",
-        report.steps
-    ))?;
-    Ok(Exit::of_report(ok))
+    let case = Case::new(&report.trace, verdict, &reason);
+    let outcome = Outcome::new("fencepost replay", vec![case]);
+    reports::publish(&outcome, Destination::stdout(json), &report, || {
+        let body = match &replayed {
+            Err(error) => format!(
+                "{error}\n  Enabled there:\n    {}\n",
+                error.enabled.join("\n    ")
+            ),
+            Ok(run) => {
+                text::all_steps(&run.execution, trace.loop_start()) + &conclusion(&trace, run)
+            }
+        };
+        let (heading, title) = (bold(&wrap::lines(report.story)), trace.target.title());
+        Ok(format!(
+            "{heading}\n  {title}, {} steps\n{body}",
+            report.steps
+        ))
+    })
 }
 
 /// Whether the run is as its header claims, and the cause and harm of its violation.

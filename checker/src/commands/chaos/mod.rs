@@ -9,19 +9,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{io, process, thread};
 
-use fencepost_chaos::{Comparison, Experiment, InputRecord, Progress, Verdict};
+use fencepost_chaos::{Comparison, Experiment, InputRecord, Progress};
 use itertools::Itertools;
 use tokio::{runtime, signal};
 
 use crate::args::{Chaos, Compared, RecordsFormat};
 use crate::open_files;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::{print_json, print_text};
+use fencepost_model::interrupt::EXIT_CODE as INTERRUPTED;
 use fencepost_model::progress::{self, Pace};
+use fencepost_model::reports::{self, Destination};
 use fencepost_model::{input, traces, wrap};
-
-/// What a shell reports for a process that Ctrl-C has ended.
-const INTERRUPTED: i32 = 130;
 
 pub(super) fn run(args: &Chaos, json: bool, shows_progress: bool) -> Result<Exit, Failure> {
     let experiment = experiment(args)?;
@@ -30,8 +28,6 @@ pub(super) fn run(args: &Chaos, json: bool, shows_progress: bool) -> Result<Exit
     open_files::allow_many();
     progress::note("Running the application without faults to learn its requests and output.");
     let pace = Pace::of(shows_progress);
-    // The first call only starts the timer.
-    pace.report(String::new);
     let result = fencepost_chaos::run(&experiment, &|it| pace.report(|| bar(&it)));
     if let Some(path) = &args.html {
         let page = match &result {
@@ -46,30 +42,21 @@ pub(super) fn run(args: &Chaos, json: bool, shows_progress: bool) -> Result<Exit
         process::exit(INTERRUPTED);
     }
     let result = result.map_err(|error| Failure::Usage(format!("nothing was checked: {error}")))?;
-    match json {
-        true => print_json(
-            result.verdict == Verdict::ExactlyOnce,
-            &report::json(&result, args),
-        )?,
-        false => print_text(&report::text(&result, args))?,
-    }
+    let (outcome, fields) = (report::outcome(&result, args), report::json(&result, args));
+    let junit = args.junit.as_deref();
+    let exit = reports::publish(&outcome, Destination { json, junit }, &fields, || {
+        Ok(report::text(&result, args))
+    })?;
     for run in &result.runs {
         if let Some(directory) = &run.directory {
             traces::write(&directory.join("chart.svg"), &chart::svg(run, "chaos"))?;
             traces::write(&directory.join("report.html"), &html::report(&result, args))?;
         }
     }
-    if let Some(path) = &args.junit {
-        traces::write(path, &report::junit(&result, args))?;
-    }
     if is_interrupted {
         process::exit(INTERRUPTED);
     }
-    Ok(match result.verdict {
-        Verdict::ExactlyOnce => Exit::AsExpected,
-        Verdict::Violation => Exit::Finding,
-        _ => Exit::Usage,
-    })
+    Ok(exit)
 }
 
 /// The first Ctrl-C ends the test with a report. The second does not wait, for example for a slow `--verify`.

@@ -1,11 +1,11 @@
-//! The report as text, JSON and JUnit XML.
+//! The outcome of a test, and its text and JSON.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::time::Duration;
 
 use fencepost_chaos::{Report, Run, Status, Verdict, Violation, ViolationKind};
-use fencepost_junit as junit;
+use fencepost_junit::{Case, Conclusion, Outcome, Verdict as Judged};
 use itertools::Itertools;
 use serde_json::{Value, json};
 
@@ -118,22 +118,22 @@ pub(super) fn text(report: &Report, args: &Chaos) -> String {
 }
 
 pub(super) fn verdict(report: &Report, args: &Chaos) -> &'static str {
-    match report.verdict {
-        Verdict::ExactlyOnce if report.is_out_of_time => {
+    match outcome(report, args).conclusion() {
+        Conclusion::Passed if report.is_out_of_time => {
             "Test incomplete, with no violation before --budget expired"
         }
-        Verdict::Inconclusive if report.is_out_of_time => {
-            "Inconclusive, and incomplete because --budget expired"
-        }
-        Verdict::ExactlyOnce if runs(report, Status::Hung).count() > 0 => {
+        Conclusion::Passed if runs(report, Status::Hung).count() > 0 => {
             "No violation in the tested runs, but some needed a restart"
         }
-        Verdict::ExactlyOnce if matches!(args.compare, Some(Compared::Distinct)) => {
+        Conclusion::Passed if matches!(args.compare, Some(Compared::Distinct)) => {
             "At least once in every tested run"
         }
-        Verdict::ExactlyOnce => "Exactly once in every tested run",
-        Verdict::Violation => "Violation found",
-        _ => "Inconclusive",
+        Conclusion::Passed => "Exactly once in every tested run",
+        Conclusion::Failed => "Violation found",
+        Conclusion::Inconclusive if report.is_out_of_time => {
+            "Inconclusive, and incomplete because --budget expired"
+        }
+        Conclusion::Inconclusive => "Inconclusive",
     }
 }
 
@@ -287,23 +287,30 @@ pub(super) fn json(report: &Report, args: &Chaos) -> Value {
     value
 }
 
-pub(super) fn junit(report: &Report, args: &Chaos) -> String {
+pub(super) fn outcome(report: &Report, args: &Chaos) -> Outcome {
+    // Without an inconclusive run, only untested faults can make the test inconclusive, as after Ctrl-C.
+    let needs_every_fault = args.require_complete
+        || report.verdict == Verdict::Inconclusive
+            && runs(report, Status::Inconclusive).count() == 0;
     let case = |run: &Run| {
-        let reason = run.reason.clone();
-        let violation = run.violations.first().map(|it| it.message.clone());
-        let (status, message, details) = match run.status {
-            Status::Passed => (junit::Status::Passed, None, String::new()),
-            Status::Untested => (junit::Status::Skipped, reason, String::new()),
-            Status::Hung => (junit::Status::Passed, None, details(run, args)),
-            Status::Failed => (junit::Status::Failed, violation, details(run, args)),
-            _ => (junit::Status::Error, reason, details(run, args)),
+        let verdict = match run.status {
+            Status::Passed | Status::Hung => Judged::Held,
+            Status::Failed => Judged::Violated,
+            Status::Untested if !needs_every_fault => Judged::Skipped,
+            _ => Judged::Inconclusive,
         };
-        junit::Case {
-            status,
-            details,
-            ..junit::Case::new(name(run).to_owned(), run.seconds, message)
+        let violation = run
+            .violations
+            .first()
+            .filter(|_| run.status == Status::Failed);
+        let reason = violation.map(|it| &it.message).or(run.reason.as_ref());
+        let case = Case::new(name(run), verdict, reason.map_or("", String::as_str));
+        match run.status {
+            Status::Passed | Status::Untested => case,
+            _ => case.with_details(&details(run, args)),
         }
+        .with_seconds(run.seconds)
     };
-    let cases: Vec<_> = report.runs.iter().map(case).collect();
-    junit::report("fencepost chaos", &cases, Some(report.seconds))
+    let cases = report.runs.iter().map(case).collect();
+    Outcome::new("fencepost chaos", cases).with_seconds(report.seconds)
 }

@@ -25,7 +25,7 @@ use fencepost_spec::types::{Identity, ProducerEpoch};
 use fencepost_spec::world::State;
 use fencepost_wire::{ErrorCode, Producer, Router, WireError, timed_out};
 
-use crate::oracle::{Allowed, ModelResponse, Oracle};
+use crate::oracle::{Allowed, ModelResponse, Oracle, Suspicion};
 use crate::suite::guarantees::History;
 use faults::Faults;
 use features::Features;
@@ -63,6 +63,8 @@ pub(super) struct TestContext {
     pub oracle: Oracle,
     /// The responses that the oracle has accepted.
     pub responses: Vec<ModelResponse>,
+    /// In a replay, whether the broker can have the trace's defect.
+    pub suspicion: Suspicion,
     pub features: Features,
     pub producers: Producers,
     pub topics: Topics,
@@ -121,6 +123,7 @@ impl TestContext {
             is_comparing: true,
             mode: SendMode::Retrying,
             responses: Vec::new(),
+            suspicion: Suspicion::Untestable,
             cells: BTreeSet::new(),
         }
     }
@@ -347,6 +350,13 @@ impl TestContext {
             let first = matching.first().map(|it| it.answer);
             let cells = matching.iter().filter_map(|it| it.cell);
             self.cells = cells.collect();
+            if first.is_some() {
+                self.suspicion.follow(
+                    message,
+                    |response| observed.matches(&self.oracle, response, &to_wire),
+                    || format!("{request} -> {}", observed.text(&self.oracle)),
+                );
+            }
             if let Some(identity) = first.and_then(|response| response.identity) {
                 self.oracle.name(identity.producer_id, observed.producer.id);
             }
@@ -442,7 +452,10 @@ impl TestContext {
     ) -> Outcome {
         self.comparing(|s| {
             let allowed: BTreeSet<String> = s.oracle.reachable().iter().map(&shows).collect();
-            s.oracle.keep(|state| shows(state) == response);
+            let fits = |state: &State| shows(state) == response;
+            s.oracle.keep(fits);
+            s.suspicion
+                .follow_read(fits, || format!("{request} -> {response}"));
             let allowed = Vec::from_iter(allowed.iter().map(String::as_str));
             s.expect(request, response, &allowed, rule)
         })

@@ -25,7 +25,7 @@ pub(crate) struct Read {
 #[derive(Debug)]
 pub(crate) struct Violation {
     pub guarantee: Guarantee,
-    reason: String,
+    pub reason: String,
     /// The steps that show it.
     steps: Vec<usize>,
 }
@@ -264,13 +264,14 @@ impl History {
         !self.violations.is_empty() || !self.tested.is_empty()
     }
 
-    /// Adds the case's results to the run's. `overdue` is what was [outstanding](Self::outstanding) for too long.
+    /// Adds the case's results to the run's, and returns the reason for its first violation. `overdue` is what was
+    /// [outstanding](Self::outstanding) for too long.
     pub(crate) fn report(
         &mut self,
         case: &'static str,
         overdue: Vec<Violation>,
         verdicts: &Verdicts,
-    ) {
+    ) -> Option<String> {
         let committed = self
             .transactions
             .all
@@ -296,6 +297,7 @@ impl History {
             let lines = shown.map(|(_, (text, _))| text.clone());
             verdicts.violated(*guarantee, case, reason, lines.collect());
         }
+        self.violations.values().next().map(|it| it.reason.clone())
     }
 
     /// Finds a consumer that went past this committed write. It will not return for it, even if other consumers see it later.

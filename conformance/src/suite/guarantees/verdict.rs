@@ -1,6 +1,7 @@
 //! The guarantees, and their verdicts over the cases of a run.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Mutex, PoisonError};
 
 use serde::Serialize;
@@ -70,7 +71,9 @@ pub struct GuaranteeResult {
 #[derive(Debug)]
 pub(crate) struct Verdicts {
     rows: [Mutex<GuaranteeResult>; 6],
-    unread: Mutex<BTreeSet<&'static str>>,
+    /// The cases whose outcome is unknown, each with the reason.
+    unread: Mutex<BTreeMap<&'static str, String>>,
+    has_unlisted_violation: AtomicBool,
 }
 
 impl Default for Verdicts {
@@ -88,6 +91,7 @@ impl Default for Verdicts {
         Self {
             rows,
             unread: Mutex::default(),
+            has_unlisted_violation: AtomicBool::new(false),
         }
     }
 }
@@ -106,14 +110,23 @@ impl Verdicts {
         Guarantee::NAMES.map(|(id, _)| self.row(id).clone()).into()
     }
 
-    pub(crate) fn could_not_read(&self, case: &'static str) {
-        let mut unread = self.unread.lock().unwrap_or_else(PoisonError::into_inner);
-        unread.insert(case);
+    /// Records that a case which is no known failure has violated a guarantee, so that the run fails.
+    pub(crate) fn add_unlisted_violation(&self) {
+        self.has_unlisted_violation.store(true, Relaxed);
     }
 
-    pub(crate) fn unread(&self) -> Vec<&'static str> {
+    pub(crate) fn has_unlisted_violation(&self) -> bool {
+        self.has_unlisted_violation.load(Relaxed)
+    }
+
+    pub(crate) fn could_not_read(&self, case: &'static str, reason: String) {
+        let mut unread = self.unread.lock().unwrap_or_else(PoisonError::into_inner);
+        unread.entry(case).or_insert(reason);
+    }
+
+    pub(crate) fn unread(&self) -> BTreeMap<&'static str, String> {
         let unread = self.unread.lock().unwrap_or_else(PoisonError::into_inner);
-        Vec::from_iter(unread.iter().copied())
+        unread.clone()
     }
 
     pub(super) fn tested(&self, guarantee: Guarantee, case: &'static str) {

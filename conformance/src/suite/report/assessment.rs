@@ -14,7 +14,6 @@ impl Assessment {
         let mut text = self.findings();
         for case in self.report.cases.iter().filter(|_| lists_cases) {
             let _ = write!(text, "\n{}", case.line());
-            // A case passes if its own responses are right. The reads after it may still show a violation.
             for name in self.broken_by(case) {
                 let _ = write!(text, "; VIOLATES {name}");
             }
@@ -26,8 +25,9 @@ impl Assessment {
             .gap()
             .map_or_else(String::new, |it| format!("; inconclusive, because {it}"));
         format!(
-            "{}\n\nguarantees: {held} held, {broken} broken, {not_reached} not reached{gap}{totals}",
-            text.trim_end()
+            "{}\n\nguarantees: {held} held, {broken} broken, {not_reached} not reached{gap}{totals}{}",
+            text.trim_end(),
+            self.outcome().text()
         )
     }
 
@@ -64,7 +64,7 @@ impl Assessment {
     }
 
     /// The names of the guarantees that a case has violated.
-    fn broken_by(&self, case: &CaseResult) -> impl Iterator<Item = &str> {
+    pub(super) fn broken_by(&self, case: &CaseResult) -> impl Iterator<Item = &str> {
         self.with(Status::Broken)
             .filter(|row| row.cases.contains(&&*case.id))
             .map(|row| row.name)
@@ -123,6 +123,10 @@ impl Assessment {
                 );
             }
         }
+        let cases = self.report.cases.iter();
+        let unread = cases.filter_map(|case| Some((&case.id, self.unread_reason(case)?)));
+        text.extend(self.unread.first().map(|_| "\nUnknown outcome\n"));
+        text.extend(unread.map(|(id, reason)| format!("  {id}: {reason}\n")));
         text += &examples;
         if text.contains("(P,") || text.contains("(X,") {
             let _ = write!(text, "\n{LEGEND}");
@@ -131,19 +135,21 @@ impl Assessment {
     }
 
     /// A broken guarantee's history, and the command that repeats it.
-    pub(super) fn history(&self, guarantee: &GuaranteeResult) -> String {
-        let mut text =
-            String::from_iter(guarantee.history.iter().map(|line| format!("  {line}\n")));
+    fn history(&self, guarantee: &GuaranteeResult) -> String {
+        let lines = guarantee.history.iter().map(|line| format!("  {line}\n"));
+        String::from_iter(lines) + &self.origin(guarantee)
+    }
+
+    /// The cases that violate a guarantee, and the command that repeats the first. Empty unless it is broken.
+    pub(super) fn origin(&self, guarantee: &GuaranteeResult) -> String {
         let mut cases = self.report.cases.iter();
-        if let Some(case) = cases.find(|case| guarantee.cases.first() == Some(&&*case.id)) {
-            let _ = writeln!(
-                text,
-                "  reproduce: {}\n  seen in {}",
-                case.reproduce,
-                listed(&guarantee.cases)
-            );
+        match cases.find(|case| guarantee.cases.first() == Some(&&*case.id)) {
+            Some(case) if guarantee.verdict == Status::Broken => {
+                let seen = listed(&guarantee.cases);
+                format!("  reproduce: {}\n  seen in {seen}\n", case.reproduce)
+            }
+            Some(_) | None => String::new(),
         }
-        text
     }
 }
 

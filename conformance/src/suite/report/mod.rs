@@ -4,7 +4,7 @@ mod assessment;
 mod csv;
 mod html;
 mod json;
-mod junit;
+mod outcome;
 mod text;
 
 use std::fmt;
@@ -71,7 +71,7 @@ impl Report {
     pub fn render(&self, format: Format) -> String {
         match format {
             Format::Text => text::render(self),
-            Format::Junit => junit::render(self),
+            Format::Junit => self.outcome().junit(),
             Format::Json => json::render(self),
             Format::Csv => csv::render(self),
             Format::Html => html::render(self, ""),
@@ -85,8 +85,12 @@ impl Assessment {
     pub fn render(&self, format: Format) -> String {
         match format {
             Format::Text => self.text(true),
-            Format::Junit => junit::render_assessment(self),
-            Format::Json => json::render(self),
+            Format::Junit => self.outcome().junit(),
+            Format::Json => {
+                let (outcome, mut assessment) = (self.outcome(), self.clone());
+                assessment.report.ok = outcome.is_ok();
+                json::render(&outcome.after(&assessment))
+            }
             Format::Csv => {
                 self.with(Status::Broken)
                     .fold(csv::render(&self.report), |text, row| {
@@ -94,7 +98,7 @@ impl Assessment {
                         format!("{text}guarantee,{},,MUST,fail,0,0,{reason}\n", row.name)
                     })
             }
-            Format::Html => html::render(&self.report, &self.findings()),
+            Format::Html => html::render(&self.report, &(self.findings() + &self.outcome().text())),
         }
     }
 }

@@ -20,6 +20,15 @@ impl CaseResult {
     /// Every exchange of a case that did not pass. The allowed responses follow the first wrong one.
     #[must_use]
     pub fn story(&self) -> String {
+        self.story_with(|_| String::new())
+    }
+
+    /// The [story](Self::story), with a number before each request.
+    pub(super) fn numbered_story(&self) -> String {
+        self.story_with(|number| format!("{number:>3}. "))
+    }
+
+    fn story_with(&self, label: impl Fn(usize) -> String) -> String {
         let mut text = format!(
             "{} {} ({}, {})\n",
             self.id, self.name, self.requirement, self.source
@@ -27,11 +36,17 @@ impl CaseResult {
         let _ = writeln!(text, "  {}", self.title);
         let difference = self.difference();
         for (index, exchange) in self.exchanges.iter().enumerate() {
-            let _ = writeln!(text, "  > {}", exchange.request);
-            let _ = writeln!(text, "  < {}", exchange.answer);
+            let label = label(index + 1);
+            let indent = " ".repeat(label.len());
+            let _ = writeln!(text, "  {label}> {}", exchange.request);
+            let _ = writeln!(text, "  {indent}< {}", exchange.answer);
             if Some(index) == difference && !exchange.allowed.is_empty() {
-                let _ = writeln!(text, "    allowed: {}", exchange.allowed.join(" | "));
-                let _ = writeln!(text, "    rule: {}", exchange.rule);
+                let _ = writeln!(
+                    text,
+                    "    {indent}allowed: {}",
+                    exchange.allowed.join(" | ")
+                );
+                let _ = writeln!(text, "    {indent}rule: {}", exchange.rule);
             }
         }
         let _ = writeln!(text, "  {}", self.reason);

@@ -9,7 +9,7 @@ use fencepost_wire::{Batch, BatchView, CoordinatorKey, ErrorCode, Producer};
 use super::{broker, coordinator};
 use crate::oracle::{DATA_PARTITIONS, OFFSETS};
 use crate::suite::context::{Outcome, SendMode, Stop, TestContext};
-use crate::suite::guarantees::{Read, Verdicts, Violation};
+use crate::suite::guarantees::{Guarantee, Read, Violation};
 
 /// Bounds a Fetch loop, far above what a case needs.
 pub(super) const MAX_FETCHES: usize = 200;
@@ -17,15 +17,24 @@ pub(super) const MAX_FETCHES: usize = 200;
 const SENTINEL: i64 = 1000;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Aborts what the case left open, and reads until nothing is outstanding. Returns what still is after `timeout`.
+/// What the final reads lack.
+pub(crate) enum Missing {
+    /// These violations, if any, remained for the whole timeout.
+    Overdue(Vec<Violation>),
+    /// This one remained, but waiting longer might have resolved it.
+    NotAwaited(Violation),
+}
+
+/// Aborts what the case left open, and reads until nothing is outstanding or `timeout` has passed. `may_give_up` tells whether a
+/// guarantee is worth no more than this number of reads.
 pub(crate) fn outcome(
     s: &mut TestContext,
-    verdicts: &Verdicts,
     timeout: Duration,
-) -> Result<Vec<Violation>, Stop> {
+    may_give_up: impl Fn(Guarantee, u32) -> bool,
+) -> Result<Missing, Stop> {
     const MAX_FAILURES: u32 = 10;
     if !s.history.is_judged() {
-        return Ok(Vec::new());
+        return Ok(Missing::Overdue(Vec::new()));
     }
     broker::resume(s)?;
     s.stop_comparing();
@@ -44,16 +53,15 @@ pub(crate) fn outcome(
             failures += 1;
             s.router.reset();
         } else {
-            let outstanding = s.history.outstanding();
-            if is_last {
-                return Ok(outstanding);
+            let mut outstanding = s.history.outstanding();
+            if is_last || outstanding.is_empty() {
+                return Ok(Missing::Overdue(outstanding));
             }
-            // Waiting in every case for a guarantee that is already broken would exhaust the run's time.
             if outstanding
                 .iter()
-                .all(|found| round > 0 && verdicts.is_broken(found.guarantee))
+                .all(|it| may_give_up(it.guarantee, round + 1))
             {
-                return Ok(Vec::new());
+                return Ok(Missing::NotAwaited(outstanding.swap_remove(0)));
             }
             (round, failures) = (round + 1, 0);
         }
@@ -106,9 +114,13 @@ fn read_everything(s: &mut TestContext, round: u32) -> Outcome {
         s.topics.select(0);
         let group = s.group.id();
         let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
-        let response = coordinator.offset_fetch(&group, &s.topics.partition(), true)?;
+        let mut response = coordinator.offset_fetch(&group, &s.topics.partition(), true)?;
+        // For a group without offsets, kfake returns this error where Kafka returns offset -1.
+        if response.error == ErrorCode::GROUP_ID_NOT_FOUND {
+            (response.error, response.offset) = (ErrorCode::NONE, -1);
+        }
         if response.error != ErrorCode::UNSTABLE_OFFSET_COMMIT {
-            succeeded(response.error)?;
+            succeeded("OffsetFetch", response.error)?;
         }
         s.history.offset_fetch(true, response);
     }
@@ -124,7 +136,7 @@ fn append_sentinel(s: &mut TestContext) -> Outcome {
     let leader = s.router.leader(&partition)?;
     let records = batch.encode_at(SystemTime::now());
     let response = leader.produce_bytes(version, None, &partition, records)?;
-    succeeded(response.error)
+    succeeded("Produce", response.error)
 }
 
 /// Reads the active partition with `read_committed`, using at most `limit` batches of each response.
@@ -137,7 +149,7 @@ pub(super) fn consume(s: &mut TestContext, limit: usize, max_wait: Duration) -> 
             s.router
                 .leader(&partition)?
                 .poll(&partition, read.position, max_wait)?;
-        if succeeded(response.error).is_err() {
+        if response.error != ErrorCode::NONE {
             obstacle = format!("keeps returning {}", response.error);
             s.router.reset();
             continue;
@@ -188,8 +200,8 @@ pub(crate) fn delivered(batches: &[BatchView], aborted: &[(i64, i64)]) -> Vec<(i
     records
 }
 
-fn succeeded(error: ErrorCode) -> Outcome {
+fn succeeded(api: &str, error: ErrorCode) -> Outcome {
     (error == ErrorCode::NONE)
         .then_some(())
-        .ok_or_else(|| Stop::Unclear(error.to_string()))
+        .ok_or_else(|| Stop::Unclear(format!("{api} returns {error}")))
 }

@@ -8,6 +8,7 @@ use fencepost_spec::types::*;
 use fencepost_wire::{Batch, ErrorCode, IsolationLevel, Marker, TopicPartition, timed_out};
 
 use super::coordinator::on_wire;
+use super::setup::administer;
 use crate::oracle::OUR_ROUND;
 use crate::suite::context::format::pair;
 use crate::suite::context::{Observed, Outcome, Stop, TestContext};
@@ -232,7 +233,7 @@ pub(crate) fn delete_topic(s: &mut TestContext) -> Outcome {
     s.history.waive();
     // Cache the leader, for later requests about the deleted topic.
     s.router.leader(&partition)?;
-    let error = s.router.any()?.delete_topic(&partition.topic)?;
+    let error = administer(s, |broker| broker.delete_topic(&partition.topic))?;
     s.expect(
         "DeleteTopics",
         &error.to_string(),
@@ -250,6 +251,7 @@ pub(crate) fn delete_topic(s: &mut TestContext) -> Outcome {
         }
     }
     s.oracle.delete_topic();
+    s.suspicion.delete_topic();
     Ok(())
 }
 

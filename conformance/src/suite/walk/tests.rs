@@ -62,7 +62,12 @@ fn the_first_walks_pass_and_reach_every_version_and_kind_of_request() {
     let mut missed = BTreeSet::from_iter(versions.chain(others.map(str::to_owned)));
     let brokers = [TransactionVersion::V1, TransactionVersion::V2].map(in_process);
     for seed in 1..=300 {
-        let run = run_case(super::case(seed), &brokers[seed as usize / 2 % 2], TIMEOUT);
+        let run = run_case(
+            super::case(seed),
+            false,
+            &brokers[seed as usize / 2 % 2],
+            TIMEOUT,
+        );
         assert_eq!(run.stop, None, "walk/{seed}: {:#?}", run.exchanges.last());
         for exchange in run.exchanges {
             let text = format!("{} {}", exchange.request, exchange.answer);

@@ -7,7 +7,9 @@ use std::time::Duration;
 use bytes::{Buf, Bytes};
 use fencepost::types::TransactionVersion::{self, V1, V2};
 use fencepost_conformance::suite::Guarantee::{self, *};
-use fencepost_conformance::suite::{Assessment, Format, Level, Options, Status, assess};
+use fencepost_conformance::suite::{
+    Assessment, Format, KnownFailures, Level, Options, Status, Verdict, assess,
+};
 use fencepost_wire::{Connection, Producer, read_batches};
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::*;
@@ -114,7 +116,7 @@ const HARMLESS: [(&str, Layer); 16] = [
 ];
 
 /// Bugs that need the workload's traffic.
-const WORKLOAD_BUGS: [(&str, Guarantee, Layer); 13] = [
+const WORKLOAD_BUGS: [(&str, Guarantee, Layer); 14] = [
     ("nothing times out", NoHangingTransaction, |hop| {
         hop.before::<InitProducerIdRequest>(|it| it.transaction_timeout_ms = 900_000);
     }),
@@ -189,6 +191,13 @@ const WORKLOAD_BUGS: [(&str, Guarantee, Layer); 13] = [
             });
         },
     ),
+    ("idempotent producers keep epoch 0", NoLostCommit, |hop| {
+        hop.before::<ProduceRequest>(|it| {
+            for batch in produced(it).filter(|batch| batch[22] & 0x10 == 0) {
+                edit_first(batch, |it| it[51..53].fill(0));
+            }
+        });
+    }),
     ("idempotent retries are appended", Atomicity, |hop| {
         hop.before::<ProduceRequest>(|it| {
             produced(it)
@@ -212,6 +221,43 @@ const WORKLOAD_BUGS: [(&str, Guarantee, Layer); 13] = [
                 std::mem::swap(&mut first.topics, &mut second.topics);
             }
         });
+    }),
+];
+
+/// Errors that break no guarantee but end a real client, each with the start of the reported reason.
+const FATAL_ERRORS: [(&str, Layer); 5] = [
+    ("Produce fails with OUT_OF_ORDER_SEQUENCE_NUMBER", |hop| {
+        // A transactional producer's second batch.
+        hop.before::<ProduceRequest>(|it| {
+            for batch in produced(it).filter(|batch| batch[22] & 0x10 != 0 && sequence(batch) > 1) {
+                edit_first(batch, |it| it[53] = 1);
+            }
+        });
+    }),
+    ("Produce fails with OUT_OF_ORDER_SEQUENCE_NUMBER", |hop| {
+        // A batch that spans the highest sequence number.
+        hop.before::<ProduceRequest>(|it| {
+            for batch in produced(it).filter(|batch| sequence(batch) == i32::MAX) {
+                edit_first(batch, |it| it[53] = 1);
+            }
+        });
+    }),
+    ("Produce fails with INVALID_PRODUCER_EPOCH", |hop| {
+        hop.before::<ProduceRequest>(|it| {
+            for batch in produced(it).filter(|batch| batch[51..53] == i16::MAX.to_be_bytes()) {
+                edit_first(batch, |it| it[51..53].fill(0));
+            }
+        });
+    }),
+    ("EndTxn fails with UNKNOWN_SERVER_ERROR", |hop| {
+        hop.after::<EndTxnRequest>(|request, it| {
+            if !request.committed {
+                recode(&mut it.error_code, 0, -1)
+            }
+        });
+    }),
+    ("AddOffsetsToTxn fails with INVALID_TXN_STATE", |hop| {
+        hop.after::<AddOffsetsToTxnRequest>(|_, it| recode(&mut it.error_code, 0, 48));
     }),
 ];
 
@@ -342,6 +388,10 @@ fn produced(request: &mut ProduceRequest) -> impl Iterator<Item = &mut Bytes> {
     partitions.filter_map(|it| it.records.as_mut())
 }
 
+fn sequence(batch: &[u8]) -> i32 {
+    (&batch[53..]).get_i32()
+}
+
 /// Changes the first batch, and corrects its CRC.
 fn edit_first(log: &mut Bytes, change: fn(&mut [u8])) {
     let mut bytes = log.to_vec();
@@ -376,15 +426,38 @@ fn assessed(
     globs: &[&str],
     seconds: u64,
 ) -> Assessment {
-    let broker = broker(version);
     let options = Options {
         globs: globs.iter().map(|glob| (*glob).to_owned()).collect(),
         level: globs.is_empty().then_some(Level::Full),
         case_limit: Duration::from_secs(seconds),
         ..Options::default()
     };
+    assessed_with(version, layers, &options)
+}
+
+fn assessed_with(version: TransactionVersion, layers: Vec<Layer>, options: &Options) -> Assessment {
+    let broker = broker(version);
     let address = proxy::layered(broker.address(), layers);
-    assess(&address.into(), &options, 4, |_| {}).expect("a broker")
+    assess(&address.into(), options, 4, |_| {}).expect("a broker")
+}
+
+/// The exit code, with which the text, the JSON and the JUnit report must agree.
+fn exit_code(found: &Assessment) -> u8 {
+    let code = found.outcome().exit_code();
+    let [text, json, junit] =
+        [Format::Text, Format::Json, Format::Junit].map(|it| found.render(it));
+    assert_eq!(text.contains("\nFAILED:"), code == 1, "{text}");
+    assert_eq!(text.contains("\nINCONCLUSIVE:"), code == 2, "{text}");
+    assert_eq!(json.contains("\"ok\": true"), code == 0, "{json}");
+    assert_eq!(junit.contains("<failure "), code == 1, "{junit}");
+    assert!(
+        code == 1 || junit.contains("<error ") == (code == 2),
+        "{junit}"
+    );
+    for case in &found.report.cases {
+        assert!(junit.contains(&format!("name=\"{} ", case.id)), "{junit}");
+    }
+    code
 }
 
 fn assert_holds(version: TransactionVersion, variations: &[(&str, Layer)], globs: &[&str]) {
@@ -456,13 +529,35 @@ fn the_workload_names_each_bug_that_needs_real_traffic() {
 
 #[test]
 fn the_workload_passes_beside_harmless_variations() {
-    let layers = Vec::from_iter(HARMLESS.iter().map(|(_, layer)| *layer));
+    let mut layers = Vec::from_iter(HARMLESS.iter().map(|(_, layer)| *layer));
+    // This one breaks no guarantee either, but a client dies of it.
+    assert_eq!(HARMLESS[5].0, "EndTxn fails after it was applied");
+    layers[5] = |_| {};
     std::thread::scope(|scope| {
         for (version, layers) in [(V1, &layers[..]), (V2, &layers[13..]), (V2, &layers[6..8])] {
             scope.spawn(move || {
                 let found = assessed(version, layers.to_vec(), &["workload"], 30);
                 let held = found.with(Status::Held).count();
                 assert!(found.report.ok && held == 5, "{}", found.text(true));
+            });
+        }
+    });
+}
+
+#[test]
+fn a_fatal_error_for_a_valid_request_fails_the_workload_but_breaks_no_guarantee() {
+    std::thread::scope(|scope| {
+        for (reason, layer) in FATAL_ERRORS {
+            scope.spawn(move || {
+                let found = assessed(V2, vec![layer], &["workload"], 30);
+                let (case, text) = (&found.report.cases[0], found.text(true));
+                assert!(case.reason.contains(reason), "{reason}: {text}");
+                assert_eq!(
+                    (case.verdict, exit_code(&found)),
+                    (Verdict::Fail, 1),
+                    "{text}"
+                );
+                assert_eq!(found.with(Status::Broken).count(), 0, "{text}");
             });
         }
     });
@@ -509,15 +604,102 @@ fn a_timeout_case_judges_before_it_ends_the_transaction() {
 }
 
 #[test]
-fn ignored_isolation_is_named_beside_a_passing_case_and_as_the_cause_of_a_difference() {
+fn ignored_isolation_fails_a_case_without_a_difference_and_is_named_as_the_cause_of_a_difference() {
     let ignores: Layer = |hop| hop.before::<FetchRequest>(|it| it.isolation_level = 0);
     let text = assessed(V2, vec![ignores], &["fence/10", "lso/03"], 30).text(true);
-    let passed = text.lines().find(|line| line.starts_with("pass "));
+    let line = text
+        .lines()
+        .find(|line| line.starts_with("fail ") && line.contains("fence/10"));
     assert!(
-        passed.is_some_and(|line| line.contains("VIOLATES fencing")),
+        line.is_some_and(|line| line.contains("VIOLATES fencing")),
         "{text}"
     );
     assert!(text.contains("a different set of records"), "{text}");
+}
+
+#[test]
+fn only_an_unlisted_violation_fails_the_run() {
+    let omits_aborts: Layer =
+        |hop| hop.after::<FetchRequest>(|_, it| data(it).aborted_transactions = None);
+    let run = |listed: &str| {
+        let options = Options {
+            globs: ["end/05", "end/12"].map(str::to_owned).into(),
+            known_failures: KnownFailures::parse(listed).unwrap(),
+            ..Options::default()
+        };
+        assessed_with(V2, vec![omits_aborts], &options)
+    };
+    let unlisted = run("end/05");
+    assert_eq!((exit_code(&unlisted), unlisted.report.failed), (1, 1));
+    let mut listed = run(&unlisted.known_failures());
+    assert_eq!((exit_code(&listed), listed.report.known), (0, 2));
+    listed.guarantees_only = true;
+    assert_eq!(exit_code(&listed), 1);
+}
+
+/// Only waiting shows this violation, and the known failure has already broken the guarantee.
+#[test]
+fn a_known_failure_does_not_shorten_the_wait_of_an_unlisted_case() {
+    let options = Options {
+        globs: ["visible/02", "end/12"].map(str::to_owned).into(),
+        known_failures: KnownFailures::parse("end/12").unwrap(),
+        case_limit: Duration::from_secs(5),
+        ..Options::default()
+    };
+    // Only the final reads wait for records.
+    let blocks: Layer = |hop| {
+        hop.after::<FetchRequest>(|request, it| {
+            if request.max_wait_ms > 0 {
+                (data(it).records, data(it).last_stable_offset) = (None, 0);
+            }
+        });
+    };
+    let broker = broker(V2);
+    let address = proxy::layered(broker.address(), vec![blocks]);
+    let found = assess(&address.into(), &options, 1, |_| {}).expect("a broker");
+    let verdicts = Vec::from_iter(found.report.cases.iter().map(|case| case.verdict));
+    assert_eq!(
+        verdicts,
+        [Verdict::Known, Verdict::Fail],
+        "{}",
+        found.text(true)
+    );
+}
+
+#[test]
+fn a_slow_response_makes_the_run_inconclusive_and_keeps_its_cases() {
+    let stalls: Layer = |hop| hop.before::<EndTxnRequest>(|_| sleep(Duration::from_secs(11)));
+    let found = assessed(V2, vec![stalls], &["init/01", "end/04"], 30);
+    assert_eq!((exit_code(&found), found.report.passed), (2, 1));
+}
+
+#[test]
+fn topics_are_managed_on_the_controller_if_the_bootstrap_broker_does_not_forward() {
+    const NOT_CONTROLLER: i16 = 41;
+    let rejects: Layer = |hop| {
+        hop.on::<CreateTopicsRequest>(|request, send| {
+            let mut response = send(&request.with_validate_only(true));
+            response.topics[0].error_code = NOT_CONTROLLER;
+            response
+        });
+        // The proxy would put its own address in place of this one.
+        hop.after::<MetadataRequest>(|_, it| it.brokers[0].host = "localhost".into());
+    };
+    assert_eq!(exit_code(&assessed(V2, vec![rejects], &["seq/01"], 30)), 0);
+}
+
+#[test]
+fn a_group_without_offsets_may_be_unknown() {
+    let unknown: Layer = |hop| {
+        hop.after::<OffsetFetchRequest>(|_, it| {
+            let partition = &it.topics[0].partitions[0];
+            if (partition.error_code, partition.committed_offset) == (0, -1) {
+                (it.topics, it.error_code) = (Vec::new(), 69);
+            }
+        });
+    };
+    let found = assessed(V2, vec![unknown], &["offsets/02"], 30);
+    assert!(found.unread.is_empty(), "{}", found.text(true));
 }
 
 #[test]
@@ -532,6 +714,13 @@ fn a_case_whose_records_cannot_be_fetched_is_named() {
     let found = assessed(V2, vec![fails], &["client/01"], 10);
     assert_eq!(found.unread, ["client/01"]);
     assert!(found.render(Format::Junit).contains("<error "));
+    for format in [Format::Text, Format::Json, Format::Junit] {
+        assert!(
+            found
+                .render(format)
+                .contains("the final reads failed: Fetch keeps returning")
+        );
+    }
 }
 
 #[test]

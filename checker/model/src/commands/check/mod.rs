@@ -3,6 +3,7 @@
 mod fault_coverage;
 mod fault_interaction;
 mod fault_sampling;
+mod outcome;
 mod repair;
 mod report;
 mod summary;
@@ -14,11 +15,11 @@ use crate::exit::{Exit, Failure};
 use crate::model::scenario_files::is_scenario_file;
 use crate::model::{self, SCENARIOS, Scenario, Source, Target};
 use crate::modes::Method;
-use crate::output::{print_json, print_text};
+use crate::output::print_text;
 use crate::parallel::in_order;
 use crate::plan::properties::searches;
-use crate::{run, traces};
-use fencepost_junit as junit;
+use crate::reports::{self, Destination};
+use crate::{interrupt, run};
 use fencepost_spec::scenario::{Profile, overflow, pairs};
 use report::{Report, RunReport};
 use std::path::PathBuf;
@@ -51,7 +52,9 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
         let threads = allocation.threads_each;
         let options = run::options(&target.title(), &args.limits, threads, progress);
         let report = RunReport::of(args, &method, searches[at].run(&method, &options)?)?;
-        Ok(repair::apply(args, report))
+        let report = repair::apply(args, report);
+        interrupt::finished(outcome::cases(&report)?);
+        Ok(report)
     };
     let print = |run: &RunReport| match args.verbose && !json {
         true => print_text(&text::of_run(run, !args.is_of_all())?),
@@ -59,23 +62,17 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
     };
     let runs = in_order(allocation.at_once, searches.len(), check, print)?;
     let report = Report::of(args, runs, started.elapsed());
-    if let Some(path) = &args.junit {
-        let cases = report.junit_cases();
-        traces::write(path, &junit::report("fencepost check", &cases, None))?;
-    }
-    if json {
-        print_json(report.is_ok(), &report)?;
-    } else {
-        if let Some(never) = report
-            .never
-            .as_ref()
-            .filter(|_| args.verbose && args.is_of_all() && args.shard.is_none())
-        {
-            print_text(&text::uncovered(never))?;
-        }
-        print_text(&summary::of(args, &report)?)?;
-    }
-    Ok(Exit::of_report(report.is_ok()))
+    let junit = args.junit.as_deref();
+    reports::publish(
+        &outcome::of(&report)?,
+        Destination { json, junit },
+        &report,
+        || {
+            let lists_uncovered = args.verbose && args.is_of_all() && args.shard.is_none();
+            let never = report.never.as_ref().filter(|_| lists_uncovered);
+            Ok(never.map_or_else(String::new, text::uncovered) + &summary::of(args, &report)?)
+        },
+    )
 }
 
 /// The named targets, or those of the profile to which the mutant and the rule changes apply; each as written and as changed.

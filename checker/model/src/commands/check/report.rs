@@ -13,7 +13,6 @@ use crate::regression::Comparison;
 use crate::search::{Counterexample, Stats};
 use crate::traces::replay;
 use crate::{actor_model, address, warnings};
-use fencepost_junit as junit;
 use fencepost_spec::extended::Id;
 use fencepost_spec::fault::AnyFault;
 use fencepost_spec::scenario::{TRUNK, TRUNK_NOTE};
@@ -163,16 +162,6 @@ impl Report {
         }
     }
 
-    /// A warning can depend on several runs, so the first case carries them all.
-    pub(super) fn junit_cases(&self) -> Vec<junit::Case> {
-        let mut cases = Vec::from_iter(self.runs.iter().flat_map(RunReport::junit_cases));
-        if let Some(first) = cases.first_mut() {
-            first.details += &warnings::text(&self.warnings);
-            first.details += &warnings::text(&self.ignored_flags);
-        }
-        cases
-    }
-
     pub(super) fn is_ok(&self) -> bool {
         self.runs.iter().all(|run| run.ok)
     }
@@ -309,43 +298,6 @@ impl RunReport {
                 false => "the faults interacted unexpectedly".to_owned(),
             });
         incomplete.chain(missing).chain(met).collect()
-    }
-
-    /// A case for the run, and a skipped one for what it has not checked.
-    fn junit_cases(&self) -> Vec<junit::Case> {
-        let violated = self
-            .unexpected
-            .iter()
-            .filter_map(|id| Id::parse(id))
-            .map(crate::output::violation_title);
-        let reasons: Vec<_> = violated.chain(self.problems()).collect();
-        let kind = if self.target.fair { " liveness" } else { "" };
-        let name = format!("{} {}{kind}", self.scenario, self.rules);
-        let skipped = (!self.skipped.is_empty()).then(|| junit::Case {
-            status: junit::Status::Skipped,
-            ..junit::Case::new(
-                format!("{name} not checked"),
-                0.0,
-                Some(self.skipped.join("; ")),
-            )
-        });
-        let failure = (!self.ok).then(|| reasons.join("; "));
-        let idle = self.idle.iter().flatten();
-        let run = junit::Case {
-            details: idle
-                .map(|it| format!("Warning: {}.\n", it.description))
-                .chain(self.violations.iter().filter(|it| !it.known).map(|it| {
-                    format!(
-                        "{} in {} steps: {}\n",
-                        crate::output::property_names([it.property]),
-                        it.path.steps,
-                        it.explore
-                    )
-                }))
-                .collect(),
-            ..junit::Case::new(name, self.stats.seconds, failure)
-        };
-        [run].into_iter().chain(skipped).collect()
     }
 }
 

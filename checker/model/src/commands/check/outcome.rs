@@ -1,0 +1,53 @@
+//! The runs of `fencepost check` as the cases of an outcome.
+
+use super::report::{Report, RunReport};
+use super::text;
+use crate::exit::Failure;
+use crate::output::{property_names, violation_title};
+use crate::warnings;
+use fencepost_junit::{Case, Outcome, Verdict};
+
+pub(super) fn of(report: &Report) -> Result<Outcome, Failure> {
+    let mut all = Vec::new();
+    for run in &report.runs {
+        all.extend(cases(run)?);
+    }
+    // A warning can depend on several runs, so the first case carries them all.
+    if let Some(first) = all.first_mut() {
+        let warnings = warnings::text(&report.warnings) + &warnings::text(&report.ignored_flags);
+        *first = first.clone().with_details(&warnings);
+    }
+    Ok(Outcome::of_search("fencepost check", all))
+}
+
+/// A case for the run, and a skipped one for what it has not checked.
+pub(super) fn cases(run: &RunReport) -> Result<Vec<Case>, Failure> {
+    let kind = if run.target.fair { " liveness" } else { "" };
+    let name = format!("{} {}{kind}", run.scenario, run.rules);
+    let unexpected = run.violations.iter().filter(|it| !it.known);
+    let titles = unexpected
+        .clone()
+        .map(|it| violation_title(it.found.property));
+    let problems = Vec::from_iter(titles.chain(run.problems())).join("; ");
+    let known = property_names(run.violations.iter().map(|it| it.property));
+    let (verdict, reason) = match run.ok {
+        true if run.violations.is_empty() => (Verdict::Held, String::new()),
+        true => (Verdict::Known, known),
+        false if !run.unexpected.is_empty() => (Verdict::Violated, problems),
+        false if run.stats.incomplete.is_some() => (Verdict::Inconclusive, problems),
+        false => (Verdict::Differs, problems),
+    };
+    let mut case = Case::new(&name, verdict, &reason).with_seconds(run.stats.seconds);
+    for idle in run.idle.iter().flatten() {
+        case = case.with_details(&format!("Warning: {}.\n", idle.description));
+    }
+    for violation in unexpected {
+        case = case.with_details(&text::counterexample(violation, &run.comparison, true)?);
+    }
+    let mut cases = vec![case];
+    if !run.skipped.is_empty() {
+        let name = format!("{name} not checked");
+        cases.push(Case::new(name, Verdict::Skipped, &run.skipped.join("; ")));
+    }
+    Ok(cases)
+}

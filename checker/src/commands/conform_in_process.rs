@@ -1,0 +1,282 @@
+//! `fencepost conform` without a broker: runs the production state machines in lockstep with the model.
+//!
+//! [`run`] gathers the [`Results`] of each part. [`Results::outcome`] turns them into cases, from which the verdict follows.
+
+use super::conform_lockstep::{self, Compared};
+use super::conform_plan::{Comparison, Outcome as Finished, of_one_producer, selected};
+use super::{conform_divergence, conform_journal, conform_scenarios, conform_summary};
+use crate::args::{Conform, ConformProfile};
+use fencepost_conformance::journal_replay::Replay;
+use fencepost_conformance::suite::{self, CaseResult, InProcessReport};
+use fencepost_junit::{Case, Outcome, Verdict};
+use fencepost_lockstep::{self as lockstep, Report};
+use fencepost_model::args::Shard;
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::output::print_text;
+use fencepost_model::parallel::in_order;
+use fencepost_model::reports::{self, Destination};
+use fencepost_model::{interrupt, select, warnings};
+use fencepost_spec::scenario::{overflow, pairs};
+use serde::Serialize;
+use std::thread::available_parallelism;
+
+/// The number of walks per crowd scenario, and the seed of the first walk.
+const WALKS: (u64, u64) = (2, lockstep::WALK_SEED);
+
+/// What each part of the command has found.
+#[derive(Serialize)]
+struct Results {
+    runs: Vec<Compared>,
+    journal: Vec<Replay>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    walks: Option<Walks>,
+    /// The wire suite on an in-process broker.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cases: Option<InProcessReport>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
+}
+
+#[derive(Serialize)]
+struct Json<'a> {
+    #[serde(flatten)]
+    results: &'a Results,
+    claim: String,
+}
+
+/// The random walks of a profile.
+#[derive(Serialize)]
+struct Walks {
+    seed: u64,
+    steps: u64,
+    divergence: Option<lockstep::Divergence>,
+}
+
+pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
+    let (args, warnings) = conform_scenarios::resolve(args)?;
+    let args = &args;
+    let comparisons = selected(args)?;
+    let finished = compare_all(args, &comparisons, json)?;
+    let (table, established) = summaries(args, &comparisons, &finished);
+    let mut results = Results {
+        runs: Vec::new(),
+        journal: Vec::new(),
+        walks: walks(args),
+        cases: wire_cases(args)?,
+        warnings,
+    };
+    for run in finished {
+        match run {
+            Finished::Lockstep(compared) => results.runs.push(compared),
+            Finished::Replayed(replay) => results.journal.push(replay),
+        }
+    }
+    let outcome = results.outcome(args);
+    let fields = Json {
+        results: &results,
+        claim: results.claim(&outcome),
+    };
+    let junit = args.junit.as_deref();
+    reports::publish(&outcome, Destination { json, junit }, &fields, || {
+        let parts = results.text();
+        Ok(match outcome.is_ok() {
+            true => format!(
+                "{table}{parts}{established}\nOK: the implementation agrees with the model.\n"
+            ),
+            false if is_profile(args) => table + &parts + &outcome.text(),
+            false => parts + &outcome.text(),
+        })
+    })
+}
+
+impl Results {
+    fn outcome(&self, args: &Conform) -> Outcome {
+        let mut cases = Vec::from_iter(self.runs.iter().map(|run| run.case(must_be_whole(args))));
+        cases.extend(self.runs.iter().filter_map(Compared::remainder));
+        cases.extend(self.journal.iter().map(conform_journal::case));
+        cases.extend(self.walks.iter().map(Walks::case));
+        if let Some(report) = &self.cases {
+            cases.extend(report.bad.iter().map(CaseResult::judged));
+        }
+        Outcome::new("fencepost conform", cases)
+    }
+
+    /// What the results establish, for the JSON field `claim`.
+    fn claim(&self, outcome: &Outcome) -> String {
+        let lockstep = Report::of(self.runs.iter().map(|it| it.run.clone()).collect());
+        if outcome.is_ok() {
+            let mut claims = Vec::new();
+            if !self.runs.is_empty() {
+                claims.extend([lockstep.claim(), conform_lockstep::share(&self.runs)]);
+            }
+            claims.push(conform_journal::claim(&self.journal));
+            return claims.join(" ").trim_end().to_owned();
+        }
+        if self.walks.iter().any(|it| it.divergence.is_some()) {
+            "A random walk diverged.".to_owned()
+        } else if self.journal.iter().any(|it| it.divergence.is_some()) {
+            "The broker differs from the model.".to_owned()
+        } else if !lockstep.ok {
+            lockstep.claim()
+        } else {
+            "Conformance is not established: a case has failed, or is inconclusive.".to_owned()
+        }
+    }
+
+    /// The parts that follow the runs, and the warnings.
+    fn text(&self) -> String {
+        let mut text = String::new();
+        if let Some(Walks {
+            seed,
+            steps,
+            divergence,
+        }) = &self.walks
+        {
+            let verdict = divergence
+                .as_ref()
+                .map_or("agree".to_owned(), |it| format!("DIVERGED\n{it}"));
+            text += &format!("Random walks from seed {seed}, {steps} steps: {verdict}\n");
+        }
+        if let Some(cases) = &self.cases {
+            text += &format!(
+                "in-process broker over TCP: {} cases and walks passed, {} skipped, {} responses checked\n",
+                cases.passed, cases.skipped, cases.exchanges
+            );
+            text.extend(cases.bad.iter().map(CaseResult::story));
+        }
+        text + &warnings::text(&self.warnings)
+    }
+}
+
+impl Walks {
+    fn case(&self) -> Case {
+        const NAME: &str = "random walks";
+        let Some(divergence) = &self.divergence else {
+            return Case::held(NAME);
+        };
+        let reason = format!(
+            "the model and the implementation diverge in step {}",
+            divergence.steps
+        );
+        let steps = conform_divergence::steps(divergence);
+        Case::new(NAME, Verdict::Differs, &reason).with_details(&steps)
+    }
+}
+
+/// A profile, like `overflow`, has too many runs to print those that pass.
+fn is_profile(args: &Conform) -> bool {
+    args.names.iter().all(|name| overflow::is_selected_by(name))
+}
+
+/// The built-in profiles, apart from the fault pairs, have only runs that lockstep can follow to their end.
+fn must_be_whole(args: &Conform) -> bool {
+    is_profile(args) && args.profile != ConformProfile::Pairs
+}
+
+/// Runs the comparisons in parallel, and prints in order those that need attention.
+fn compare_all(
+    args: &Conform,
+    comparisons: &[Comparison],
+    json: bool,
+) -> Result<Vec<Finished<Compared>>, Failure> {
+    let work = |at: usize| {
+        let finished = compare(comparisons[at]);
+        let case = match &finished {
+            Finished::Lockstep(compared) => compared.case(must_be_whole(args)),
+            Finished::Replayed(replay) => conform_journal::case(replay),
+        };
+        let verdict = case.verdict();
+        interrupt::finished([case]);
+        Ok((finished, verdict))
+    };
+    let print = |(finished, verdict): &(Finished<Compared>, Verdict)| {
+        let text = match finished {
+            Finished::Lockstep(compared) => {
+                let saved = conform_lockstep::save(args.traces.as_deref(), &compared.run)?;
+                match &compared.run.divergence {
+                    Some(divergence) if !args.verbose => {
+                        conform_divergence::text(&compared.run, divergence, saved.as_deref())
+                    }
+                    Some(_) | None => conform_lockstep::text(compared),
+                }
+            }
+            Finished::Replayed(replay) => conform_journal::text(replay),
+        };
+        let is_shown = *verdict != Verdict::Held || args.verbose && !is_profile(args);
+        match is_shown && !json {
+            true => print_text(&text),
+            false => Ok(()),
+        }
+    };
+    let threads = available_parallelism().map_or(1, usize::from);
+    let all = in_order(threads, comparisons.len(), work, print)?;
+    Ok(all.into_iter().map(|(finished, _)| finished).collect())
+}
+
+fn compare(comparison: Comparison) -> Finished<Compared> {
+    match comparison.run_counted() {
+        Finished::Replayed(replay) => Finished::Replayed(replay),
+        Finished::Lockstep((run, reachable_states, deviations)) => {
+            Finished::Lockstep(Compared::new(run, reachable_states, deviations))
+        }
+    }
+}
+
+/// The table of the runs, and what they establish if all have passed.
+fn summaries(
+    args: &Conform,
+    comparisons: &[Comparison],
+    finished: &[Finished<Compared>],
+) -> (String, String) {
+    let rows = finished
+        .iter()
+        .zip(comparisons)
+        .map(|(run, comparison)| match run {
+            Finished::Lockstep(compared) => compared.row(comparison.scenario.kind),
+            Finished::Replayed(replay) => conform_journal::row(comparison.scenario.kind, replay),
+        });
+    let rows = Vec::from_iter(rows);
+    (
+        conform_summary::text(&rows, args.verbose),
+        conform_summary::established(&rows),
+    )
+}
+
+/// The mutation profile also runs the wire suite.
+fn wire_cases(args: &Conform) -> Result<Option<InProcessReport>, Failure> {
+    let is_selected = args.names.is_empty()
+        && args.profile == ConformProfile::Mutation
+        && args.shard.is_none_or(Shard::is_first);
+    let report = is_selected.then(|| suite::run_all_in_process(&suite::MUTATION));
+    report
+        .transpose()
+        .map_err(|error| Failure::Unreachable(error.to_string()))
+}
+
+/// Samples the scenarios that the profile does not search.
+fn walks(args: &Conform) -> Option<Walks> {
+    if !args.names.is_empty() || !args.shard.is_none_or(Shard::is_first) {
+        return None;
+    }
+    let (times, seed) = WALKS;
+    let runs = |entry| select::runs_of(entry, args.rules);
+    let result = match args.profile {
+        ConformProfile::Default => lockstep::sample(runs, lockstep::SAMPLED_STEPS),
+        ConformProfile::Nightly => lockstep::sample(runs, 4 * lockstep::SAMPLED_STEPS),
+        ConformProfile::Mutation => lockstep::walk_crowds(times, seed, true),
+        ConformProfile::Pairs => {
+            let unsearched = pairs::scenarios()
+                .filter(|it| it.is_extended() || !it.strike().is_some_and(of_one_producer));
+            lockstep::sample_runs(unsearched.flat_map(runs), lockstep::SAMPLED_STEPS)
+        }
+    };
+    let (steps, divergence) = match result {
+        Ok(steps) => (steps, None),
+        Err(found) => (0, Some(*found)),
+    };
+    Some(Walks {
+        seed,
+        steps,
+        divergence,
+    })
+}
