@@ -21,6 +21,7 @@ mod docs;
 mod evidence;
 mod explorer;
 mod fixed;
+mod harm;
 #[cfg(target_os = "linux")]
 mod hosts;
 mod json;
@@ -29,6 +30,7 @@ mod kafka_tools;
 mod model_binary;
 mod modes;
 mod one_model;
+mod outcome;
 mod output;
 mod overflow;
 mod pairs;
