@@ -18,7 +18,7 @@ pub(crate) struct Backup {
     /// A new directory, or an earlier backup of this cluster, which gets a new generation.
     #[arg(long, value_name = "DIR", value_parser = directory())]
     pub to: PathBuf,
-    /// How far back generations reach, as in 12h or 30d; a week by default. Beyond the last day, one a day is kept.
+    /// How far back generations reach, as in 12h or 30d; a week by default. Beyond the last day, one a day is kept. The last two always stay.
     #[arg(long, value_name = "DURATION", value_parser = history_length)]
     pub keep: Option<Duration>,
     /// TLS and SASL.

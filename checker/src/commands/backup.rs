@@ -62,6 +62,7 @@ pub(super) fn run(args: &Backup, json: bool) -> Result<Exit, Failure> {
             "copied_bytes": summary.copied_bytes,
             "pause_ms": pause_ms,
             "pruned": summary.pruned,
+            "pruning_error": summary.pruning_error,
         });
         print_json(true, &fields)?;
     } else {

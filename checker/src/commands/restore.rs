@@ -48,7 +48,7 @@ pub(super) fn run(args: &Restore, json: bool) -> Result<Exit, Failure> {
     if args.list {
         return list(&from, json);
     }
-    let mut backup = match backup::verify(&from, args.generation, args.drop_corrupt_records) {
+    let mut backup = match verify(&from, args) {
         Err(error) if error.kind() == io::ErrorKind::InvalidData => {
             match json {
                 true => print_json(false, &json!({ "corruption": error.to_string() }))?,
@@ -107,9 +107,25 @@ pub(super) fn run(args: &Restore, json: bool) -> Result<Exit, Failure> {
     })
 }
 
+/// Waits while a backup writes to the directory.
+fn verify(from: &Arc<dyn Disk>, args: &Restore) -> io::Result<Verified> {
+    let mut has_waited = false;
+    loop {
+        match backup::verify(from, args.generation, args.drop_corrupt_records) {
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+            result => return result,
+        }
+        if !has_waited {
+            eprintln!("warning: {}", backup::lock_notice(from.as_ref()));
+            has_waited = true;
+        }
+        std::thread::sleep(backup::LOCK_POLL);
+    }
+}
+
 fn list(from: &Arc<dyn Disk>, json: bool) -> Result<Exit, Failure> {
     let catalog = backup::list(from).map_err(|error| Failure::Usage(error.to_string()))?;
-    let corrupt = Vec::from_iter(catalog.corrupt.iter().map(ToString::to_string));
+    let corrupt = Vec::from_iter(catalog.corrupt.values().map(ToString::to_string));
     if json {
         print_json(
             corrupt.is_empty(),

@@ -1,9 +1,13 @@
 //! `fencepost backup` and `fencepost restore`.
 
 use std::fs;
+use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
 
 use fencepost_broker::test_support::requests;
 use fencepost_conformance::suite::wire::{
@@ -403,25 +407,77 @@ fn a_deleted_topic_stays_in_its_generation_until_that_expires() {
         1
     );
 
-    broker.stop().unwrap();
-    broker
-        .restart_with(&["--set", &format!("clock.offset.ms={}", 3 * DAY_MS)])
-        .unwrap();
-    let keep = |days| {
-        run(
-            0,
-            &format!("backup --bootstrap {} --keep {days}d", original.0),
-            &[("--to", backup)],
-        )
-    };
-    keep(4);
-    restore(0, "--dry-run --generation 1");
-    assert_eq!(keep(2)["pruned"][0], 1);
+    // A jump of the clock counts as one day.
+    for (day, is_pruned) in [(365, false), (366, false), (367, true)] {
+        restore(0, "--dry-run --generation 1");
+        broker.stop().unwrap();
+        let clock = format!("clock.offset.ms={}", day * DAY_MS);
+        broker.restart_with(&["--set", &clock]).unwrap();
+        let words = format!("backup --bootstrap {} --keep 60h", original.0);
+        let report = run(0, &words, &[("--to", backup)]);
+        let mut numbers = report["pruned"].as_array().unwrap().iter();
+        assert_eq!(numbers.any(|number| *number == 1), is_pruned, "{report}");
+    }
     assert!(
         restore(2, "--dry-run --generation 1")
             .to_string()
             .contains("no generation 1")
     );
+}
+
+#[test]
+fn both_commands_wait_for_the_lock_and_a_lost_broker_does_not_block_its_restore() {
+    let (mut broker, backup) = (restartable(&[]), TempDir::new().unwrap());
+    let (address, backup) = (broker.address().to_string(), backup.path());
+    back_up(broker.address(), backup);
+    let path = backup.to_str().unwrap();
+    let take = [
+        "backup",
+        "--bootstrap",
+        &address,
+        "--to",
+        path,
+        "--timeout",
+        "10m",
+    ];
+    let lock = fs::File::open(backup.join("lock")).unwrap();
+    let start_waiting = |arguments: &[&str]| {
+        lock.lock().unwrap();
+        let mut command = command(arguments);
+        let mut process = command
+            .stdout(Stdio::null())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let mut notice = String::new();
+        BufReader::new(process.stderr.as_mut().unwrap())
+            .read_line(&mut notice)
+            .unwrap();
+        assert!(notice.contains("waiting for"), "{notice}");
+        process
+    };
+    for arguments in [&take[..], &["restore", "--dry-run", "--from", path]] {
+        let mut process = start_waiting(arguments);
+        lock.unlock().unwrap();
+        assert!(process.wait().unwrap().success());
+    }
+
+    // The backup gets the lock when its broker is already lost.
+    let mut scheduled = start_waiting(&take);
+    broker.kill().unwrap();
+    lock.unlock().unwrap();
+    let began = Instant::now();
+    while began.elapsed() < Duration::from_secs(3) {
+        assert_eq!(
+            run(0, "restore --dry-run", &[("--from", backup)])["generation"],
+            2
+        );
+        assert!(scheduled.try_wait().unwrap().is_none());
+        sleep(Duration::from_millis(500));
+    }
+    broker.restart().unwrap();
+    assert!(scheduled.wait().unwrap().success());
+    run(0, "restore --dry-run --generation 3", &[("--from", backup)]);
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use fencepost_storage::Disk;
 use fencepost_storage::backup::{Index, Target, is_format1_directory, is_ignorable, publish};
@@ -11,6 +12,8 @@ use super::manifest::{FORMAT, Generation, Manifest, ShardFiles, corrupt, read_ve
 
 pub(super) const GENERATIONS: &str = "generations";
 pub(super) const LOCK: &str = "lock";
+/// The time between two attempts to get the lock.
+pub const LOCK_POLL: Duration = Duration::from_millis(250);
 /// The manifest of format 1. Later it holds only the format, which keeps an earlier release from deleting files that are shared.
 const ROOT: &str = "manifest.json";
 
@@ -18,8 +21,16 @@ const ROOT: &str = "manifest.json";
 pub struct Catalog {
     /// Oldest first.
     pub generations: Vec<Generation>,
-    /// An error for each manifest that is corrupt.
-    pub corrupt: Vec<io::Error>,
+    /// The error of each manifest that is corrupt, by generation.
+    pub corrupt: BTreeMap<u64, io::Error>,
+}
+
+/// What a command prints when it begins to wait for the lock.
+pub fn lock_notice(disk: &dyn Disk) -> String {
+    format!(
+        "waiting for {}, which a backup, a restore or an off-site copy holds",
+        disk.display(LOCK)
+    )
 }
 
 pub(super) fn manifest_path(generation: u64) -> String {
@@ -93,7 +104,9 @@ impl Catalog {
             match read(disk.as_ref(), generation, &path).and_then(|manifest| manifest.summary(disk))
             {
                 Ok(generation) => catalog.generations.push(generation),
-                Err(error) if Target::is_data_loss(&error) => catalog.corrupt.push(error),
+                Err(error) if Target::is_data_loss(&error) => {
+                    catalog.corrupt.insert(generation, error);
+                }
                 Err(error) => return Err(error),
             }
         }

@@ -3,6 +3,7 @@
 //! A backup is a power failure that did not happen: every shard's state at one instant. A restore starts a new cluster from it.
 
 mod directory;
+mod expiry;
 mod leaders;
 mod manifest;
 mod prune;
@@ -11,7 +12,7 @@ mod space;
 mod take;
 
 pub use crate::protocol::backup::{API_KEY, API_VERSION, Point};
-pub use directory::Catalog;
+pub use directory::{Catalog, LOCK_POLL, lock_notice};
 pub use leaders::{Error, Network};
 pub use manifest::{Generation, Manifest};
 pub use restore::{Verified, list, restore, verify};

@@ -1,6 +1,6 @@
 //! The only code that deletes from a backup: first manifests, then the files that none of the others lists.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, HashSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::io;
 use std::sync::Arc;
@@ -10,9 +10,8 @@ use fencepost_storage::Disk;
 use fencepost_storage::backup::{DATA, Index, Object, Target, is_format1_directory};
 
 use super::directory::{self, Catalog, GENERATIONS};
+use super::expiry::expired;
 use super::manifest::Generation;
-
-const DAY_MS: i64 = 86_400_000;
 
 /// Paths by their hashes, since a week's generations can list millions. A collision only keeps a file that is not needed.
 #[derive(Clone, Default)]
@@ -44,47 +43,26 @@ impl Paths {
     }
 }
 
-/// The numbers of the generations to prune. Those of the last day stay, and before that the first of each day (UTC).
-fn expired(generations: &[Generation], keep: Option<Duration>) -> BTreeSet<u64> {
-    let now = generations.last().map_or(0, |newest| newest.unix_ms);
-    let keep_ms = keep.map_or(7 * DAY_MS, |keep| {
-        keep.as_millis().try_into().unwrap_or(i64::MAX)
-    });
-    let mut days = BTreeSet::new();
-    let mut expired = BTreeSet::new();
-    for (generation, successor) in generations.iter().zip(generations.iter().skip(1)) {
-        let age = now - generation.unix_ms;
-        let is_first_of_day = days.insert(generation.unix_ms / DAY_MS);
-        let is_wanted = age <= keep_ms && (age <= DAY_MS || is_first_of_day);
-        // After a long pause in the schedule, or a jump of the clock, one run would otherwise erase the whole history.
-        let was_just_replaced = keep.is_none() && now - successor.unix_ms < DAY_MS;
-        if !is_wanted && !was_just_replaced {
-            expired.insert(generation.number);
-        }
-    }
-    expired
-}
-
 /// Deletes from a directory whose lock the caller holds.
 pub(super) struct Pruner<'a> {
     disk: &'a dyn Disk,
     /// Oldest first.
     generations: Vec<Generation>,
+    /// Nothing shows the times of these generations, or which files they need.
+    corrupt: BTreeMap<u64, io::Error>,
     verified: Paths,
+    /// The files of the generations that were removed while a manifest was corrupt.
+    released: Paths,
+    /// The generations whose manifests were removed.
+    pub(super) removed: Vec<u64>,
 }
 
 impl<'a> Pruner<'a> {
-    /// Fails unless it is known which files every generation needs.
     pub(super) fn open(disk: &'a Arc<dyn Disk>) -> io::Result<Self> {
         let Catalog {
             generations,
             corrupt,
         } = Catalog::read(disk)?;
-        if let Some(error) = corrupt.first() {
-            return Err(io::Error::other(format!(
-                "{error}. Replace or delete that file"
-            )));
-        }
         if !directory::is_upgraded(disk.as_ref()) {
             return Err(io::Error::other(
                 "the directory does not have the current format",
@@ -97,7 +75,10 @@ impl<'a> Pruner<'a> {
         Ok(Self {
             disk: disk.as_ref(),
             generations,
+            corrupt,
             verified: Paths::default(),
+            released: Paths::default(),
+            removed: Vec::new(),
         })
     }
 
@@ -105,23 +86,26 @@ impl<'a> Pruner<'a> {
         &self.generations
     }
 
-    /// Removes the manifests that `keep` does not cover, and returns their numbers.
+    /// The errors of the corrupt manifests that are left.
+    pub(super) fn corrupt_manifests(&self) -> impl Iterator<Item = &io::Error> {
+        self.corrupt.values()
+    }
+
+    /// Removes the manifests that `keep` does not cover.
     pub(super) fn expire(
         &mut self,
         keep: Option<Duration>,
         warn: &mut dyn FnMut(String),
-    ) -> io::Result<Vec<u64>> {
-        let mut removed = Vec::new();
+    ) -> io::Result<()> {
         // Newest first, so that each is compared with a successor that stays.
         for number in expired(&self.generations, keep).into_iter().rev() {
-            if self.remove(number, warn)? {
-                removed.insert(0, number);
-            }
+            self.remove(number, warn)?;
         }
-        Ok(removed)
+        Ok(())
     }
 
-    /// Removes a manifest, unless it is the newest, or its successor has lost data that it has not. Returns whether it has.
+    /// Removes a manifest with the corrupt ones next to it, unless it is the newest, or its successor has lost data that it has
+    /// not. Returns whether it has.
     pub(super) fn remove(&mut self, number: u64, warn: &mut dyn FnMut(String)) -> io::Result<bool> {
         let Some(position) = self
             .generations
@@ -139,9 +123,21 @@ impl<'a> Pruner<'a> {
             }
             verified => verified?,
         }
-        self.disk.remove(&directory::manifest_path(number))?;
-        self.disk.sync_dir(GENERATIONS)?;
-        self.generations.remove(position);
+        let earlier = self.generations[..position].last();
+        let gap =
+            earlier.map_or(0, |earlier| earlier.number)..self.generations[position + 1].number;
+        let neighbours = Vec::from_iter(self.corrupt.range(gap).map(|(number, _)| *number));
+        for number in neighbours.into_iter().chain([number]) {
+            self.disk.remove(&directory::manifest_path(number))?;
+            self.disk.sync_dir(GENERATIONS)?;
+            self.corrupt.remove(&number);
+            self.removed.push(number);
+        }
+        let generation = self.generations.remove(position);
+        if !self.corrupt.is_empty() {
+            // If its index is unreadable, its files wait until no manifest is corrupt.
+            let _ = self.released.add_generation(self.disk, &generation);
+        }
         Ok(true)
     }
 
@@ -181,8 +177,13 @@ impl<'a> Pruner<'a> {
                     }
                 })?;
         }
+        // The operator may yet replace a corrupt manifest. What it shares with a removed generation, its neighbour lists too,
+        // because a generation inherits files only from its predecessor.
+        let is_unneeded = |path: &str| {
+            !needed.contains(path) && (self.corrupt.is_empty() || self.released.contains(path))
+        };
         walk(self.disk, &mut |entry| match entry {
-            Entry::File(path) if !needed.contains(path) => self.disk.remove(path),
+            Entry::File(path) if is_unneeded(path) => self.disk.remove(path),
             Entry::Directory(path) if path != DATA && self.disk.list(path)?.is_empty() => {
                 self.disk.remove_dir(path)
             }
@@ -236,38 +237,4 @@ fn walk_directory(disk: &dyn Disk, dir: &str, visit: &mut Visitor<'_>) -> io::Re
         }
     }
     visit(Entry::Directory(dir))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The hours whose generations are left after a backup at each of them.
-    fn kept(hours: impl IntoIterator<Item = u64>, keep_hours: Option<u64>) -> Vec<u64> {
-        let mut generations = Vec::new();
-        for number in hours {
-            generations.push(Generation {
-                number,
-                unix_ms: number as i64 * 3_600_000,
-                total_bytes: 0,
-                indexes: Vec::new(),
-            });
-            let expired = expired(&generations, keep_hours.map(Duration::from_hours));
-            generations.retain(|generation| !expired.contains(&generation.number));
-        }
-        generations
-            .iter()
-            .map(|generation| generation.number)
-            .collect()
-    }
-
-    #[test]
-    fn the_last_day_stays_whole_and_earlier_days_keep_one_generation() {
-        let since = |first: u64| Vec::from_iter((first..=216).step_by(24).chain(221..=245));
-        assert_eq!(kept(0..=245, None), since(96));
-        assert_eq!(kept(0..=245, Some(72)), since(192));
-        assert_eq!(kept(0..=245, Some(2)), [243, 244, 245]);
-        assert_eq!(kept([0, 1, 1000, 1001], None), [1, 1000, 1001]);
-        assert_eq!(kept([0, 1, 1000], Some(2)), [1000]);
-    }
 }

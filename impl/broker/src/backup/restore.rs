@@ -50,7 +50,7 @@ fn no_backup(disk: &dyn Disk) -> io::Error {
 }
 
 /// Reads a generation, by default the newest, and changes no file. The error is `InvalidData` if files are missing or corrupt,
-/// unless `may_drop` gives their records up.
+/// unless `may_drop` gives their records up. It is `WouldBlock` while a backup has the directory's lock.
 pub fn verify(
     disk: &Arc<dyn Disk>,
     generation: Option<u64>,
@@ -58,9 +58,7 @@ pub fn verify(
 ) -> io::Result<Verified> {
     // A copy of a backup may lack the lock file, or be on a medium without locks, which no backup would write to.
     let lock = match disk.lock(LOCK) {
-        Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-            return Err(io::Error::other("another process is using the directory"));
-        }
+        Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Err(error),
         lock => lock.ok(),
     };
     let mut target = Target::new(disk);

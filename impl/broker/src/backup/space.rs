@@ -103,7 +103,7 @@ impl<'a> Space<'a> {
                     "generation {} was pruned early, because the volume is short of space",
                     generation.number
                 ));
-                self.pruned.push(generation.number);
+                self.pruned.append(&mut pruner.removed);
             }
         }
     }

@@ -4,10 +4,10 @@ use std::io::{self, ErrorKind};
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencepost_storage::Disk;
 use fencepost_storage::backup::{Index, PROGRESS, Received, Receiver, ShardState, Target};
+use fencepost_storage::{Disk, Lock};
 
-use super::directory::{self, LOCK};
+use super::directory::{self, LOCK, LOCK_POLL, lock_notice};
 use super::leaders::{Error, Leaders, Network, unexpected};
 use super::manifest::{self, Manifest, ShardFiles};
 use super::prune::{Paths, Pruner};
@@ -36,9 +36,11 @@ pub struct Summary {
     pub pause: Duration,
     /// The generations that were deleted.
     pub pruned: Vec<u64>,
+    /// Why expired generations or their files are left. The new generation is complete nevertheless.
+    pub pruning_error: Option<String>,
 }
 
-/// Adds a generation to the backup on `disk`, and then prunes the expired ones.
+/// Adds a generation to the backup on `disk`, and then prunes the expired ones. Waits while another process has the directory's lock.
 pub fn take(
     network: &mut impl Network,
     disk: &Arc<dyn Disk>,
@@ -47,13 +49,7 @@ pub fn take(
     let disk = &Target::new(disk).disk();
     // Not even the lock is created in an unrelated directory.
     directory::manifests(disk.as_ref())?;
-    let _lock = disk.lock(LOCK).map_err(|error| match error.kind() {
-        ErrorKind::WouldBlock => {
-            Error::Rejected("another backup or a restore is using the directory".to_owned())
-        }
-        _ => error.into(),
-    })?;
-    let mut summary = Copier::new(network, disk, options.timeout)?.run()?;
+    let (mut summary, _lock) = Copier::new(network, disk, options.timeout).run()?;
     let mut has_met_corruption = false;
     let mut prune = || {
         let mut pruner = Pruner::open(disk)?;
@@ -65,12 +61,18 @@ pub fn take(
                 "the directory does not list the new manifest yet",
             ));
         }
-        summary
-            .pruned
-            .extend(pruner.expire(options.keep, &mut |message| {
-                has_met_corruption = true;
-                network.warn(message);
-            })?);
+        let expired = pruner.expire(options.keep, &mut |message| {
+            has_met_corruption = true;
+            network.warn(message);
+        });
+        summary.pruned.append(&mut pruner.removed);
+        summary.pruned.sort_unstable();
+        expired?;
+        for error in pruner.corrupt_manifests() {
+            network.warn(format!(
+                "{error}. Unless you replace it, it is pruned with a neighbouring generation"
+            ));
+        }
         disk.remove_dir(PROGRESS)?;
         pruner.sweep(Paths::default())
     };
@@ -78,6 +80,7 @@ pub fn take(
         network.warn(format!(
             "the backup is complete, but pruning has failed: {error}"
         ));
+        summary.pruning_error = Some(error.to_string());
     }
     // The new generation may share the corrupt file, and must then not count as a backup.
     if has_met_corruption {
@@ -130,6 +133,8 @@ struct Offer {
 struct Copier<'a, N: Network> {
     leaders: Leaders<'a, N>,
     disk: &'a Arc<dyn Disk>,
+    /// Held only while the leaders can be reached. What is known about the directory is read again with each new lock.
+    lock: Option<Lock>,
     space: Space<'a>,
     previous: Option<Manifest>,
     /// Both are indexed by shard.
@@ -146,19 +151,15 @@ struct Copier<'a, N: Network> {
 }
 
 impl<'a, N: Network> Copier<'a, N> {
-    fn new(network: &'a mut N, disk: &'a Arc<dyn Disk>, timeout: Duration) -> io::Result<Self> {
-        let manifests = directory::manifests(disk.as_ref())?;
-        let previous = directory::newest(disk.as_ref(), &manifests)?;
-        let states = previous.iter().flat_map(|previous| {
-            (0..previous.shards.len()).map(|shard| previous.state(disk, shard))
-        });
-        Ok(Self {
-            previous_states: states.collect::<io::Result<_>>()?,
-            previous,
-            generation: manifests.last_key_value().map_or(1, |(last, _)| last + 1),
+    fn new(network: &'a mut N, disk: &'a Arc<dyn Disk>, timeout: Duration) -> Self {
+        Self {
+            previous: None,
+            previous_states: Vec::new(),
+            generation: 0,
             last_progress: network.elapsed(),
             leaders: Leaders::new(network),
             disk,
+            lock: None,
             space: Space::new(disk),
             receivers: Vec::new(),
             phase: Phase::Bulk,
@@ -166,14 +167,44 @@ impl<'a, N: Network> Copier<'a, N> {
             remaining_bytes: 0,
             copied_bytes: 0,
             pause: Duration::ZERO,
-        })
+        }
+    }
+
+    /// Waits for the directory's lock, and reads its newest generation.
+    fn lock_directory(&mut self) -> io::Result<()> {
+        let (disk, began) = (self.disk, self.now());
+        let network = &mut *self.leaders.network;
+        let mut has_waited = false;
+        let lock = loop {
+            match disk.lock(LOCK) {
+                Err(error) if error.kind() == ErrorKind::WouldBlock => {}
+                lock => break lock?,
+            }
+            if !has_waited {
+                network.warn(lock_notice(disk.as_ref()));
+                has_waited = true;
+            }
+            network.sleep(LOCK_POLL);
+        };
+        let manifests = directory::manifests(disk.as_ref())?;
+        self.generation = manifests.last_key_value().map_or(1, |(last, _)| last + 1);
+        self.previous = directory::newest(disk.as_ref(), &manifests)?;
+        let states = self.previous.iter().flat_map(|previous| {
+            (0..previous.shards.len()).map(|shard| previous.state(disk, shard))
+        });
+        self.previous_states = states.collect::<io::Result<_>>()?;
+        self.lock = Some(lock);
+        // The timeout is for the cluster, and not for the lock's holder.
+        self.last_progress += self.now() - began;
+        Ok(())
     }
 
     fn now(&self) -> Duration {
         self.leaders.network.elapsed()
     }
 
-    fn run(mut self) -> Result<Summary, Error> {
+    /// Also returns the lock, for pruning.
+    fn run(mut self) -> Result<(Summary, Option<Lock>), Error> {
         let manifest = loop {
             let offer = self.attempt();
             self.leaders.close();
@@ -182,13 +213,15 @@ impl<'a, N: Network> Copier<'a, N> {
                 Err(error) => self.prepare_retry(error)?,
             }
         };
-        Ok(Summary {
+        let summary = Summary {
             total_bytes: manifest.summary(self.disk)?.total_bytes,
             manifest,
             copied_bytes: self.copied_bytes,
             pause: self.pause,
             pruned: self.space.pruned,
-        })
+            pruning_error: None,
+        };
+        Ok((summary, self.lock))
     }
 
     /// Returns the error, unless another attempt may succeed.
@@ -204,10 +237,11 @@ impl<'a, N: Network> Copier<'a, N> {
             }
             // The reported free space does not show a quota.
             Error::Disk(cause)
-                if matches!(
-                    cause.kind(),
-                    ErrorKind::StorageFull | ErrorKind::QuotaExceeded
-                ) =>
+                if self.lock.is_some()
+                    && matches!(
+                        cause.kind(),
+                        ErrorKind::StorageFull | ErrorKind::QuotaExceeded
+                    ) =>
             {
                 // If the manifest has appeared in spite of the error, its number must not be used again.
                 let is_committed =
@@ -225,7 +259,15 @@ impl<'a, N: Network> Copier<'a, N> {
     }
 
     fn attempt(&mut self) -> Result<Offer, Error> {
-        self.leaders.connect()?;
+        if let Err(error) = self.leaders.connect() {
+            // The cluster may be lost, and its restore must not wait for these retries. The last attempt has saved its progress.
+            self.receivers.clear();
+            self.lock = None;
+            return Err(error);
+        }
+        if self.lock.is_none() {
+            self.lock_directory()?;
+        }
         let mut limit = FIRST_ROUND;
         let mut least_remaining = u64::MAX;
         loop {

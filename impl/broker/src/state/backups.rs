@@ -118,7 +118,7 @@ impl Round {
             ),
             Ok(chunk) => Response::Chunk(chunk, export.remaining_bytes()),
             Err(error) => Response::Failed(format!(
-                "the leader cannot read {error}. If there is another voter, run `fencepost cluster transfer-leader`, repeat this command, and replace the former leader"
+                "the leader cannot read {error}. If there is another voter, run `fencepost cluster transfer-leader`, repeat this command, and replace the former leader. Otherwise delete the records up to the corrupt ones, or stop the broker and give them up with `fencepost cluster recover --drop-corrupt-records`"
             )),
         }
     }

@@ -13,7 +13,9 @@ use fencepost_storage::{Config, Disk, SimDisk};
 use rustix::io::Errno;
 
 use crate::mount::{Fault, Mount};
-use crate::source::{Source, Topics, disk_with, files, generations, restore, restored, shared};
+use crate::source::{
+    Interruption, Source, Topics, disk_with, files, generations, restore, restored, shared,
+};
 
 const FAULTS: [Fault; 5] = [
     Fault::Error(Errno::IO),
@@ -46,10 +48,11 @@ fn assert_explains(fault: Fault, message: &str) {
     }
 }
 
-/// `history` has the contents of the generations in `original`, which the backup prunes.
+/// `history` has the contents of the generations in `original`. The backup prunes all but the last.
 fn check_backup(source: &mut Source, original: &SimDisk, history: &[Topics]) {
     let original = files(original);
     source.keep = Some(Duration::ZERO);
+    let current = source.all_topics();
     at_every_operation(&FAULTS, |fault, at| {
         let disk = disk_with(&original, at);
         let mount = Mount::new(&disk, fault, at);
@@ -65,16 +68,21 @@ fn check_backup(source: &mut Source, original: &SimDisk, history: &[Topics]) {
         if required > 0 {
             let left = generations(&disk);
             assert!(left.contains(&required), "{fault:?} at {at}: {left:?}");
+            let previous = history.len() as u64;
+            assert!(
+                previous == 0 || left.contains(&previous),
+                "{fault:?} at {at}"
+            );
             for number in left {
-                let expected = history.get(number as usize - 1).unwrap_or(&source.topics);
+                let expected = history.get(number as usize - 1).unwrap_or(&current);
                 assert!(restored(&disk, number) == *expected, "{fault:?} at {at}");
             }
         }
-        // The next run needs no repair, and leaves nothing of the failed one.
-        let next = source.back_up(&disk).unwrap();
+        // The next runs need no repair, and leave nothing of the failed one.
+        let [previous, next] = [(); 2].map(|()| source.back_up(&disk).unwrap());
         assert_eq!(
             generations(&disk),
-            [next.manifest.generation],
+            [previous.manifest.generation, next.manifest.generation],
             "{:?}",
             source.warnings
         );
@@ -110,6 +118,125 @@ fn a_first_backup_is_whole_or_fails() {
 fn no_failure_of_a_backup_or_its_pruning_harms_a_generation() {
     let (mut source, disk, history) = two_generations();
     check_backup(&mut source, &disk, &history);
+}
+
+/// Each generation has records that no other has, on the busy ones of three shards.
+fn sharded_generations(busy: &[usize], count: usize) -> (Source, SimDisk, Vec<Topics>) {
+    let (mut source, disk) = (Source::with_shards(3), SimDisk::new(0));
+    let mut history = Vec::new();
+    for generation in 0..=count {
+        for shard in busy {
+            let topic = |generation: usize| format!("shard{shard}-{generation}");
+            let leader = source.shard(*shard);
+            leader.produce(&topic(generation), &topic(generation).repeat(600));
+            if generation > 0 {
+                leader.delete(&topic(generation - 1));
+            }
+        }
+        if generation < count {
+            source.back_up(&disk).unwrap();
+            history.push(source.all_topics());
+        }
+    }
+    (source, disk, history)
+}
+
+#[track_caller]
+fn assert_all_restore(disk: &SimDisk, history: &[Topics]) {
+    for generation in backup::list(&shared(disk)).unwrap().generations {
+        let number = generation.number;
+        assert!(
+            restored(disk, number) == history[number as usize - 1],
+            "generation {number}"
+        );
+    }
+}
+
+#[test]
+fn no_failure_harms_a_generation_of_several_shards() {
+    let (mut source, disk, history) = sharded_generations(&[1], 2);
+    check_backup(&mut source, &disk, &history);
+}
+
+#[test]
+fn pruning_keeps_the_files_of_every_shard() {
+    for busy in [&[0][..], &[1], &[2], &[1, 2], &[0, 1, 2]] {
+        let (mut source, disk, mut history) = sharded_generations(busy, 4);
+        source.keep = Some(Duration::from_millis(2));
+        assert_eq!(source.back_up(&disk).unwrap().pruned, [1, 2]);
+        history.push(source.all_topics());
+        assert_all_restore(&disk, &history);
+    }
+}
+
+/// The volume fills before each request in turn, so that early pruning meets every state of the unfinished generation.
+#[test]
+fn making_room_keeps_the_files_of_every_shard() {
+    let fill: Interruption = |source| {
+        source.shard(1).produce("late", &"x".repeat(3000));
+        source
+            .target
+            .set_capacity(crate::size(&source.target) + 1000);
+        Ok(())
+    };
+    for busy in [&[1][..], &[0, 2]] {
+        let mut pruned = 0;
+        for request in 0.. {
+            let (mut source, disk, mut history) = sharded_generations(busy, 4);
+            let before = source.all_topics();
+            (source.target, source.interruption) = (disk.clone(), Some((request, fill)));
+            let summary = source.back_up(&disk).unwrap();
+            if source.all_topics() == before {
+                break;
+            }
+            pruned += summary.pruned.len();
+            let newest = restored(&disk, 5);
+            assert!(
+                newest == before || newest == source.all_topics(),
+                "{busy:?} at {request}"
+            );
+            history.push(newest);
+            assert_all_restore(&disk, &history);
+        }
+        assert!(pruned > 0);
+    }
+}
+
+/// Any set of manifests is emptied. Those that are not pruned can then still be replaced.
+#[test]
+fn corrupt_manifests_expire_with_their_neighbours_and_keep_their_files_until_then() {
+    const COUNT: u64 = 5;
+    let path = |number: u64| format!("generations/{number:08}.json");
+    // At least one stays intact, to show whose backup this is.
+    for set in 1..(1 << COUNT) - 1 {
+        let (mut source, disk, mut history) = sharded_generations(&[1], COUNT as usize);
+        let (original, mut damaged) = (files(&disk), files(&disk));
+        let corrupt = Vec::from_iter((1..=COUNT).filter(|number| set >> (number - 1) & 1 == 1));
+        damaged.extend(corrupt.iter().map(|number| (path(*number), Vec::new())));
+        let disk = disk_with(&damaged, 0);
+        source.keep = Some(Duration::from_millis(3));
+        let summary = source.back_up(&disk).unwrap();
+        assert_eq!(summary.pruning_error, None);
+        if corrupt == [4] {
+            assert_eq!(summary.pruned, [1, 2]);
+            assert!(source.warnings[0].contains(&path(4)));
+            let has_oldest =
+                |bytes: &Vec<u8>| bytes.windows(16).any(|it| it == b"shard1-0shard1-0");
+            assert!(original.values().any(has_oldest) && !files(&disk).values().any(has_oldest));
+        }
+        let mut replaced = files(&disk);
+        for (path, bytes) in &mut replaced {
+            if damaged.get(path).is_some_and(Vec::is_empty) {
+                bytes.clone_from(&original[path]);
+            }
+        }
+        history.push(source.all_topics());
+        assert_all_restore(&disk_with(&replaced, 0), &history);
+        for _ in 0..4 {
+            source.back_up(&disk).unwrap();
+        }
+        assert_eq!(generations(&disk), [7, 8, 9, 10], "{corrupt:?}");
+    }
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Backups of a single broker on simulated disks. The simulator covers shards, and the end-to-end tests the commands.
+//! Backups on simulated disks. The simulator covers transactions across shards, and the end-to-end tests the commands.
 
 mod failures;
 mod mount;
@@ -6,7 +6,7 @@ mod source;
 
 use std::time::Duration;
 
-use fencepost::batch::NewRecord;
+use fencepost::batch::{NewRecord, scan};
 use fencepost_broker::backup::{Error, Network};
 use fencepost_broker::test_support::{Client, requests};
 use fencepost_storage::{Disk, Random, SimDisk};
@@ -78,7 +78,7 @@ fn a_slowly_growing_log_does_not_accumulate_files() {
     for round in 0..50 {
         source.produce("t", &round.to_string());
         source.back_up(&disk).unwrap();
-        assert!(disk.files().len() < 20);
+        assert!(disk.files().len() < 24);
     }
     assert!(restored(&disk, 50) == source.topics);
 }
@@ -119,9 +119,62 @@ fn a_generation_outlives_a_corrupt_successor() {
     assert!(source.warnings[0].contains(&corrupt) && error.contains(&corrupt));
     assert_eq!(restored(&disk, 1)["t"], ["small"]);
     disk.remove(&corrupt).unwrap();
-    source.back_up(&disk).unwrap();
-    assert_eq!(generations(&disk), [4]);
+    for _ in 0..2 {
+        source.back_up(&disk).unwrap();
+    }
+    assert_eq!(generations(&disk), [4, 5]);
     assert!(restored(&disk, 4) == source.topics);
+}
+
+/// Each byte of a deleted batch's header and record is corrupted in turn, with and without an earlier, intact copy.
+#[test]
+fn a_corrupt_batch_stops_backups_only_until_it_is_deleted() {
+    let mut intact = Source::new();
+    ["first", "second", "third", "fourth"]
+        .iter()
+        .for_each(|value| intact.produce("t", value));
+    let earlier = SimDisk::new(0);
+    intact.back_up(&earlier).unwrap();
+    let (data, earlier) = (files(&intact.broker.disk), files(&earlier));
+    let segment = largest_log(&intact.broker.disk);
+    let batches = scan(data[&segment].clone().into()).batches;
+    let second = batches[0].bytes().len()..batches[0].bytes().len() + batches[1].bytes().len();
+    let mut rejected = 0;
+    for byte in second {
+        let mut source = Source::on(disk_with(&data, 0));
+        source.broker.disk.corrupt(&segment, byte as u64);
+        for start in [1, 2] {
+            let delete = requests::delete_records("t", start);
+            source.broker.succeed(2, &delete);
+            let disk = SimDisk::new(0);
+            match source.back_up(&disk) {
+                Ok(_) => assert_eq!(
+                    restored(&disk, 1)["t"],
+                    intact.topics["t"][start as usize..],
+                    "{byte}"
+                ),
+                // A corrupt length also hides the batches after it.
+                Err(error)
+                    if start == 1 || (8..12).contains(&(byte - batches[0].bytes().len())) =>
+                {
+                    assert!(
+                        error.to_string().contains("--drop-corrupt-records"),
+                        "{error}"
+                    );
+                    rejected += 1;
+                }
+                Err(error) => panic!("byte {byte}: {error}"),
+            }
+        }
+        // No checksum covers the leader epoch, so a change to it passes for another history.
+        if (12..16).contains(&(byte - batches[0].bytes().len())) {
+            continue;
+        }
+        let disk = disk_with(&earlier, 0);
+        source.back_up(&disk).unwrap();
+        assert_eq!(restored(&disk, 2)["t"], ["third", "fourth"]);
+    }
+    assert!(rejected > 60);
 }
 
 #[test]

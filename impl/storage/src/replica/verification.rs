@@ -67,7 +67,7 @@ fn verify(
     files.aborted(&log)?;
     let segments = log.segments.iter();
     segments
-        .filter_map(|segment| verify_segment(files, at, segment).transpose())
+        .filter_map(|segment| verify_segment(files, at, segment, log.start).transpose())
         .collect()
 }
 
@@ -75,14 +75,15 @@ fn verify_segment(
     files: &LogFiles<'_>,
     at: PartitionId,
     segment: &Segment,
+    log_start: Offset,
 ) -> io::Result<Option<CorruptSegment>> {
     let (name, mut offsets) = (Kind::Log.name(segment.base), segment.base..segment.end);
-    let scanned = files.scan(segment, |batch| {
+    let scanned = files.scan_while(segment, 0, log_start, |batch| {
         offsets.start = batch.next_offset();
-        Ok(())
+        Ok(true)
     });
     // A scan does not open an empty segment.
-    match scanned.and_then(|()| files.open(&name)) {
+    match scanned.and_then(|_| files.open(&name)) {
         Err(error) if segments::is_unusable(&error) => Ok(Some(CorruptSegment {
             at,
             path: files.display(&name),
@@ -159,7 +160,8 @@ pub(crate) fn drop_corrupt_records(
         }
         for (number, segment) in original.segments.iter().enumerate() {
             if log.segments.contains(segment)
-                && let Some(mut corrupt) = verify_segment(&files(*at), *at, segment)?
+                && let Some(mut corrupt) =
+                    verify_segment(&files(*at), *at, segment, original.start)?
             {
                 if COORDINATOR_LOGS.contains(&topic.name.as_str()) {
                     corrupt.offsets = log.start..segment.end;

@@ -63,7 +63,7 @@ impl LogFiles<'_> {
     }
 
     /// The position and offset of the first valid batch after a corrupt one.
-    fn behind(&self, segment: &Segment, corrupt: u64) -> (u64, Offset) {
+    pub(crate) fn behind(&self, segment: &Segment, corrupt: u64) -> (u64, Offset) {
         let mut position = self.next_position(segment, corrupt);
         while position < segment.log_bytes {
             if let Ok(Ok(batches)) = self.batches(segment, position, HEADER_LEN)

@@ -155,7 +155,7 @@ impl LogFiles<'_> {
 
     /// Reads batches from `position` until `visit` returns `false`, and returns the position after the last one visited.
     /// Tolerates corruption below the log start offset `start`.
-    pub(super) fn scan_while(
+    pub(crate) fn scan_while(
         &self,
         segment: &Segment,
         mut position: u64,

@@ -34,11 +34,11 @@ impl LogFiles<'_> {
         let mut writer = SegmentWriter::new(self.clone(), limits, Vec::new(), true);
         writer.roll(old.base)?;
         let mut intact_below = old.base;
-        let scanned = self.scan(old, |batch| {
+        let scanned = self.scan_while(old, 0, original.start, |batch| {
             intact_below = batch.next_offset();
-            writer.push(&batch)
+            writer.push(&batch).map(|()| true)
         });
-        scanned.or_else(|error| {
+        scanned.map(drop).or_else(|error| {
             if is_unusable(&error) {
                 Ok(())
             } else {

@@ -14,9 +14,11 @@ use super::manifest::{self, Content, DIVERGED, File, txn_index_crc};
 use crate::checkpoint::{self, Checkpoint};
 use crate::codec::put_bytes;
 use crate::disk::{Disk, DiskFile};
+use crate::findings::Findings;
 use crate::journal::Position;
 use crate::metadata::PartitionId;
-use crate::segments::{self, Kind};
+use crate::segments::{self, Kind, LogFiles, Segment};
+use crate::sync_failure::SyncFailure;
 
 /// A batch's base offset and length.
 const BATCH_PREFIX: usize = 12;
@@ -115,8 +117,12 @@ impl Export {
             prefix.is_some_and(|prefix| {
                 let own = file.fingerprint(self.disk.as_ref(), prefix.length);
                 // A copy from an intact sender must not be deleted because this one is corrupt.
+                let with_deleted = || File {
+                    log_start: Offset::ZERO,
+                    ..file.clone()
+                };
                 own.is_ok_and(|own| own != prefix.fingerprint)
-                    && verify(self.disk.as_ref(), file).is_ok()
+                    && verify(self.disk.as_ref(), &with_deleted()).is_ok()
             })
         });
         self.diverged = diverged.map(|(file, _)| file.at).collect();
@@ -139,7 +145,7 @@ impl Export {
         counter.load(Ordering::Relaxed) != *at_start
     }
 
-    /// Reads about `max_bytes`. Every batch is verified, so that corruption here never replaces another replica's data. An
+    /// Reads about `max_bytes`. Every batch that has not been deleted is verified, so that corruption here never replaces another replica's data. An
     /// unreadable file fails only the last chunk, so the next sender needs to supply nothing else.
     pub fn next_chunk(&mut self, max_bytes: usize) -> io::Result<Bytes> {
         let mut chunk = Vec::new();
@@ -248,15 +254,11 @@ impl Source {
             }
             let mut offsets = self.next_batch.max(segment.base)..segment.end;
             bytes.truncate(intact_prefix(&bytes, &mut offsets));
-            self.next_batch = offsets.start;
             if bytes.is_empty() {
-                let message = format!(
-                    "corrupt batch at byte {} of a segment that ends at offset {}",
-                    self.offset,
-                    segment.end.get()
-                );
-                return Err(io::Error::new(io::ErrorKind::InvalidData, message));
+                // The indexes hold positions, so deleted bytes are sent as they are.
+                bytes = read(self.deleted_corruption(disk, segment)?)?;
             }
+            self.next_batch = offsets.start;
         }
         self.offset += bytes.len() as u64;
         // Nothing replaces a log during a round. If it stayed open, a stalled receiver would keep its space in use.
@@ -264,6 +266,24 @@ impl Source {
             self.opened = Some(file);
         }
         Ok(bytes)
+    }
+
+    /// The length of the corruption that comes next. Fails unless all its records are below the log start offset.
+    fn deleted_corruption(&self, disk: &dyn Disk, segment: &Segment) -> io::Result<usize> {
+        if segment.base < self.file.log_start {
+            let (failure, findings) = (SyncFailure::default(), Findings::default());
+            let files = LogFiles::new(disk, &failure, &findings, self.file.at, 0);
+            let (end, next_offset) = files.behind(segment, self.offset);
+            if next_offset <= self.file.log_start {
+                return Ok((end - self.offset) as usize);
+            }
+        }
+        let message = format!(
+            "corrupt batch at byte {} of a segment that ends at offset {}",
+            self.offset,
+            segment.end.get()
+        );
+        Err(io::Error::new(io::ErrorKind::InvalidData, message))
     }
 }
 

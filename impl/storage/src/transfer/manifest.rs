@@ -29,6 +29,8 @@ pub(super) enum Content {
 pub(crate) struct File {
     pub(super) at: PartitionId,
     pub(super) content: Content,
+    /// The log start offset. No consumer can read the batches below it.
+    pub(super) log_start: Offset,
 }
 
 /// Both sides list the files in this order, so an inventory needs no names.
@@ -43,7 +45,11 @@ pub(crate) fn files(manifest: &Checkpoint) -> impl Iterator<Item = File> {
         (log.segments.iter().flat_map(of_segment))
             .chain(snapshots.into_iter().map(Content::Producers))
             .chain([Content::Epochs, Content::TopicId])
-            .map(move |content| File { at, content })
+            .map(move |content| File {
+                at,
+                content,
+                log_start: log.start,
+            })
     })
 }
 

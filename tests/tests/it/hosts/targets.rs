@@ -56,7 +56,7 @@ impl Target {
         let broker = restartable(&["--set", "log.segment.bytes=2000000"]);
         let source = Fixture(broker.address());
         let (at, mut written) = (source.topic("t", 1), Vec::new());
-        // The last run verifies the third generation, and prunes the others.
+        // The last run verifies the second generation, and prunes the first.
         for keep in ["1h", "1h", "1s"] {
             for _ in 0..7 {
                 let value = format!("{:9}", written.len()).repeat(100_000);
@@ -73,7 +73,10 @@ impl Target {
             assert_eq!(code(&output), 0, "{}", stderr(&output));
             assert!(!stderr(&output).contains("warning"), "{}", stderr(&output));
         }
-        assert_eq!(sh("ls /run/target/backup/generations"), "00000003.json");
+        assert_eq!(
+            sh("ls /run/target/backup/generations"),
+            "00000002.json\n00000003.json"
+        );
         let restored = start_restored(Path::new("/run/target/backup"), &[]);
         assert!(committed(Fixture(restored[0].address()), &at) == written);
     }

@@ -79,7 +79,7 @@ pub(super) fn back_up_and_restore(operator: &mut Operator, mut troubles: Trouble
             troubles,
             has_load: true,
         };
-        // The third backup prunes the others.
+        // The third backup prunes the first.
         let keep = (number == 2).then_some(Duration::ZERO);
         let result = backup::take(&mut tool, &disk, Options { timeout, keep });
         troubles = tool.troubles;
