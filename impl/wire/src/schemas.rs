@@ -46,6 +46,7 @@ pub(crate) fn response_shape(api_key: i16, version: i16) -> Option<&'static Shap
         28 => &TXN_OFFSET_COMMIT,
         29 => &DESCRIBE_ACLS,
         32 if version == 4 => &DESCRIBE_CONFIGS_V4,
+        35 if version == 2 => &DESCRIBE_LOG_DIRS_V2,
         36 => &SASL_AUTHENTICATE,
         42 => &DELETE_GROUPS,
         54 if version == 0 => &END_QUORUM_EPOCH_V0,
@@ -375,6 +376,21 @@ static DESCRIBE_ACLS: Shape = Shape {
             TEXT,
             INT8,
             Field::always(Array(&[TEXT, TEXT, INT8, INT8])),
+        ])),
+    ],
+};
+
+static DESCRIBE_LOG_DIRS_V2: Shape = Shape {
+    flexible_from: 2,
+    fields: &[
+        INT32,
+        Field::always(Array(&[
+            INT16,
+            TEXT,
+            Field::always(Array(&[
+                TEXT,
+                Field::always(Array(&[INT32, INT64, INT64, INT8])),
+            ])),
         ])),
     ],
 };

@@ -115,16 +115,21 @@ impl QuorumClient {
     }
 
     fn members_of(&self, shard: &ShardStatus) -> Result<Vec<Endpoint>, Error> {
+        let members = self.brokers()?.into_iter().filter(|(id, _)| shard.has(*id));
+        Ok(members.map(|(_, endpoint)| endpoint).collect())
+    }
+
+    /// The running brokers of all shards, with their node IDs.
+    pub(super) fn brokers(&self) -> Result<Vec<(i32, Endpoint)>, Error> {
         let request = MetadataRequest::default()
             .with_topics(Some(Vec::new()))
             .with_allow_auto_topic_creation(false);
         let brokers = self.call(12, &request)?.brokers.into_iter();
-        let members = brokers
-            .filter(|broker| shard.has(broker.node_id.0))
-            .filter_map(|broker| {
-                Some(self.endpoints[0].sibling(&broker.host, broker.port.try_into().ok()?))
-            });
-        Ok(members.collect())
+        let endpoints = brokers.filter_map(|broker| {
+            let endpoint = self.endpoints[0].sibling(&broker.host, broker.port.try_into().ok()?);
+            Some((broker.node_id.0, endpoint))
+        });
+        Ok(endpoints.collect())
     }
 
     fn describe_once(&self, shard: u16) -> Result<Option<ShardStatus>, Error> {

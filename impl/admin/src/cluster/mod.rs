@@ -4,6 +4,7 @@
 
 mod balance;
 mod client;
+mod clock;
 mod preview;
 mod status;
 
@@ -45,7 +46,29 @@ impl Admin {
     /// Every shard, as its leader sees it.
     pub fn status(&mut self) -> Result<Status, Error> {
         self.restart_timeout();
-        self.describe_all()
+        let status = self.describe_all()?;
+        Ok(self.with_clocks(status))
+    }
+
+    /// Adds the clock skew of each member that this host reaches.
+    fn with_clocks(&self, mut status: Status) -> Status {
+        // Without a leader, Metadata waits for an election.
+        if status.shards.iter().all(|shard| shard.leader.is_none()) {
+            return status;
+        }
+        let brokers = self.client.brokers().unwrap_or_default();
+        std::thread::scope(|scope| {
+            for member in status
+                .shards
+                .iter_mut()
+                .flat_map(|shard| &mut shard.members)
+            {
+                if let Some((_, broker)) = brokers.iter().find(|(id, _)| *id == member.node_id) {
+                    scope.spawn(move || member.clock_skew_ms = clock::skew_ms(broker));
+                }
+            }
+        });
+        status
     }
 
     fn restart_timeout(&mut self) {
@@ -97,7 +120,8 @@ impl Admin {
                 Err(Error::Unreachable(_)) if self.back_off() => {}
                 // The deadline may have cut this attempt short.
                 Err(error @ Error::Unreachable(_)) => return last.ok_or(error),
-                result => return result,
+                Ok((is_done, status)) => return Ok((is_done, self.with_clocks(status))),
+                Err(error) => return Err(error),
             }
         }
     }

@@ -7,6 +7,8 @@ use kafka_protocol::messages::describe_quorum_response::{Node, PartitionData};
 use serde::ser::SerializeStruct;
 use serde::{Serialize, Serializer};
 
+use super::clock;
+
 /// The broker's tagged fields of a partition, with one message on each line.
 const REJECTIONS_TAG: i32 = 10_000;
 const NOTICES_TAG: i32 = 10_001;
@@ -24,7 +26,7 @@ pub(super) struct ShardStatus {
     pub(super) leader: Option<i32>,
     pub(super) term: i32,
     pub(super) committed_entries: i64,
-    members: Vec<Member>,
+    pub(super) members: Vec<Member>,
     /// The broken links and the unfinished recoveries that its leader reports.
     warnings: Vec<String>,
     /// Why its leader rejects writes. A rolling restart may be the remedy, so the shard still counts as healthy.
@@ -48,6 +50,8 @@ pub(super) struct Member {
     lag: Option<i64>,
     /// The time since its last response to the leader.
     silent_ms: Option<i64>,
+    /// How far its clock is ahead of this host's. A restart may be the remedy, so the shard still counts as healthy.
+    pub(super) clock_skew_ms: Option<i64>,
 }
 
 impl Status {
@@ -145,6 +149,7 @@ impl ShardStatus {
                     ),
                     lag: behind(quorum.high_watermark, replica.log_end_offset),
                     silent_ms: behind(now, replica.last_fetch_timestamp),
+                    clock_skew_ms: None,
                 }
             });
         let message = quorum.error_message.iter().filter(|_| leader.is_some());
@@ -236,6 +241,12 @@ impl fmt::Display for ShardStatus {
         }
         for warning in self.warnings.iter().chain(&self.write_rejections) {
             writeln!(out, "warning: {warning}")?;
+        }
+        for member in &self.members {
+            let skew_ms = member.clock_skew_ms.unwrap_or(0);
+            if let Some(warning) = clock::warning(member.node_id, skew_ms) {
+                writeln!(out, "warning: {warning}")?;
+            }
         }
         for notice in &self.notices {
             writeln!(out, "note: {notice}")?;

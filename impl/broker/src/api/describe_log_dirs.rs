@@ -13,6 +13,10 @@ use crate::security::authorization::acl::Resource;
 use crate::state::replicas::Replicas;
 use crate::state::store::Store;
 
+/// If a request has this tagged field, so has its response: the broker's Unix time in milliseconds, as an INT64. It is for
+/// `fencepost cluster status`, and is part of this API because a follower does not forward it to its leader.
+const CLOCK_TAG: i32 = 10_000;
+
 pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas, store: &Store) -> Handled {
     let request: DescribeLogDirsRequest = cx.decode()?;
     if let Err(error) = cx.access.require(Resource::Cluster) {
@@ -51,7 +55,14 @@ pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas, store: &Store)
         .with_usable_bytes(usable)
         .with_log_dir(log_directory(store).into())
         .with_topics(topics.collect());
-    cx.respond(&DescribeLogDirsResponse::default().with_results(vec![result]))
+    let mut response = DescribeLogDirsResponse::default().with_results(vec![result]);
+    if request.unknown_tagged_fields.contains_key(&CLOCK_TAG) {
+        let clock = cx.now.as_millis().to_be_bytes().to_vec();
+        response
+            .unknown_tagged_fields
+            .insert(CLOCK_TAG, clock.into());
+    }
+    cx.respond(&response)
 }
 
 /// As in Kafka, it is absolute, and has no trailing slash.

@@ -278,7 +278,12 @@ fn a_migrated_broker_gets_small_internal_segments() {
     let data = TempDir::new().unwrap();
     let mut serve = Command::new(program());
     serve.args(["serve", "--orders", "--listen", "127.0.0.1:0", "--data-dir"]);
-    assert!(serve.arg(data.path()).output().unwrap().status.success());
+    serve.arg(data.path());
+    // Earlier releases stored Kafka's defaults.
+    for key in ["offsets.topic", "transaction.state.log"] {
+        serve.args(["--set", &format!("{key}.segment.bytes=104857600")]);
+    }
+    assert!(serve.output().unwrap().status.success());
     let mut cluster = Cluster::new(1, &[]);
     cluster.launch(1, data, &["--voters", &cluster.member(1)]);
     for topic in ["__consumer_offsets", "__transaction_state"] {
@@ -288,6 +293,37 @@ fn a_migrated_broker_gets_small_internal_segments() {
         });
         assert_eq!(bytes, "1048576", "{topic}");
     }
+}
+
+#[test]
+fn status_shows_a_followers_wrong_clock() {
+    const YEAR_MS: i64 = 365 * 86_400_000;
+    let mut cluster = Cluster::start(3, &[]);
+    let wrong = followers(&cluster, cluster.leader())[0];
+    cluster.process(wrong).stop().unwrap();
+    let setting = format!("clock.offset.ms={YEAR_MS}");
+    cluster
+        .process(wrong)
+        .restart_with(&["--set", &setting])
+        .unwrap();
+    eventually(|| {
+        for member in cluster.admin(&["status"])?["members"].as_array().unwrap() {
+            let offset = if member["node_id"] == wrong {
+                YEAR_MS
+            } else {
+                0
+            };
+            let error = member["clock_skew_ms"].as_i64().map(|skew| skew - offset);
+            expect(error.map(|error| error.abs() < 2000), Some(true))?;
+        }
+        let arguments = ["cluster", "status", "--bootstrap", &cluster.bootstrap()];
+        let output = Command::new(program()).args(arguments).output()?;
+        let text = String::from_utf8_lossy(&output.stdout);
+        let warning =
+            format!("warning: the clock of node {wrong} is 365 days ahead of this host's");
+        let lines = text.lines().filter(|line| line.contains("clock"));
+        expect(Vec::from_iter(lines), vec![warning.as_str()])
+    });
 }
 
 #[test]
