@@ -21,9 +21,6 @@ use crate::server::{Listeners, Server, ServerConfig};
 use crate::settings::{KEYS, Settings, topic};
 use crate::state::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
-/// A new leader replays the internal topics, and compaction skips their active segments, so small ones shorten a fail-over.
-const MEMBER_SEGMENT_BYTES: &str = "1048576";
-
 /// A running broker; it stops when it is dropped.
 #[derive(Debug)]
 pub struct Broker {
@@ -68,7 +65,6 @@ impl Broker {
         let settings = &as_found(
             settings,
             data.metadata().unwrap_or(&MetadataImage::default()),
-            is_member,
         );
         let torn = data.take_torn().inspect(|torn| warn!("{torn}"));
         let listeners = Listeners::bind(listeners, settings)?;
@@ -199,18 +195,8 @@ fn server(settings: &Settings) -> ServerConfig {
 }
 
 /// Overrides the settings that a data directory fixes, and warns about explicit values that conflict.
-fn as_found(settings: &Settings, found: &MetadataImage, is_member: bool) -> Settings {
+fn as_found(settings: &Settings, found: &MetadataImage) -> Settings {
     let mut now = settings.clone();
-    let segment_sizes = KEYS.iter().filter(|it| {
-        matches!(
-            it.name,
-            "offsets.topic.segment.bytes" | "transaction.state.log.segment.bytes"
-        )
-    });
-    for key in segment_sizes.filter(|it| is_member && !settings.explicit().contains(it.name)) {
-        (key.set)(&mut now, MEMBER_SEGMENT_BYTES);
-    }
-
     let level = found.transaction_version;
     if let Some(level) = level.and_then(TransactionVersion::from_level) {
         now.transaction_version = level;

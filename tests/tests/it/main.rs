@@ -40,6 +40,8 @@ mod saved_traces;
 mod serve;
 mod shards;
 mod simulate;
+#[cfg(target_os = "linux")]
+mod start_memory;
 mod stateright;
 mod support;
 mod syscalls;

@@ -34,7 +34,7 @@ const DELETE: i8 = 1;
 const APPEND: i8 = 2;
 const SUBTRACT: i8 = 3;
 
-const SETTINGS: [(&str, &str); 8] = [
+const SETTINGS: [(&str, &str); 10] = [
     ("compression.type", "zstd"),
     ("log.cleaner.min.compaction.lag.ms", "3"),
     ("log.retention.minutes", "90"),
@@ -42,7 +42,9 @@ const SETTINGS: [(&str, &str); 8] = [
     ("log.roll.ms", "5000"),
     ("message.max.bytes", "1048588"),
     ("offsets.topic.num.partitions", "1"),
+    ("offsets.topic.segment.bytes", "2000000"),
     ("transaction.state.log.num.partitions", "1"),
+    ("transaction.state.log.segment.bytes", "3000000"),
 ];
 
 /// Each is tried for every topic config.
@@ -68,6 +70,7 @@ const OWN_VALUES: &[&str] = &[
     "node.id",
     "num.network.threads",
     "offsets.topic.replication.factor",
+    "offsets.topic.segment.bytes",
     "process.roles",
     "queued.max.request.bytes",
     "socket.listen.backlog.size",
@@ -75,6 +78,7 @@ const OWN_VALUES: &[&str] = &[
     "socket.send.buffer.bytes",
     "transaction.state.log.min.isr",
     "transaction.state.log.replication.factor",
+    "transaction.state.log.segment.bytes",
 ];
 
 /// The compared fields of a response, by name.

@@ -43,8 +43,9 @@ use topic_defaults::TopicDefaults;
 /// The prefix of environment variables: `FENCEPOST_BROKER_NUM_PARTITIONS` sets `num.partitions`.
 pub const ENVIRONMENT: &str = "FENCEPOST_BROKER_";
 
-/// Kafka's default segment size for `__consumer_offsets` and `__transaction_state`.
-pub(crate) const INTERNAL_SEGMENT_BYTES: u32 = 100 << 20;
+/// The default segment size of `__consumer_offsets` and `__transaction_state`. A start or a new leader replays both topics, and
+/// compaction skips their active segments, so it is a hundredth of Kafka's.
+const INTERNAL_SEGMENT_BYTES: u32 = 1 << 20;
 
 /// Applied first within a source, because other settings depend on them or override them.
 const FIRST: [&str; 4] = [

@@ -36,7 +36,7 @@ pub(crate) fn lead_all(router: &mut Router<'_>) {
             partition,
             group::Event::BecomeLeader { leader_epoch },
         ));
-        load_groups(router.state, partition, leader_epoch);
+        load_groups(router, partition, leader_epoch);
     }
     router.run();
     complete_topic_deletions(router.state);
@@ -65,28 +65,32 @@ fn complete_topic_deletions(state: &mut State) {
 
 /// Makes this node the transaction coordinator.
 pub(crate) fn lead_transactions(router: &mut Router<'_>) {
-    let state = &mut *router.state;
+    let state = &*router.state;
     let coordinator_epoch = CoordinatorEpoch::new(state.replicas.txn_log.coordinator_epoch);
     let count = state.config.coordinator.transaction_log_partitions;
+    let mut complete = Vec::new();
     for partition in of_this_shard(&state.replicas.topics, TRANSACTIONS_TOPIC, count) {
-        state.queue.push(Leadership::Elected {
+        router.run_with(Leadership::Elected {
             partition,
             coordinator_epoch,
         });
         let at = TopicPartition::new(TRANSACTIONS_TOPIC, partition);
-        let is_complete = replay(state, &at, |state, batches| {
-            state.queue.push(Leadership::Replayed {
+        let is_complete = replay(router, &at, |router, batches| {
+            router.run_with(Leadership::Replayed {
                 partition,
                 coordinator_epoch,
                 records: log_records(batches),
             });
         });
         if is_complete {
-            state.queue.push(Leadership::Loaded {
-                partition,
-                coordinator_epoch,
-            });
+            complete.push(partition);
         }
+    }
+    for partition in complete {
+        router.state.queue.push(Leadership::Loaded {
+            partition,
+            coordinator_epoch,
+        });
     }
     router.run();
 }
@@ -108,7 +112,8 @@ fn of_this_shard(topics: &Topics, name: &str, count: i32) -> Vec<i32> {
         .collect()
 }
 
-fn load_groups(state: &mut State, partition: i32, leader_epoch: LeaderEpoch) {
+fn load_groups(router: &mut Router<'_>, partition: i32, leader_epoch: LeaderEpoch) {
+    let state = &mut *router.state;
     let at = TopicPartition::new(OFFSETS_TOPIC, partition);
     let log = state.replicas.get(&at).map(Partition::log);
     if log.is_some_and(|it| it.start_offset() == it.held_from()) {
@@ -116,7 +121,7 @@ fn load_groups(state: &mut State, partition: i32, leader_epoch: LeaderEpoch) {
             .queue
             .push(Work::Group(partition, group::Event::Load { leader_epoch }));
     }
-    let is_complete = replay(state, &at, |state, batches| {
+    let is_complete = replay(router, &at, |Router { state, .. }, batches| {
         if let Some(coordinator) = state.replicas.groups.get_mut(partition)
             && let Err(error) = coordinator.replay(leader_epoch, batches, &decompress)
         {
@@ -125,17 +130,20 @@ fn load_groups(state: &mut State, partition: i32, leader_epoch: LeaderEpoch) {
             ));
         }
     });
+    let state = &mut *router.state;
     if is_complete && let Some(coordinator) = state.replicas.groups.get_mut(partition) {
         coordinator.loaded(leader_epoch, state.timers.now());
     }
 }
 
 /// Passes a log to `apply` in chunks, from segments and then from memory. Returns whether all of it was read.
+/// A log can be far larger than the state that it describes, so `apply` must not queue the chunks.
 fn replay(
-    state: &mut State,
+    router: &mut Router<'_>,
     at: &TopicPartition,
-    apply: impl Fn(&mut State, &[RecordBatch]),
+    apply: impl Fn(&mut Router<'_>, &[RecordBatch]),
 ) -> bool {
+    let state = &*router.state;
     let log = state.replicas.get(at).map(Partition::log);
     let Some((log, id)) = log.zip(state.replicas.topics.partition_id(at)) else {
         return false;
@@ -148,8 +156,9 @@ fn replay(
         .chain([Ok(in_memory)])
     {
         match chunk {
-            Ok(batches) => apply(state, &batches),
+            Ok(batches) => apply(router, &batches),
             Err(error) => {
+                let state = &mut *router.state;
                 state.store.report_findings(&state.replicas, Some(id));
                 state.store.report_unreadable_log(format!(
                     "{}-{} cannot be read, so its coordinator is unavailable: {error}",

@@ -16,7 +16,6 @@ use super::txn_log::TxnLog;
 use crate::metadata_log::METADATA_PARTITION;
 use crate::metadata_log::record::Record;
 use crate::metadata_log::shard_record::{Registration, ShardRecord};
-use crate::settings::INTERNAL_SEGMENT_BYTES;
 
 /// Why a node cannot start from its data directory.
 #[derive(Debug, Error)]
@@ -130,24 +129,21 @@ pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(),
     Ok(())
 }
 
-/// Large active segments slow down loading the internal topics. Earlier releases stored no `segment.bytes` for them, and a
-/// directory that has become a cluster member's still has a single broker's default, which would delay every fail-over.
+/// Large active segments slow down loading the internal topics. Earlier releases stored no `segment.bytes` for them, or Kafka's default.
 fn size_internal_segments(state: &mut State) {
     const KEY: &str = "segment.bytes";
+    const KAFKA_DEFAULT: &str = "104857600";
     let mut admin = state.topic_admin();
     let config = admin.config;
     for (name, initial) in [
         (OFFSETS_TOPIC, &config.offsets_topic),
         (TRANSACTIONS_TOPIC, &config.transactions_topic),
     ] {
-        let is_default = |stored: &String| {
-            config.topology.cluster.is_some() && stored.parse() == Ok(INTERNAL_SEGMENT_BYTES)
-        };
         if let Some((topic, bytes)) = admin.topics.topic(name).zip(initial.get(KEY))
             && topic
                 .config
                 .get(KEY)
-                .is_none_or(|it| it != bytes && is_default(it))
+                .is_none_or(|it| it != bytes && it == KAFKA_DEFAULT)
         {
             let mut stored = topic.config.clone();
             stored.insert(KEY.to_owned(), bytes.clone());
