@@ -14,6 +14,7 @@ mod clients;
 mod cluster;
 mod command_config;
 mod conform;
+mod copy_topic;
 mod crashes;
 mod defects;
 mod differences;
