@@ -5,12 +5,11 @@
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Write};
-use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::Duration;
 
-use fencepost_harness::kafka_server::release_classpath;
+use fencepost_harness::java;
 use itertools::Itertools;
 use tempfile::TempDir;
 
@@ -73,7 +72,8 @@ impl Kafka {
             fs::write(path.join(name), text)?;
         }
         fs::write(path.join("log4j2.properties"), "rootLogger.level=OFF")?;
-        let mut process = Command::new("java")
+        let mut command = Command::new(java::tool("java"));
+        command
             .args(["-XX:+UseSerialGC", "-Xmn32m", "-cp", classpath])
             .args(driver.options)
             .arg(format!("-Djava.io.tmpdir={}", path.display()))
@@ -82,9 +82,8 @@ impl Kafka {
             .env("LOG4J_CONFIGURATION_FILE", path.join("log4j2.properties"))
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
-            .stderr(File::create(path.join("stderr"))?)
-            .spawn()
-            .map_err(|error| io::Error::other(format!("java: {error}; install JDK 17 or later")))?;
+            .stderr(File::create(path.join("stderr"))?);
+        let mut process = java::spawn(&mut command)?;
         let stdout = BufReader::new(process.stdout.take().expect("it is piped"));
         let (sender, lines) = mpsc::channel();
         std::thread::spawn(move || {
@@ -101,10 +100,13 @@ impl Kafka {
 
     /// Returns where the coordinator's class is, and the names of this build's error codes.
     pub(crate) fn ready(&self) -> io::Result<(String, String)> {
+        let mut printed = String::new();
         loop {
-            if let Some(("ready", location, errors)) = self.line()?.split('\t').collect_tuple() {
+            let line = self.line_after(&printed)?;
+            if let Some(("ready", location, errors)) = line.split('\t').collect_tuple() {
                 return Ok((location.to_owned(), errors.to_owned()));
             }
+            printed += &format!("{line}\n");
         }
     }
 
@@ -131,24 +133,21 @@ impl Kafka {
     }
 
     pub(crate) fn line(&self) -> io::Result<String> {
+        self.line_after("")
+    }
+
+    /// If the JVM has exited, the error quotes `printed`, the earlier lines that were no responses.
+    fn line_after(&self, printed: &str) -> io::Result<String> {
         let reason = match self.lines.recv_timeout(TIMEOUT) {
             Ok(line) => return Ok(line),
             Err(RecvTimeoutError::Timeout) => format!("no response within {TIMEOUT:?}"),
             Err(RecvTimeoutError::Disconnected) => {
-                let log = fs::read_to_string(self.directory.path().join("stderr"))?;
-                let is_noise = |line: &str| {
-                    ["\t", "SLF4J", "Note:"]
-                        .iter()
-                        .any(|start| line.starts_with(start))
-                };
-                log.lines()
-                    .filter(|line| !is_noise(line))
-                    .tail(8)
-                    .join("\n")
+                let log = fs::read(self.directory.path().join("stderr"))?;
+                java::reason(printed, &String::from_utf8_lossy(&log))
             }
         };
         Err(io::Error::other(format!(
-            "the driver does not fit these classes; it needs a JDK, and Kafka 4.0 to 4.4 with its dependencies\n{reason}"
+            "the driver has failed; it needs a JDK, and Kafka 4.0 to 4.4 with its dependencies\n{reason}"
         )))
     }
 }
@@ -157,30 +156,5 @@ impl Drop for Kafka {
     fn drop(&mut self) {
         let _ = self.process.kill();
         let _ = self.process.wait();
-    }
-}
-
-/// Replaces each version in a classpath with the jars of that release.
-pub(crate) fn resolve_all(classpath: &str) -> io::Result<String> {
-    let entries: Vec<_> = classpath.trim().split(':').map(resolve).try_collect()?;
-    Ok(entries.join(":"))
-}
-
-/// Java ignores a missing entry, so a misspelt patch directory would test the release behind it.
-fn resolve(entry: &str) -> io::Result<String> {
-    let numbers = entry
-        .split(['.', '-'])
-        .take_while(|part| part.parse::<u8>().is_ok());
-    if numbers.count() == 3 && !entry.contains('/') {
-        if entry < "4" {
-            return Err(io::Error::other("the driver needs Kafka 4.0 or later"));
-        }
-        release_classpath(entry).map_err(io::Error::other)
-    } else if entry == "*" || Path::new(entry.trim_end_matches('*')).exists() {
-        Ok(entry.to_owned())
-    } else {
-        Err(io::Error::other(format!(
-            "`{entry}` is neither a file, a directory nor a version such as 4.4.0"
-        )))
     }
 }

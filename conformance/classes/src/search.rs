@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::io;
 use std::rc::Rc;
 
+use fencepost_harness::kafka_server::resolve_classpath;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
 use itertools::Itertools;
@@ -76,7 +77,7 @@ pub fn compare(
         )
     };
     progress("resolving the classpath and compiling the driver");
-    let classpath = kafka::resolve_all(classpath)?;
+    let classpath = resolve_classpath(classpath).map_err(io::Error::other)?;
     let kafka = Kafka::start(&kafka::COORDINATOR, &classpath)?;
     let (classes, errors) = kafka.ready()?;
     let mut comparison = Comparison {

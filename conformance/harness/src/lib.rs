@@ -9,6 +9,8 @@
 //! | [`wait`] | polling with a timeout |
 //! | [`relay`] | the loops of a TCP proxy |
 
+#[doc(hidden)]
+pub mod java;
 pub mod kafka_server;
 mod port;
 pub mod process;

@@ -87,7 +87,7 @@ fn older_releases_show_their_overflow_bugs() {
 #[ignore = "slow: .ci/nightly kafka-classes"]
 fn only_a_new_violation_of_the_producer_fails_the_run() {
     let directory = tempfile::tempdir().expect("a directory");
-    let jars = fencepost_harness::kafka_server::release_classpath("4.4.0").expect("Kafka's jars");
+    let jars = fencepost_harness::kafka_server::resolve_classpath("4.4.0").expect("Kafka's jars");
     let jar = jars.split(':').find(|jar| jar.contains("kafka-clients"));
     let class = "org/apache/kafka/clients/producer/internals/Sender.class";
     let mut extract = Command::new("jar");

@@ -24,6 +24,7 @@ mod explorer;
 mod fixed;
 #[cfg(target_os = "linux")]
 mod hosts;
+mod java_launcher;
 mod json;
 mod kafka_classes;
 mod kafka_tools;

@@ -5,7 +5,7 @@ use std::fs;
 use std::io::{self, BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
-use fencepost_harness::kafka_server;
+use fencepost_harness::{java, kafka_server};
 use serde::de::DeserializeOwned;
 use tempfile::TempDir;
 
@@ -39,32 +39,32 @@ impl Program {
         for (name, text) in SOURCES {
             fs::write(classes.path().join(name), text).map_err(failed)?;
         }
-        let output = Command::new("javac")
+        let mut javac = Command::new(java::tool("javac"));
+        javac
             .args(["-Xlint:all", "-Werror", "-cp", &classpath, "-d"])
             .arg(classes.path())
-            .args(SOURCES.map(|(name, _)| classes.path().join(name)))
-            .output()
-            .map_err(|error| Failure::Unreachable(format!("javac: {error}")))?;
-        if !output.status.success() {
-            let says = String::from_utf8_lossy(&output.stderr).into_owned();
-            return Err(Failure::Internal(format!("javac: {says}")));
-        }
+            .args(SOURCES.map(|(name, _)| classes.path().join(name)));
+        java::run(&mut javac).map_err(|error| match error.kind() {
+            io::ErrorKind::NotFound => Failure::Unreachable(error.to_string()),
+            _ => Failure::Internal(error.to_string()),
+        })?;
         Ok(self.compiled.get_or_init(|| (classes, classpath)))
     }
 
     /// Starts one of its classes.
     pub(super) fn start(&self, main: &str, arguments: &[String]) -> Result<Client, Failure> {
         let (classes, classpath) = self.compile()?;
-        let mut process = Command::new("java")
+        let mut command = Command::new(java::tool("java"));
+        command
             // Errors surface as exceptions, so logging is not needed.
             .args(["-Dorg.apache.logging.log4j.level=OFF", "-cp"])
             .arg(format!("{}:{classpath}", classes.path().display()))
             .arg(main)
             .args(arguments)
             .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn()
-            .map_err(|error| Failure::Unreachable(format!("java: {error}")))?;
+            .stdout(Stdio::piped());
+        let mut process =
+            java::spawn(&mut command).map_err(|error| Failure::Unreachable(error.to_string()))?;
         let ends = process.stdin.take().zip(process.stdout.take());
         let (rows, says) = ends.ok_or_else(|| {
             failed(io::Error::other(

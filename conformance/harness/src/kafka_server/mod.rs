@@ -4,7 +4,6 @@
 //! (`conformance/harness/kafka/pom.xml`) for JDK 17. Nodes can be killed, restarted and paused.
 
 mod classpath;
-mod folder;
 mod node;
 mod quorum;
 
@@ -15,8 +14,7 @@ use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-pub use classpath::release_classpath;
-use folder::kafka_folder;
+pub use classpath::resolve_classpath;
 use node::Node;
 
 use crate::free_address;
@@ -87,6 +85,8 @@ const AS_RELEASED: &[&str] = &[
     "-XX:InitiatingHeapOccupancyPercent=35",
     "-XX:+ExplicitGCInvokesConcurrent",
 ];
+/// The settings that all tests share.
+const COMMON: &str = include_str!("../../kafka/server.properties");
 /// The settings that a single node requires.
 const ONE_NODE: &str = "\
 controller.listener.names=CONTROLLER
@@ -127,7 +127,7 @@ impl From<io::Error> for StartError {
 /// # Errors
 /// As [`KafkaServer::start`].
 pub fn classpath() -> Result<String, StartError> {
-    classpath::resolve(None)
+    classpath::of_server(None)
 }
 
 /// A running Kafka. Dropping it stops every node and removes the directory.
@@ -144,8 +144,7 @@ impl KafkaServer {
     /// [`StartError::Missing`] without java or mvn; [`StartError::Failed`] with the end of the
     /// node's log otherwise.
     pub fn start(config: &KafkaConfig) -> Result<Self, StartError> {
-        let common = fs::read_to_string(kafka_folder().join("server.properties"))?;
-        Self::start_with(None, config, &common, QUICK_START, "", &Ok)
+        Self::start_with(None, config, COMMON, QUICK_START, "", &Ok)
     }
 
     /// As [`Self::start`], with one more listener on node 1 for each security protocol, named after it. Returns their addresses.
@@ -158,7 +157,7 @@ impl KafkaServer {
         config: &KafkaConfig,
         protocols: [&str; N],
     ) -> Result<(Self, [SocketAddr; N]), StartError> {
-        let mut common = fs::read_to_string(kafka_folder().join("server.properties"))?;
+        let mut common = COMMON.to_owned();
         common += "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT";
         let mut addresses = [SocketAddr::from((Ipv4Addr::LOCALHOST, 0)); N];
         let mut listeners = String::new();
@@ -184,8 +183,7 @@ impl KafkaServer {
         config: &KafkaConfig,
         proxy: impl Fn(SocketAddr) -> io::Result<SocketAddr>,
     ) -> Result<Self, StartError> {
-        let common = fs::read_to_string(kafka_folder().join("server.properties"))?;
-        Self::start_with(None, config, &common, QUICK_START, "", &proxy)
+        Self::start_with(None, config, COMMON, QUICK_START, "", &proxy)
     }
 
     /// As [`Self::start`] with another release, such as `3.7.2`. Kafka 3 ignores the configured `transaction.version`.
@@ -193,8 +191,7 @@ impl KafkaServer {
     /// # Errors
     /// As [`Self::start`].
     pub fn start_release(release: &str, config: &KafkaConfig) -> Result<Self, StartError> {
-        let common = fs::read_to_string(kafka_folder().join("server.properties"))?;
-        Self::start_with(Some(release), config, &common, QUICK_START, "", &Ok)
+        Self::start_with(Some(release), config, COMMON, QUICK_START, "", &Ok)
     }
 
     /// One node for benchmarks, with the JVM options of Kafka's start scripts and Kafka's default for each setting not given.
@@ -233,7 +230,7 @@ impl KafkaServer {
         more_listeners: &str,
         advertise: &dyn Fn(SocketAddr) -> io::Result<SocketAddr>,
     ) -> Result<Self, StartError> {
-        let classpath = classpath::resolve(release)?;
+        let classpath = classpath::of_server(release)?;
         let mut server = Self {
             nodes: Vec::new(),
             directory: fresh_directory()?,

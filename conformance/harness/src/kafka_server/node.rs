@@ -8,7 +8,8 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use super::{StartError, kafka_folder};
+use super::StartError;
+use crate::java;
 use crate::process::signal;
 use crate::wait::poll_until;
 
@@ -42,7 +43,7 @@ impl Node {
 
     /// Formats the node's empty storage; the controller's holds the feature level, which Kafka 3 does not have.
     pub(super) fn format(&self, transaction_version: Option<i16>) -> Result<(), StartError> {
-        let mut command = Command::new("java");
+        let mut command = Command::new(java::tool("java"));
         command
             .args([
                 "-Xmx256m",
@@ -63,23 +64,17 @@ impl Node {
             }
             None => {}
         }
-        let output = command.output()?;
-        if output.status.success() {
-            return Ok(());
-        }
-        Err(StartError::Failed(format!(
-            "format: {}{}",
-            String::from_utf8_lossy(&output.stdout),
-            String::from_utf8_lossy(&output.stderr)
-        )))
+        Ok(java::run(&mut command)?)
     }
 
     /// Starts the process; it is not ready yet.
     pub(super) fn launch(&mut self) -> Result<(), StartError> {
-        let log4j = kafka_folder().join("log4j2.properties");
+        let log4j = self.directory.join("log4j2.properties");
+        fs::write(&log4j, include_str!("../../kafka/log4j2.properties"))?;
         let mut launcher = Command::new("sh")
-            .arg(kafka_folder().join("run-node.sh"))
+            .args(["-c", include_str!("../../kafka/run-node.sh"), "run-node.sh"])
             .arg(self.directory.join("server.log"))
+            .arg(java::tool("java"))
             .args(self.java_options)
             .arg(format!("-Dlog4j2.configurationFile={}", log4j.display()))
             .args(["-cp", &self.classpath, "kafka.Kafka"])
@@ -118,12 +113,10 @@ impl Node {
             return Ok(());
         }
         let log = fs::read_to_string(self.directory.join("server.log")).unwrap_or_default();
-        let tail: Vec<&str> = log.lines().rev().take(20).collect();
-        let tail: Vec<&str> = tail.into_iter().rev().collect();
         Err(StartError::Failed(format!(
             "node {} not ready:\n{}",
             self.id,
-            tail.join("\n")
+            java::reason(&log, "")
         )))
     }
 
