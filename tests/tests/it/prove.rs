@@ -40,6 +40,26 @@ fn induct(z3: &Path, version: Version, mutant: Option<&str>) -> Induction {
 }
 
 #[test]
+fn a_solver_that_times_out_is_reported_as_such() {
+    let Some(z3) = pinned_z3() else { return };
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let hurried = directory.path().join("z3");
+    // A child process writes it, because a file that this process had open for writing might not be executable yet.
+    let script = format!("#!/bin/sh\nexec '{}' \"$@\" -t:1", z3.display());
+    let write = ["-c", r#"echo "$1" >"$0" && chmod +x "$0""#];
+    let written = Command::new("sh")
+        .args(write)
+        .arg(&hurried)
+        .arg(script)
+        .status();
+    assert!(written.expect("sh runs").success());
+    let protocol = Protocol::new(&assumptions::rules(Version::Tv2, None));
+    let result = Solver::start(&hurried).and_then(|solver| induction::check(&protocol, solver));
+    let error = result.expect_err("a millisecond is too short").to_string();
+    assert!(error.contains("timed out"), "{error}");
+}
+
+#[test]
 fn the_theorems_are_proved_and_every_default_scenario_refines_the_protocol() {
     let _cores = cpu::reserve(1);
     let Some(z3) = pinned_z3() else { return };

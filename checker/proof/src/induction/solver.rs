@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use thiserror::Error;
 
-/// The obligations are decidable and take milliseconds. This only stops a solver that hangs.
+/// Wall-clock time for one obligation. All are decidable, but the slowest takes some releases of z3 half a minute of CPU time.
 const TIMEOUT_MS: u32 = 120_000;
 
 /// The solver gave no result.
@@ -26,13 +26,24 @@ pub enum SolverError {
     #[error("the SMT solver stopped responding: {0}")]
     Disconnected(#[from] io::Error),
     /// It timed out, reported an error, or is not z3.
-    #[error("no result for {query}: the SMT solver printed `{output}`")]
+    #[error("no result for {query}: {}", explain(output))]
     Inconclusive {
         /// What it was asked.
         query: String,
         /// Its response.
         output: String,
     },
+}
+
+fn explain(output: &str) -> String {
+    // Depending on the command and the tactic that it interrupts, z3's timer gives either reason.
+    if output.contains("timeout") || output.contains("canceled") {
+        let seconds = TIMEOUT_MS / 1000;
+        return format!(
+            "the SMT solver timed out after {seconds} s. Try again on a less busy machine, or with a newer z3"
+        );
+    }
+    format!("the SMT solver printed `{output}`")
 }
 
 /// A running solver.
@@ -93,11 +104,17 @@ impl Solver {
     }
 
     pub(super) fn is_satisfiable(&mut self, subject: &str) -> Result<bool, SolverError> {
-        self.query("(check-sat)", subject, |line| match line {
-            "sat" => Some(true),
-            "unsat" => Some(false),
+        let verdict = self.query("(check-sat)", subject, |line| match line {
+            "sat" => Some(Some(true)),
+            "unsat" => Some(Some(false)),
+            "unknown" => Some(None),
             _ => None,
-        })
+        })?;
+        match verdict {
+            Some(is_satisfiable) => Ok(is_satisfiable),
+            // The error carries the reason.
+            None => self.query("(get-info :reason-unknown)", subject, |_| None),
+        }
     }
 }
 
