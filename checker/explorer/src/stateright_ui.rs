@@ -26,7 +26,6 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 const PROBE_INTERVAL: Duration = Duration::from_millis(10);
-const UNBLOCK_INTERVAL: Duration = Duration::from_millis(250);
 /// The limit of distinct states in the search for known violations: a few seconds.
 const BRIEF_SEARCH: u64 = 300_000;
 
@@ -58,7 +57,6 @@ pub(crate) struct Server {
     pub fragment: String,
     /// The length of the counterexample.
     pub steps: usize,
-    address: SocketAddr,
     thread: JoinHandle<()>,
 }
 
@@ -195,19 +193,13 @@ impl Server {
             fragment: opened.map_or_else(String::new, |choices| {
                 format!("#/steps{}", address::steps(&choices))
             }),
-            address,
             thread,
         })
     }
 
     /// Blocks while the server runs. It stops only by a panic, which has then been printed.
     pub(crate) fn wait(self) -> Failure {
-        // stateright's tiny_http can queue more simultaneous connections than it has idle threads. The surplus then waits behind the
-        // browser's keep-alive connections, and the page never loads. Another connection starts a thread, which serves the queue next.
-        while !self.thread.is_finished() {
-            thread::sleep(UNBLOCK_INTERVAL);
-            let _ = TcpStream::connect(self.address);
-        }
+        let _ = self.thread.join();
         Failure::Internal("stateright's server stopped".to_owned())
     }
 }
