@@ -1,15 +1,21 @@
 # Build from the repository's root: docker build -f packaging/Dockerfile -t fencepost .
+# With `--build-arg PROFILE=production`, it has the profile-guided build, which takes 30 to 80 minutes on two cores.
 
 FROM rust:1.95-bookworm AS build
 WORKDIR /src
 COPY . .
-RUN packaging/with-pgo cargo build --locked --profile production -p fencepost-checker
+ARG PROFILE=release
+RUN if [ "$PROFILE" = production ]; then \
+        packaging/with-pgo cargo build --locked --profile production -p fencepost-checker && cp target/*/production/fencepost /usr/local/bin/; \
+    else \
+        cargo install --locked --profile "$PROFILE" --path checker --bin fencepost --root /usr/local; \
+    fi
 
 FROM debian:bookworm-slim
 # For an identity provider with a public CA.
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*
 RUN useradd --system --uid 1000 --no-create-home fencepost && install -d -m 700 -o fencepost /var/lib/fencepost
-COPY --from=build /src/target/*/production/fencepost /usr/local/bin/
+COPY --from=build /usr/local/bin/fencepost /usr/local/bin/
 COPY packaging/entrypoint /etc/kafka/docker/run
 USER 1000
 VOLUME /var/lib/fencepost

@@ -1,8 +1,9 @@
-name: Nightly
+name: Long checks
 
 on:
+  # Weekly, because its jobs take over twelve hours together.
   schedule:
-    - cron: "17 2 * * *"
+    - cron: "17 2 * * 0"
   workflow_dispatch:
 
 permissions:

@@ -12,11 +12,14 @@ runs:
     - name: Let the scripts install system packages
       shell: bash
       run: echo FENCEPOST_SUDO=1 >>"$GITHUB_ENV"
+    - name: Allow the user namespaces of the `hosts` tests, which Ubuntu restricts
+      shell: bash
+      run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
     - uses: actions/setup-go@v6
       with:
         go-version-file: tests/clients/franz-go/go.mod
         cache-dependency-path: tests/clients/**/go.sum
-    - uses: actions/cache@v4
+    - uses: actions/cache@v5
       with:
         path: |
           ~/.cache/fencepost/tools

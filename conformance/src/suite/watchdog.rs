@@ -41,7 +41,7 @@ impl Watchdog {
             Some(Stop::Wrong(_) | Stop::Unclear(_)) | None => false,
         };
         // A late response does not revive an abandoned run.
-        let _ = self.in_a_row.fetch_update(Relaxed, Relaxed, |cases| {
+        let _ = self.in_a_row.try_update(Relaxed, Relaxed, |cases| {
             (cases < self.enough).then_some(if is_silent { cases + 1 } else { 0 })
         });
     }
