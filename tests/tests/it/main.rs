@@ -14,6 +14,7 @@ mod clients;
 mod cluster;
 mod command_config;
 mod conform;
+mod copy_topic;
 mod crashes;
 mod defects;
 mod differences;
@@ -24,6 +25,7 @@ mod fixed;
 mod harm;
 #[cfg(target_os = "linux")]
 mod hosts;
+mod java_launcher;
 mod json;
 mod kafka_classes;
 mod kafka_tools;
@@ -42,6 +44,8 @@ mod saved_traces;
 mod serve;
 mod shards;
 mod simulate;
+#[cfg(target_os = "linux")]
+mod start_memory;
 mod stateright;
 mod support;
 mod syscalls;
