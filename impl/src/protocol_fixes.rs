@@ -29,6 +29,9 @@ pub struct ProtocolFixes {
     pub retried_bump_keeps_outcome: bool,
     /// Under TV1, an epoch bump that has aborted its sender's own transaction can be retried.
     pub aborting_bump_can_be_retried: bool,
+    /// A transactional batch that reuses a sequence number of an ended transaction gets UNKNOWN_PRODUCER_ID. Kafka acknowledges
+    /// it as a duplicate if it has as many records, so its transaction commits without it.
+    pub reused_sequence_is_rejected: bool,
 }
 
 impl ProtocolFixes {
@@ -47,6 +50,7 @@ impl ProtocolFixes {
             last_bump_can_be_retried: true,
             retried_bump_keeps_outcome: true,
             aborting_bump_can_be_retried: true,
+            reused_sequence_is_rejected: true,
         }
     }
 }

@@ -26,6 +26,9 @@ const SWITCHES: &[(&str, Switch)] = &[
     ("repair.sequence_follows_state=on", |fixes| {
         &mut fixes.sequence_follows_state
     }),
+    ("repair.reused_sequence_is_rejected=on", |fixes| {
+        &mut fixes.reused_sequence_is_rejected
+    }),
     ("repair.bump_needs_mapping=on", |fixes| {
         &mut fixes.bump_needs_mapping
     }),

@@ -16,6 +16,7 @@ use fencepost_spec::scenario::Scenario;
 use fencepost_spec::types::{self as model, Identity, TransactionVersion};
 use fencepost_spec::world::State;
 use fencepost_storage::Random;
+use kafka_protocol::ResponseError;
 use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
@@ -83,6 +84,13 @@ impl Response {
             }
             Message::OffsetFetchAnswer { error, offset, .. } => (error, None, offset.0),
             other => return Err(format!("not a response to a client: {other:?}")),
+        };
+        // The model has one code for a reused sequence and a gap.
+        let error = match ResponseError::try_from_code(error) {
+            Some(ResponseError::UnknownProducerId) => {
+                ResponseError::OutOfOrderSequenceNumber.code()
+            }
+            _ => error,
         };
         same("error code", wire::code(code.number()), wire::code(error))?;
         same("committed offset", committed.into(), offset)?;

@@ -35,6 +35,7 @@ impl Oracle {
                 identity: None,
                 ongoing: None,
                 offset: None,
+                is_reused_sequence: false,
             },
             cell: None,
             after,

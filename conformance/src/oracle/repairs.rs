@@ -4,7 +4,9 @@ use fencepost_lockstep::{enable_default_fixes, enable_protocol_fixes};
 use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
 use fencepost_spec::message::{Message, Produce};
 use fencepost_spec::rules::{Rules, Setting};
-use fencepost_spec::types::{TransactionResult, TransactionVersion, TransactionalId};
+use fencepost_spec::types::{
+    Identity, PartitionIndex, Sequence, TransactionResult, TransactionVersion, TransactionalId,
+};
 use fencepost_spec::world::{State, World};
 
 /// The model with a repair that Fencepost has by default, if that may change the response to `message`.
@@ -45,13 +47,31 @@ pub(crate) fn repaired(world: &World, state: &State, message: &Message) -> Optio
             ..
         } => {
             let entries = &state.partitions.get(usize::from(partition.0))?.verification;
-            entries.iter().any(|entry| {
+            let follows_late_duplicate = entries.iter().any(|entry| {
                 entry.producer_id == identity.producer_id && entry.lowest_sequence < sequence
-            })
+            });
+            follows_late_duplicate || is_reused(state, partition, identity, sequence)
         }
         _ => false,
     };
     is_affected.then(|| changed(world, enable_default_fixes))
+}
+
+/// Whether the producer has used this sequence number in a transaction that has ended.
+pub(super) fn is_reused(
+    state: &State,
+    partition: PartitionIndex,
+    identity: Identity,
+    sequence: Sequence,
+) -> bool {
+    let entry = state.partitions[usize::from(partition.0)].producer(identity.producer_id);
+    let Some(entry) = entry.filter(|entry| entry.epoch == identity.producer_epoch) else {
+        return false;
+    };
+    entry.batches.iter().any(|batch| {
+        let age = batch.sequence.0.wrapping_sub(sequence.0) & i32::MAX;
+        age <= i32::MAX / 2 && entry.open.is_none_or(|first| batch.offset < first)
+    })
 }
 
 /// The model with `transaction.protocol.fixes.enable`, if that may change the response. A recording does not show the setting.

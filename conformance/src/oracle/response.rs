@@ -6,6 +6,7 @@ use fencepost_spec::types::*;
 use fencepost_spec::world::State;
 
 use super::OUR_ROUND;
+use super::repairs::is_reused;
 
 /// A response in the model's terms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -18,6 +19,8 @@ pub(crate) struct ModelResponse {
     pub ongoing: Option<Identity>,
     /// Produce: the batch's offset.
     pub offset: Option<u8>,
+    /// Produce: the sequence number was rejected as an ended transaction's, for which UNKNOWN_PRODUCER_ID is also right.
+    pub is_reused_sequence: bool,
 }
 
 /// Takes the response to `request` out of the network, if it is there.
@@ -32,6 +35,7 @@ pub(crate) fn take_response(state: &mut State, request: &Message) -> Option<Mode
         identity: None,
         ongoing: None,
         offset: None,
+        is_reused_sequence: false,
     };
     match response {
         Message::CoordinatorAnswer(m) => Some(ModelResponse {
@@ -54,6 +58,8 @@ pub(crate) fn take_response(state: &mut State, request: &Message) -> Option<Mode
                 offset: batch
                     .filter(|_| error == ErrorCode::None)
                     .map(|b| b.offset.0),
+                is_reused_sequence: error == ErrorCode::OutOfOrderSequenceNumber
+                    && is_reused(state, partition, identity, sequence),
                 ..plain(error)
             })
         }

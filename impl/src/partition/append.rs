@@ -36,13 +36,28 @@ struct Check<'a> {
     fixes: ProtocolFixes,
 }
 
+impl Check<'_> {
+    /// Whether the batch is one of a client that has discarded an unacknowledged batch at an abort, and kept its epoch.
+    ///
+    /// It may also be a late copy of a batch whose transaction has ended, but no client awaits that response.
+    fn reuses_sequence(&self) -> bool {
+        let (Some(state), Some(sequence)) = (self.state, self.producer.base_sequence) else {
+            return false;
+        };
+        self.fixes.reused_sequence_is_rejected
+            && self.is_transactional
+            && state.is_of_ended_transaction(self.producer.producer_epoch, sequence)
+    }
+}
+
 type Guard = fn(&Check<'_>) -> Result<(), ErrorCode>;
 
 /// In order of precedence, after the duplicate check. KAFKA-19690: a client can recover from a stale epoch but not from
 /// failed verification, so the epoch comes first.
-const CLIENT_GUARDS: [Guard; 4] = [
+const CLIENT_GUARDS: [Guard; 5] = [
     producer_epoch_is_not_older,
     transaction_is_verified,
+    sequence_is_not_reused,
     sequence_follows,
     open_transaction_is_kept,
 ];
@@ -71,17 +86,17 @@ impl Partition {
         let Some(producer) = batch.producer() else {
             return Ok(Row::Append);
         };
-        let state = self.producers().get(producer.producer_id);
+        let check = self.check(producer, batch.header().is_transactional, guard);
         if let (Some(first), Some(last)) = (producer.base_sequence, batch.last_sequence())
-            && let Some(found) =
-                state.and_then(|state| state.duplicate_of(producer.producer_epoch, first, last))
+            && let Some(state) = check.state
+            && let Some(found) = state.duplicate_of(producer.producer_epoch, first, last)
+            && !check.reuses_sequence()
         {
             return Ok(Row::Duplicate(Produced {
                 base_offset: found.first_offset(),
                 last_offset: found.last_offset,
             }));
         }
-        let check = self.check(producer, batch.header().is_transactional, guard);
         CLIENT_GUARDS.iter().try_for_each(|guard| guard(&check))?;
         Ok(Row::Append)
     }
@@ -244,6 +259,15 @@ fn producer_epoch_is_not_older(check: &Check<'_>) -> Result<(), ErrorCode> {
     let is_older = Some(check.producer.producer_epoch) < stored;
     if is_older {
         Err(ErrorCode::InvalidProducerEpoch)
+    } else {
+        Ok(())
+    }
+}
+
+/// UNKNOWN_PRODUCER_ID makes a client abort and bump its epoch (KIP-360). OUT_OF_ORDER_SEQUENCE_NUMBER is fatal for librdkafka.
+fn sequence_is_not_reused(check: &Check<'_>) -> Result<(), ErrorCode> {
+    if check.reuses_sequence() {
+        Err(ErrorCode::UnknownProducerId)
     } else {
         Ok(())
     }

@@ -84,6 +84,20 @@ impl ProducerState {
         })
     }
 
+    /// Whether this sequence number was used before the open transaction began, or at all if none is open.
+    ///
+    /// It is false once the open transaction has displaced every earlier batch, and no such sequence can then match a duplicate.
+    pub(super) fn is_of_ended_transaction(&self, epoch: ProducerEpoch, sequence: Sequence) -> bool {
+        let open = self.current_txn_first_offset;
+        let has_ended = |batch: &&BatchMetadata| open.is_none_or(|first| batch.last_offset < first);
+        let Some(last_ended) = self.batches.iter().rfind(has_ended) else {
+            return false;
+        };
+        // Sequence numbers wrap around, so half of them count as earlier.
+        let age = last_ended.last_sequence.get().wrapping_sub(sequence.get()) & i32::MAX;
+        self.epoch == epoch && age <= i32::MAX / 2
+    }
+
     fn set_epoch(&mut self, epoch: ProducerEpoch) {
         if self.epoch != epoch {
             self.epoch = epoch;

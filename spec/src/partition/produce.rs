@@ -89,7 +89,7 @@ impl Partition {
     ) -> Step {
         let error = self.append_rejection(&ctx.guards.produce, ctx, (request, guard_stands));
         if error == Some(ErrorCode::None)
-            && let Some(offset) = self.duplicate(request.identity, request.sequence)
+            && let Some(offset) = self.duplicate(ctx, request)
         {
             out.cell = Some(self.produce_cell(request, ErrorCode::None));
             let response = response_to(request, ErrorCode::None);
@@ -117,12 +117,18 @@ impl Partition {
     }
 
     /// The offset of an identical batch of this epoch, if one is among the cached batches.
-    fn duplicate(&self, identity: Identity, sequence: Sequence) -> Option<Offset> {
+    fn duplicate(&self, ctx: &Context<'_>, request: &Produce) -> Option<Offset> {
+        let (identity, sequence) = (request.identity, request.sequence);
         let entry = self.producer(identity.producer_id)?;
         if entry.epoch != identity.producer_epoch {
             return None;
         }
         let batch = entry.batches.iter().find(|b| b.sequence == sequence)?;
+        let has_ended =
+            request.transactional && entry.open.is_none_or(|first| batch.offset < first);
+        if has_ended && ctx.rules.repairs().reused_sequence_is_rejected {
+            return None;
+        }
         Some(batch.offset)
     }
 
@@ -136,7 +142,7 @@ impl Partition {
         let (identity, version) = (request.identity, request.version);
         let rejection = |guard: &ProduceGuard| match guard {
             ProduceGuard::NotWritten => {
-                let written = self.duplicate(identity, request.sequence);
+                let written = self.duplicate(ctx, request);
                 written.map(|_| ErrorCode::None)
             }
             ProduceGuard::CurrentEpoch => self.epoch_error(identity),

@@ -13,6 +13,7 @@ pub(crate) struct Repairs {
     pub last_bump_can_be_retried: bool,
     pub retried_bump_keeps_outcome: bool,
     pub aborting_bump_can_be_retried: bool,
+    pub reused_sequence_is_rejected: bool,
     pub snapshot_keeps_batches: bool,
     pub connection_fence: bool,
     pub late_failure_bumps: bool,
@@ -71,6 +72,12 @@ pub(super) const REPAIRS: &[Rule] = &[
         description: "Under TV1, as under TV2, an epoch bump that has aborted its sender's own transaction succeeds when it is retried.",
         source: "KIP-360",
         field: |it| Box::new(&mut it.repairs.aborting_bump_can_be_retried),
+    },
+    Rule {
+        key: "repair.reused_sequence_is_rejected",
+        description: "A transactional batch is a duplicate only of a batch in the open transaction. With an earlier sequence number, it is rejected.",
+        source: "KAFKA-14397",
+        field: |it| Box::new(&mut it.repairs.reused_sequence_is_rejected),
     },
     Rule {
         key: "repair.snapshot_keeps_batches",

@@ -229,6 +229,12 @@ pub const DIFFERENCES: &[Difference] = &[
     ),
     default_fix("repair.retried_bump_keeps_outcome=on", &["bump_copy"]),
     default_fix("repair.sequence_follows_state=on", &["late_duplicate"]),
+    Difference {
+        rule: "repair.reused_sequence_is_rejected=on",
+        reason: "Kafka acknowledges a batch that repeats the sequences of an ended transaction, and Fencepost rejects it",
+        scope: DefaultFix,
+        findings: &[],
+    },
     UNCLEAN_ELECTION,
     LAGGING_MEMBER,
     KEEP_PREPARED,

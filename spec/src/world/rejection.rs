@@ -72,7 +72,10 @@ impl Rejection {
             // The partition has lost the producer's sequence, or a transaction has skipped one.
             OutOfOrderSequenceNumber => {
                 let is_transactional = world.workload(self.producer).transactional_id.is_some();
-                after(Fault::Eviction) || producer.ghost_gave_up && is_transactional
+                // An operator's marker has ended the transaction of a batch that is being retried.
+                let has_ended = world.rules.repairs().reused_sequence_is_rejected
+                    && after(Fault::OperatorMarker);
+                after(Fault::Eviction) || (producer.ghost_gave_up || has_ended) && is_transactional
             }
             // An operator's marker, or the late append of an expired batch, has cleared the verification guard.
             InvalidTxnState => {

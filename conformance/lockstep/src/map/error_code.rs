@@ -20,6 +20,10 @@ pub fn impl_error(code: Spec) -> Result<Impl, Unmapped> {
 /// # Errors
 /// [`Unmapped`] if there is none.
 pub fn spec_error(code: Impl) -> Result<Spec, Unmapped> {
+    // The model has one code for a reused sequence and a gap. A transactional producer aborts and bumps its epoch after either.
+    if code == Impl::UnknownProducerId {
+        return Ok(Spec::OutOfOrderSequenceNumber);
+    }
     Spec::ALL
         .iter()
         .copied()

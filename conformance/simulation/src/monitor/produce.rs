@@ -164,6 +164,13 @@ pub(super) fn produced(
                     UNWRITTEN,
                     "offset {offset} of partition {partition} of {topic:?} does not hold the acknowledged batch"
                 );
+                let marker = appended.and_then(|it| it.ended_by).zip(found);
+                let marker = marker.and_then(|((index, _), (_, log))| log.batches.get(index));
+                ensure!(
+                    marker.is_none_or(|it| it.position > request.since),
+                    UNWRITTEN,
+                    "offset {offset} of partition {partition} of {topic:?} holds the acknowledged batch in a transaction that had ended"
+                );
                 if appended.is_some_and(|it| it.position <= request.since) {
                     view.reach("duplicate batch");
                 }
@@ -177,6 +184,15 @@ pub(super) fn produced(
                     is_right,
                     WRONG_RESPONSE,
                     "{code} for {:?} with the sequences {:?} in partition {partition} of {topic:?}",
+                    write.batch.producer(),
+                    write.batch.sequences()
+                );
+            }
+            Some(ResponseError::UnknownProducerId) => {
+                ensure!(
+                    found.is_none_or(|(_, log)| reuses_sequence(log, &write.batch)),
+                    WRONG_RESPONSE,
+                    "{code} for {:?} with the unused sequences {:?} in partition {partition} of {topic:?}",
                     write.batch.producer(),
                     write.batch.sequences()
                 );
@@ -209,6 +225,17 @@ pub(super) fn produced(
         }
     }
     Ok(())
+}
+
+/// Whether a transactional batch begins at or before the last sequence of a batch of its epoch that is in no open transaction.
+fn reuses_sequence(log: &Log, batch: &Batch) -> bool {
+    let mut ended = log.batches.iter().filter(|it| {
+        it.batch.producer() == batch.producer()
+            && it.batch.marker().is_none()
+            && (it.is_aborted() || it.is_committed_data())
+    });
+    batch.raw.header().is_transactional
+        && ended.any(|it| batch.sequences().0 < it.batch.sequences().1)
 }
 
 /// Whether a batch is certainly its producer's next one, or a duplicate that the partition must recognise.

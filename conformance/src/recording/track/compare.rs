@@ -170,12 +170,14 @@ fn record_text(record: &TransactionMetadata, known: Known<'_>) -> String {
     )
 }
 
-/// Older request versions use different codes for two errors.
+/// Older request versions use different codes for two errors, and Fencepost has its own for a reused sequence number.
 pub(super) fn same_error(model: ErrorCode, real: i16) -> bool {
+    const UNKNOWN_PRODUCER_ID: i16 = 59;
     model.number() == real
         || match model {
             ErrorCode::ProducerFenced => real == ErrorCode::InvalidProducerEpoch.number(),
             ErrorCode::TransactionAbortable => real == ErrorCode::InvalidTxnState.number(),
+            ErrorCode::OutOfOrderSequenceNumber => real == UNKNOWN_PRODUCER_ID,
             _ => false,
         }
 }

@@ -172,7 +172,7 @@ pub(super) const CASES: &[Case] = &[
         ONE_TRANSACTION,
         OBSERVED,
         "A late retry of a committed batch at the same epoch, inside the next transaction, returns NONE with its first \
-         offset and appends nothing.",
+         offset, or is rejected as a reused sequence. It appends nothing.",
         |s| {
             setup::complete(s, 0, Commit, 4)?;
             coordinator::add(s, 3, s.me())?;
@@ -202,7 +202,7 @@ pub(super) const CASES: &[Case] = &[
         &[INIT_4, ADD_3, PRODUCE_11, PRODUCE_12, END_4, TV1],
         OBSERVED,
         "A late Produce v12 of a batch that EndTxn v4 committed is added before it is found to be a \
-         duplicate: NONE, nothing is appended, and the coordinator has a transaction open.",
+         duplicate or a reused sequence: nothing is appended, and the coordinator has a transaction open.",
         |s| {
             setup::complete(s, 0, Commit, 4)?;
             partition::produce(s, 12, s.me(), 0)?;

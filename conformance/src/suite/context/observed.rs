@@ -41,7 +41,9 @@ impl Observed {
         let offset = response
             .offset
             .is_none_or(|offset| i64::from(offset) == self.offset);
-        to_wire(response.error).number() == self.error.0 && identity && offset
+        let error = to_wire(response.error).number() == self.error.0
+            || response.is_reused_sequence && self.error == ErrorCode::UNKNOWN_PRODUCER_ID;
+        error && identity && offset
     }
 
     /// The response in a report, with producer IDs by their letters.

@@ -123,11 +123,19 @@ pub(super) const ALLOWED: &[Allowed] = &[
         },
     },
     Allowed {
+        case: "Produce: a transactional batch that reuses a sequence number of an ended transaction",
+        kind: Kind::ValidRequest,
+        kafka: "acknowledges it without writing it if it matches one of the last five batches, and otherwise OUT_OF_ORDER_SEQUENCE_NUMBER",
+        fencepost: "UNKNOWN_PRODUCER_ID",
+        reason: "The transaction would commit without the batch. With this error, librdkafka can abort and continue.",
+        covers: |it| it.errors("Produce", &[0, 45], &[59]),
+    },
+    Allowed {
         case: "Produce: `LogStartOffset` of a rejected batch",
         kind: Kind::Equivalent,
         kafka: "set for some errors, -1 for others",
         fencepost: "-1",
-        reason: "Its purpose is to interpret UNKNOWN_PRODUCER_ID, which neither broker returns (KIP-360).",
+        reason: "Its purpose is to interpret UNKNOWN_PRODUCER_ID, which Kafka never returns (KIP-360), and for which Fencepost sets it.",
         covers: |it| it.is("Produce", "LogStartOffset") && it.error_code != 0 && it.fencepost == -1,
     },
     Allowed {

@@ -201,6 +201,11 @@ fn partition_response(
     let response = response
         .with_error_code(outcome.code())
         .with_base_offset(-1);
+    if response.error_code == ResponseError::UnknownProducerId.code() {
+        // Java's producer retries this error without a log start offset, and blames retention if the offset is past its last
+        // acknowledged record. With 0 it aborts.
+        return response.with_log_start_offset(0);
+    }
     let Some(rejected) = rejected else {
         return response;
     };

@@ -35,6 +35,8 @@ impl ErrorCode {
     pub const TRANSACTION_COORDINATOR_FENCED: Self = Self(52);
     /// The principal may not use the transactional ID.
     pub const TRANSACTIONAL_ID_AUTHORIZATION_FAILED: Self = Self(53);
+    /// The batch reuses a sequence number of an ended transaction, or the partition has no state for its producer.
+    pub const UNKNOWN_PRODUCER_ID: Self = Self(59);
     /// The group does not exist.
     pub const GROUP_ID_NOT_FOUND: Self = Self(69);
     /// The member must join again with the ID in the response.

@@ -407,3 +407,40 @@ fn the_appended_batch_equals_the_produced_batch() {
         .unwrap();
     assert_eq!(stored, [&placed]);
 }
+
+/// librdkafka discards an unacknowledged batch at an abort, and gives its sequence numbers to the next transaction.
+#[test]
+fn no_sequence_of_an_ended_transaction_is_acknowledged() {
+    let results = [TransactionResult::Abort, TransactionResult::Commit];
+    let starts = [0, i32::MAX - 2];
+    for (result, start) in results.into_iter().flat_map(|it| starts.map(|at| (it, at))) {
+        let batch = |nth: i32| Data::txn(1, 0, start.wrapping_add(nth) & i32::MAX);
+        let mut leader = Leader::tv1();
+        let fixes = ProtocolFixes::of_setting(false);
+        leader.partition.select_protocol_fixes(fixes);
+        // The first of these six batches is no longer retained.
+        for nth in 0..6 {
+            leader.produce(batch(2 * nth).of(2)).unwrap();
+        }
+        leader.mark(Marker::tv1(1, 0, result)).unwrap();
+        for open in 0..=WINDOW as i32 {
+            let expected = match open < WINDOW as i32 {
+                true => ErrorCode::UnknownProducerId,
+                false => ErrorCode::OutOfOrderSequenceNumber,
+            };
+            // A restart or a new leader has only what a snapshot holds.
+            let snapshot = leader.partition.snapshot();
+            let restored = Snapshot::from_bytes(snapshot.offset, &snapshot.to_bytes()).unwrap();
+            let mut restarted = leader.clone();
+            restarted.partition.producers = ProducerHistory::new(restored.producers);
+            for (first, count) in (0..12).flat_map(|first| (1..4).map(move |it| (first, it))) {
+                assert_eq!(leader.produce(batch(first).of(count)), Err(expected));
+                assert_eq!(restarted.produce(batch(first).of(count)), Err(expected));
+            }
+            let gap = leader.produce(batch(13 + open));
+            assert_eq!(gap, Err(ErrorCode::OutOfOrderSequenceNumber));
+            let written = leader.produce(batch(12 + open)).unwrap();
+            assert_eq!(leader.produce(batch(12 + open)), Ok(written), "a retry");
+        }
+    }
+}
