@@ -70,14 +70,23 @@ impl Barrier {
     }
 }
 
+/// The coordinator connection that the producer had when its transaction began.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Beginning {
+    Unknown,
+    /// The previous transaction ended on this one, and no request has begun the next.
+    Presumed(ConnectionOrder),
+    On(ConnectionOrder),
+}
+
 /// The barriers of one producer epoch. There are three, because a client may use a connection for each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Entry {
     epoch: ProducerEpoch,
-    /// Until the first EndTxn it retires nothing, and only remembers the connection of the first request.
     coordinator: Barrier,
     offsets: Barrier,
     records: Barrier,
+    began: Beginning,
     last_used: Timestamp,
 }
 
@@ -88,6 +97,7 @@ impl Entry {
             coordinator: Barrier::default(),
             offsets: Barrier::default(),
             records: Barrier::default(),
+            began: Beginning::Unknown,
             last_used: now,
         }
     }
@@ -101,23 +111,32 @@ impl Entry {
     }
 
     /// `barrier` retires every connection but the request's own.
-    fn record(&mut self, kind: RequestKind, barrier: Barrier) {
-        match kind {
+    fn record(&mut self, request: Request<'_>, barrier: Barrier) {
+        match request.kind {
             // Sequence numbers already make the late copy of a retried batch harmless.
             RequestKind::Produce => {}
-            RequestKind::AddToTxn => {
-                self.coordinator.except = self.coordinator.except.or(barrier.except);
-            }
+            RequestKind::AddToTxn => match self.began {
+                Beginning::Unknown | Beginning::Presumed(_) => {
+                    self.began = Beginning::On(request.connection);
+                }
+                Beginning::On(_) => {}
+            },
             RequestKind::TxnOffsetCommit => self.offsets = barrier,
-            RequestKind::EndTxn(TransactionResult::Commit) => self.coordinator = barrier,
-            RequestKind::EndTxn(TransactionResult::Abort) => {
+            RequestKind::EndTxn(result) => {
                 // The producer may have abandoned a write with its previous connection (N05). Without that sign, this would
-                // disconnect librdkafka after each abort (N06).
-                if self.coordinator.except != barrier.except {
+                // disconnect librdkafka after each abort (N06). A reconnect between transactions, as after an idle period, is none.
+                let has_moved = match self.began {
+                    Beginning::Unknown => true,
+                    Beginning::Presumed(first) | Beginning::On(first) => {
+                        first != request.connection
+                    }
+                };
+                if result == TransactionResult::Abort && has_moved {
                     self.offsets = barrier;
                     self.records = barrier;
                 }
                 self.coordinator = barrier;
+                self.began = Beginning::Presumed(request.connection);
             }
         }
     }
@@ -142,7 +161,8 @@ impl ConnectionFence {
     }
 
     /// Retires every connection so far for every producer.
-    fn retire_all(&mut self) {
+    #[doc(hidden)]
+    pub fn retire_all(&mut self) {
         self.common = self.barrier(None);
         self.producers.clear();
         self.bytes = 0;
@@ -181,7 +201,7 @@ impl ConnectionFence {
         if entry.barrier(request.kind).retires(request.connection) {
             return Verdict::Close;
         }
-        entry.record(request.kind, barrier);
+        entry.record(request, barrier);
         entry.last_used = now;
         Verdict::Serve
     }

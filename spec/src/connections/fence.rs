@@ -60,6 +60,8 @@ impl Connections {
                     self.retire(state, index, Class::Coordinator);
                 }
                 set_usual(state, index);
+                // The next transaction may begin on another one, as after an idle period.
+                state.shards[node.shard].has_usual_connection = false;
             }
         }
     }

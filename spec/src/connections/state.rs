@@ -34,7 +34,7 @@ pub struct Connection {
     /// By [`Class`].
     pub(super) retired: [bool; 3],
     pub(super) predates_term: bool,
-    /// Whether it carried the epoch's last EndTxn or, before any, its first coordinator request.
+    /// Whether it carried the transaction's first coordinator request or, before that, the last EndTxn.
     pub(super) is_usual: bool,
 }
 
@@ -44,7 +44,7 @@ pub(super) struct Shard {
     pub has_led: [bool; 2],
     /// The newest epoch that the leader's fence has recorded.
     pub fence_epoch: u8,
-    /// That connection may have closed since.
+    /// Whether the transaction has had its first coordinator request, whose connection may have closed since.
     pub has_usual_connection: bool,
 }
 
