@@ -1,7 +1,7 @@
 //! InitProducerId (KIP-98, KIP-360, KIP-939).
 
 use bytes::{BufMut, Bytes, BytesMut};
-use fencepost::coordinator::{InitProducerId, InitializedProducer, Request, Response};
+use fencepost::coordinator::{Coordinator, InitProducerId, InitializedProducer, Request, Response};
 use fencepost::types::{ProducerEpoch, ProducerId, TransactionalId};
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::{InitProducerIdRequest, InitProducerIdResponse};
@@ -17,12 +17,15 @@ use crate::state::pending::Outcome;
 /// The version that adds two-phase commit. The codec crate does not support it.
 const TWO_PHASE_VERSION: i16 = 6;
 
-pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
+pub(super) fn handle(mut cx: RequestContext<'_>, coordinator: &Coordinator) -> Handled {
     let version = cx.version();
-    let request = match version {
+    let mut request = match version {
         TWO_PHASE_VERSION => decode_two_phase(Reader::new(cx.body.clone()))?,
         _ => cx.decode()?,
     };
+    if is_placeholder(&request, coordinator) {
+        (request.producer_id, request.producer_epoch) = on_wire(None);
+    }
     if let Err(error) = authorize(&cx.access, &request) {
         cx.reject(error);
     } else if request.producer_id.0 < -1 || request.producer_epoch < -1 {
@@ -55,6 +58,27 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
             on_wire(initialized.map(|it| it.producer));
         encode(version, &response).map(Some)
     })
+}
+
+/// Whether the request claims producer ID 0 and epoch 0 for an unknown transactional ID, as a new producer of @platformatic/kafka does.
+///
+/// The protocol fixes would take it for a fenced instance whose ID has expired. A broker with those fixes never issues producer ID 0.
+fn is_placeholder(request: &InitProducerIdRequest, coordinator: &Coordinator) -> bool {
+    let (Some(id), 0, 0) = (
+        &request.transactional_id,
+        request.producer_id.0,
+        request.producer_epoch,
+    ) else {
+        return false;
+    };
+    let id = TransactionalId::new(id);
+    let Ok(partition) = coordinator.owner(&id) else {
+        return false;
+    };
+    // A creation that has failed leaves a slot without an epoch.
+    partition
+        .get(&id)
+        .is_none_or(|slot| slot.pending().is_none() && slot.current().producer_epoch.is_none())
 }
 
 fn authorize(access: &Access, request: &InitProducerIdRequest) -> Verdict {

@@ -48,7 +48,7 @@ pub(super) fn handle(
     // Admin tools name no topic when they look for the brokers to query, and would wait for a stopped one.
     let is_named = requested().next().is_some();
     let mut brokers = cx.brokers(admin.config);
-    if is_named {
+    if is_named && cx.lookup.software.tolerates_former_leaders() {
         brokers.extend(cx.former_leaders(admin.config));
     }
     // librdkafka uses only listed coordinators, and never repeats a request to a broker that leaves the list. So the brokers beyond a

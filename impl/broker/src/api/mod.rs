@@ -69,6 +69,7 @@ mod verdicts;
 mod write_txn_markers;
 
 pub(crate) use context::Response;
+use fencepost::coordinator::Coordinator;
 use kafka_protocol::messages::ApiKey;
 
 use crate::metadata_log::image::Image;
@@ -160,6 +161,7 @@ pub(crate) fn handle(
             let parts = Parts {
                 config: &mut state.config,
                 controller: &mut state.controller,
+                coordinator: &state.coordinator,
                 ids: &mut state.ids,
                 jobs: &mut state.jobs,
                 image: &mut state.metadata,
@@ -188,6 +190,7 @@ pub(crate) fn handle(
 struct Parts<'a> {
     config: &'a mut NodeConfig,
     controller: &'a mut Controller,
+    coordinator: &'a Coordinator,
     ids: &'a mut IdGenerator,
     jobs: &'a mut Vec<Job>,
     image: &'a mut Image,
@@ -201,6 +204,7 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
     let Parts {
         config,
         controller,
+        coordinator,
         ids,
         jobs,
         image,
@@ -251,7 +255,7 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
             cx,
             TopicAdmin::new(config, replicas, store, ids, image, now),
         ),
-        ApiKey::InitProducerId => init_producer_id::handle(cx),
+        ApiKey::InitProducerId => init_producer_id::handle(cx, coordinator),
         ApiKey::OffsetForLeaderEpoch => offset_for_leader_epoch::handle(cx, replicas),
         ApiKey::AddPartitionsToTxn => add_partitions_to_txn::handle(cx, replicas),
         ApiKey::AddOffsetsToTxn => add_offsets_to_txn::handle(cx),

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use crate::node::{ConnectionId, Event, Request};
 use crate::state::lookups::ClientLookups;
+use crate::state::software::Software;
 use crate::state::topology::LeaderId;
 
 #[derive(Debug, Default)]
@@ -21,12 +22,15 @@ pub(super) struct Client {
     pub(super) forwarded_to: Option<LeaderId>,
     /// The client received a response that reported no leader.
     pub(super) saw_no_leader: bool,
+    pub(super) software: Software,
     lookups: ClientLookups,
 }
 
 impl Client {
     pub(super) fn enqueue(&mut self, mut request: Request, now: Duration) {
         request.lookup = self.lookups.track(&request.frame, now);
+        self.software = Software::of(&request.frame).unwrap_or(self.software);
+        request.lookup.software = self.software;
         self.queued.push_back((request, now));
     }
 }

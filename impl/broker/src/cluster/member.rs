@@ -288,16 +288,24 @@ impl Member {
         leader
             .node
             .set_spare_bytes(self.membership.status().spare_bytes);
-        // A connection may still deliver a request whose retry another leader has served (mutants N07 and N08). Closing it only
-        // when a request arrives would fail KafkaJS, which does not retry EndTxn (N12).
-        if self.may_have_led && self.config.connection_fence {
-            self.dispatcher().close_where(|_| true, LEADS_AGAIN);
-        }
         for event in self.clients.opened() {
             leader.step(event, self.clock);
         }
+        // A connection may still deliver a request whose retry another leader has served (mutants N07 and N08). It stays open
+        // until a TV1 request arrives, because aiokafka dies if it is disconnected during the FindCoordinator that awaits this election.
+        let retires = self.may_have_led && self.config.connection_fence;
+        if retires {
+            leader.node.retire_connections();
+        }
         self.may_have_led = true;
         self.nodes.leader = Some(leader);
+        if retires {
+            // KafkaJS would fail the commit that finds its connection retired (N12).
+            self.dispatcher().close_where(
+                |client| !client.software.retries_after_disconnect(),
+                LEADS_AGAIN,
+            );
+        }
         self.shards.elected(&mut self.nodes, self.clock.elapsed);
         info!(
             node = self.config.topology.node,

@@ -182,6 +182,11 @@ impl Node {
         self.state.store.set_spare_bytes(spare);
     }
 
+    /// Makes the connection fence reject every TV1 request on the connections that are open now.
+    pub(crate) fn retire_connections(&mut self) {
+        self.state.connections.fence.retire_all();
+    }
+
     /// Takes over what only the member's follower remembers.
     pub(crate) fn inherit(&mut self, follower: &Self) {
         let former = &follower.state.replicas.topics.former_placements;

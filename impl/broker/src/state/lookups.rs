@@ -10,6 +10,7 @@ use bytes::Buf;
 use fencepost_cluster::ShardId;
 use kafka_protocol::messages::ApiKey;
 
+use super::software::Software;
 use super::topology::Topology;
 
 /// librdkafka repeats FindCoordinator whenever the coordinator changes, so it settles only if it gets the same response twice.
@@ -49,6 +50,7 @@ impl ClientLookups {
             Lookup {
                 turn: lookups.turn,
                 is_repeated: lookups.turn > 0 || lookups.retries > 0,
+                ..Lookup::default()
             }
         })
     }
@@ -83,6 +85,8 @@ impl Lookups {
 pub(crate) struct Lookup {
     turn: u32,
     pub(crate) is_repeated: bool,
+    /// Known only on the node that the client is connected to.
+    pub(crate) software: Software,
 }
 
 impl Lookup {

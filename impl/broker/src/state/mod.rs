@@ -31,6 +31,7 @@ pub(crate) mod replicas;
 pub(crate) mod router;
 pub(crate) mod shard_message;
 pub(crate) mod shard_outbox;
+pub(crate) mod software;
 pub(crate) mod store;
 mod tail_cache;
 pub(crate) mod timers;

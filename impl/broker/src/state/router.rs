@@ -11,7 +11,7 @@ use fencepost::error_code::ErrorCode;
 use fencepost::group;
 use fencepost::partition::{self, Log, Partition, WriteTxnMarker};
 use fencepost::types::{
-    Offset, ProducerIdAndEpoch, RequestId, Timestamp, TopicName, TopicPartition,
+    Offset, ProducerId, ProducerIdAndEpoch, RequestId, Timestamp, TopicName, TopicPartition,
 };
 use fencepost_storage::Position;
 use kafka_protocol::ResponseError;
@@ -205,7 +205,14 @@ impl<'a> Router<'a> {
                 self.complete(token, Outcome::Coordinator(response))
             }
             Effect::AllocateProducerIds => {
-                let block = self.state.controller.allocate_block(&mut self.state.store);
+                let mut block = self.state.controller.allocate_block(&mut self.state.store);
+                // InitProducerId takes a claim to producer ID 0 for a placeholder, so an instance with that ID could evade its fencing.
+                if let Some(block) = &mut block
+                    && block.first.get() == 0
+                    && self.state.config.protocol_fixes
+                {
+                    (block.first, block.len) = (ProducerId::new(1), block.len - 1);
+                }
                 self.state.queue.push(Input::ProducerIdBlockArrived(block));
             }
             Effect::LoadFailed {

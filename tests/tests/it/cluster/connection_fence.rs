@@ -158,6 +158,9 @@ fn a_late_abort_is_neither_forwarded_nor_served_when_its_node_leads_again() {
         });
     };
     assert_eq!(stalled.begin(), SERVED);
+    // Unlike KafkaJS, this client sends ApiVersions on each connection, and is not disconnected at the election.
+    let mut retired = Client::connect(&cluster, first, producer);
+    retired.connection.api_versions().unwrap();
 
     transfer_leader(&cluster, second);
     retry(second, |client| client.end(Abort));
@@ -168,7 +171,9 @@ fn a_late_abort_is_neither_forwarded_nor_served_when_its_node_leads_again() {
 
     transfer_leader(&cluster, first);
     retry(first, |client| client.write(1, "credit"));
-    assert_eq!(stalled.end(Abort), CLOSED);
+    assert!(stalled.connection.brokers().is_err());
+    assert!(retired.connection.brokers().is_ok());
+    assert_eq!([stalled.end(Abort), retired.end(Abort)], [CLOSED; 2]);
     retry(first, |client| client.end(Commit));
     assert_eq!(committed(&cluster), ["debit", "credit"]);
 }

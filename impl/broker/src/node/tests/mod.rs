@@ -1,6 +1,7 @@
 mod accumulation;
 mod admin;
 mod authorization;
+mod connection_fence;
 mod cost;
 mod fetches;
 #[path = "../../../tests/largest_requests/generate.rs"]

@@ -158,3 +158,19 @@ fn with_protocol_fixes_an_earlier_marker_fails_no_write_but_a_later_one_fences_i
     assert_eq!(error_after_marker(true, 0), None);
     assert_eq!(error_after_marker(true, 2), Some(InvalidProducerEpoch));
 }
+
+/// @platformatic/kafka claims producer ID 0 and epoch 0 in its first InitProducerId.
+#[test]
+fn with_protocol_fixes_only_producer_zero_may_claim_an_unknown_transactional_id() {
+    let mut broker = Fixture::in_memory(|config| config.protocol_fixes = true);
+    let first = broker.init_producer("first");
+    assert_ne!(first.0, 0, "its claim would pass for a placeholder");
+    let claim = |id, producer: i64, epoch| {
+        let request = init_producer(id).with_producer_id(producer.into());
+        request.with_producer_epoch(epoch)
+    };
+    broker.expect(4, &claim("new", first.0, 0), Some(ProducerFenced));
+    broker.expect(4, &claim("new", 0, 1), Some(ProducerFenced));
+    broker.expect(4, &claim("first", 0, 0), Some(ProducerFenced));
+    broker.succeed(4, &claim("new", 0, 0));
+}

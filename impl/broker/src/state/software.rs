@@ -1,0 +1,76 @@
+//! Recognizes the client libraries whose needs in a fail-over conflict with those of the others.
+
+use bytes::Bytes;
+use kafka_protocol::messages::{ApiKey, ApiVersionsRequest};
+use kafka_protocol::protocol::Decodable;
+
+use crate::protocol::split;
+
+/// The newest version of ApiVersions in KafkaJS. Other clients use an older one, or one that names their software (KIP-511).
+const KAFKAJS_VERSION: i16 = 2;
+
+/// What a connection's ApiVersions request reveals about its client.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Software {
+    /// KafkaJS sends ApiVersions on only one of its connections, so any connection without that request may be its.
+    #[default]
+    PossiblyKafkaJs,
+    FranzGo,
+    Other,
+}
+
+impl Software {
+    /// `None` unless this is an ApiVersions request.
+    pub(crate) fn of(frame: &Bytes) -> Option<Self> {
+        if !frame.starts_with(&(ApiKey::ApiVersions as i16).to_be_bytes()) {
+            return None;
+        }
+        let (head, mut body) = split(frame.clone()).ok()?;
+        if head.version == KAFKAJS_VERSION {
+            return Some(Self::PossiblyKafkaJs);
+        }
+        match ApiVersionsRequest::decode(&mut body, head.version) {
+            Ok(request) if request.client_software_name.as_str() == "kgo" => Some(Self::FranzGo),
+            Ok(_) | Err(_) => Some(Self::Other),
+        }
+    }
+
+    /// Whether the client repeats a transactional request after its connection has closed. KafkaJS fails the transaction.
+    pub(crate) fn retries_after_disconnect(self) -> bool {
+        match self {
+            Self::PossiblyKafkaJs => false,
+            Self::FranzGo | Self::Other => true,
+        }
+    }
+
+    /// Whether Metadata may list a leader that has stopped, which librdkafka needs. Under TV1, franz-go looks for another
+    /// transaction coordinator only once its own has left Metadata.
+    pub(crate) fn tolerates_former_leaders(self) -> bool {
+        match self {
+            Self::PossiblyKafkaJs | Self::Other => true,
+            Self::FranzGo => false,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_support::frame;
+    use crate::test_support::requests::{all_metadata, api_versions};
+
+    #[test]
+    fn clients_are_recognized_by_their_api_versions_request() {
+        let unnamed = ApiVersionsRequest::default();
+        for (request, software) in [
+            (frame(0, &unnamed), Some(Software::Other)),
+            (frame(2, &unnamed), Some(Software::PossiblyKafkaJs)),
+            (frame(3, &api_versions("librdkafka")), Some(Software::Other)),
+            (frame(3, &api_versions("kgo")), Some(Software::FranzGo)),
+            (frame(4, &api_versions("kgo")), Some(Software::FranzGo)),
+            (frame(4, &all_metadata()), None),
+        ] {
+            assert_eq!(Software::of(&request), software, "{request:?}");
+        }
+    }
+}
