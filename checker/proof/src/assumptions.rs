@@ -9,7 +9,7 @@ use fencepost_spec::types::TransactionVersion;
 use fencepost_spec::world::{Action, State, World};
 
 /// The assumptions, each of which is a guard or the absence of an action in the abstract protocol.
-pub const ASSUMPTIONS: [&str; 24] = [
+pub const ASSUMPTIONS: [&str; 25] = [
     "A transaction completes only after each of its partitions has replicated the marker or was deleted. \
      Kafka 4.4.0 needs fix F1 for this (markers.drop_leaderless=off, KAFKA-20734).",
     "No replica becomes the leader without a replicated record, or a replicated marker that its records need. This excludes \
@@ -22,7 +22,8 @@ pub const ASSUMPTIONS: [&str; 24] = [
      Kafka 4.4.0 does not wait for this (KAFKA-21349).",
     "A producer ID is allocated only once.",
     "All producers of a transactional ID use one transaction version, and only what the coordinator returned to them. \
-     Each begins a transaction only after its EndTxn or epoch bump has succeeded, and under TV1 writes only after AddPartitionsToTxn has.",
+     Each begins a transaction only after its EndTxn or epoch bump has succeeded, and under TV1 writes and sends EndTxn only after AddPartitionsToTxn has. \
+     librdkafka's abort does not wait for that.",
     "No operator writes markers (KIP-664).",
     "A producer commits or prepares only after every send of the transaction has succeeded with acks=all, and sends no more. \
      Java 4.4.0's EndTxn can overtake the first batch.",
@@ -48,6 +49,8 @@ pub const ASSUMPTIONS: [&str; 24] = [
     "A partition verifies a transaction's first write with the coordinator, and a marker voids a verification that is under way.",
     "A partition does not append a batch that it already has.",
     "Only the current coordinator responds to EndTxn and to verifications. In Kafka 4.4.0 a deposed one may.",
+    "A partition acknowledges a batch as a duplicate only if it is one. librdkafka and Java 4.4.0 can give the sequence numbers of an \
+     aborted batch to their next transaction, and Kafka 4.4.0 then acknowledges the new batch without writing it.",
 ];
 
 /// For each assumption, why Kafka satisfies it, or the scenarios that lift it.
@@ -72,11 +75,13 @@ pub const GROUNDS: [&str; ASSUMPTIONS.len()] = [
     "One call of `KafkaProducer.sendOffsetsToTransaction` per transaction ensures that, as does the connection fence under TV1.",
     "The setting turns on `repair.bump_needs_mapping`. Without it, only fencing is lost: the bump (KIP-360) acts as a new instance would.",
     "Fencepost's connection fence ensures that, as `check connections-retry` shows. The scenario `retry` lifts this.",
-    "The Java client and librdkafka bump it (KIP-360). The scenario `connections-unprotected` lifts this.",
+    "The Java client and librdkafka bump it after a timeout (KIP-360), but not always for a write that an abort overtakes. The scenario `connections-unprotected` lifts this.",
     "Fencepost delivers markers and verifications in order. The scenario `markers` lifts this.",
     "That is the default (KIP-890). The scenario `hanging` lifts this.",
     "Sequence numbers ensure that (KIP-98) while the partition has the producer's state.",
     "A Fencepost leader responds only after a quorum round. The scenario `stale-coordinator` lifts this.",
+    "Fencepost rejects the sequence numbers of an ended transaction (`repair.reused_sequence_is_rejected`). \
+     `rule: allow.abort_in_flight=on` lifts this for Kafka.",
 ];
 
 /// The name of each assumption, for `fencepost prove --without`.
@@ -105,6 +110,7 @@ pub const NAMES: [&str; ASSUMPTIONS.len()] = [
     "verification",
     "sequences",
     "current-coordinator",
+    "duplicates",
 ];
 
 /// The assumptions that the connection fence ensures. The model has no connections, so a transition that violates one is skipped.
@@ -135,7 +141,8 @@ pub fn only_version(name: &str) -> Option<Version> {
         | "marker-order"
         | "verification"
         | "sequences"
-        | "current-coordinator" => Some(Version::Tv1),
+        | "current-coordinator"
+        | "duplicates" => Some(Version::Tv1),
         _ => None,
     }
 }

@@ -41,7 +41,15 @@ pub(super) fn actions() -> Vec<(&'static str, Action)> {
     let description = "a partition takes a write for verified";
     let skip_verification =
         Action::new("skip_verification", &[P, X], description).set(verified(P, X), TRUE);
+    let description = "the last batch of a transaction is acknowledged as a duplicate of an earlier transaction's";
+    let is_other = sent(ANY_R) & txn_of(ANY_R).is(T) & !ANY_R.is(R);
+    let mistake_for_duplicate = Action::new("mistake_for_duplicate", &[T, R, Q], description)
+        .require(sent(R) & txn_of(R).is(T) & is_other.implies(durable(ANY_R)))
+        .require(durable(Q) & partition_of(Q).is(partition_of(R)))
+        .require(!txn_of(Q).is(T) & held(txn_of(Q)).is(held(T)))
+        .set(txn_flushed(T), TRUE);
     vec![
+        ("duplicates", mistake_for_duplicate),
         ("id-expiry", bump_unknown),
         ("marker-order", delay_marker),
         ("verification", skip_verification),

@@ -131,7 +131,7 @@ fn elect() -> Action {
 /// A transaction that adds no partition sends nothing, and counts as the start of the next one.
 fn request_end() -> Action {
     Action::new("request_end", &[T], "a producer sends EndTxn")
-        .require(added(T))
+        .assume("clients", added(T))
         .set(ending(T), TRUE)
 }
 
