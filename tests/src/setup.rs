@@ -37,7 +37,7 @@ pub fn install(part: &str) -> Result<(), Missing> {
     }
     // Other threads and other test processes share the directory. Maven's downloads must not run concurrently either.
     let tool = match part {
-        "browser" | "javascript" | "python" | "quix" | "rust" => part,
+        "browser" | "javascript" | "platformatic" | "python" | "quix" | "rust" => part,
         "copier-go" | "go" | "sarama" => "go",
         _ => "maven",
     };

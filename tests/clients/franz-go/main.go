@@ -13,6 +13,10 @@ import (
 const stepWithin = 60 * time.Second
 
 func main() {
+	if len(os.Args) == 4 && os.Args[2] == "remote" {
+		remote(os.Args[1], os.Args[3])
+		return
+	}
 	steps := []struct {
 		name string
 		run  func(cluster)

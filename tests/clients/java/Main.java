@@ -26,6 +26,10 @@ public final class Main {
     private Main() {}
 
     public static void main(String[] arguments) {
+        if (arguments.length == 3 && arguments[1].equals("remote")) {
+            Remote.run(arguments[0], arguments[2]);
+            System.exit(0);
+        }
         Map<String, Step> steps = new LinkedHashMap<>();
         steps.put("init", Steps::init);
         steps.put("commit", Steps::commit);

@@ -1,6 +1,7 @@
 // Runs the steps, or the named ones, on a broker: node main.js HOST:PORT [STEP...] prints a line a step.
 import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster } from "./cluster.js";
+import { remote } from "./remote.js";
 import { abort, commit, fence, init, isolation, partitions, recover, timeout } from "./steps.js";
 import { transform } from "./transform.js";
 
@@ -23,6 +24,15 @@ async function outcome(name, cluster) {
 }
 
 const [bootstrap, ...named] = process.argv.slice(2);
+if (named[0] === "remote") {
+  const cluster = new Cluster(bootstrap);
+  cluster.prefix = "remote";
+  const producer = await cluster.producer(named[1]);
+  await remote(
+    () => producer.transaction(),
+    (transaction, topic, partition, value) => transaction.send({ topic, messages: [{ partition, value }] }),
+  );
+}
 for (const name of named.length > 0 ? named : Object.keys({ ...STEPS, ...CANNOT })) {
   const cluster = new Cluster(bootstrap);
   console.log(await outcome(name, cluster));

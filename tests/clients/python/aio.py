@@ -33,6 +33,7 @@ class AioProducer:
         await self.producer.start()
 
     def begin(self) -> None:
+        self.sent.clear()
         run(self.producer.begin_transaction())
 
     def send(self, topic: str, value: str, partition: int = 0) -> None:

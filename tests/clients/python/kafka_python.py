@@ -21,6 +21,7 @@ class PyProducer:
             self.producer.init_transactions()
 
     def begin(self) -> None:
+        self.sent.clear()
         self.producer.begin_transaction()
 
     def send(self, topic: str, value: str, partition: int = 0) -> None:

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from client import Cannot, Client
 from cluster import COMMITTED, UNCOMMITTED, Cluster, same, take, transaction
+from remote import remote
 from transform import by_broker, transform
 
 STEP_SECONDS = 60
@@ -172,6 +173,8 @@ def outcome(name: str, cluster: Cluster) -> str:
 def main(connect: Callable[[str], Client]) -> None:
     """Arguments: HOST:PORT, and the steps where not all are meant."""
     bootstrap, *named = sys.argv[1:]
+    if named[:1] == ["remote"]:
+        remote(connect(bootstrap), named[1])
     cluster = Cluster(connect(bootstrap))
     for name in STEPS:
         if not named or name in named:

@@ -6,6 +6,7 @@ mod broker;
 mod early_commit;
 mod gaps;
 mod program;
+mod remote;
 pub(crate) mod runtime;
 mod table;
 
@@ -17,7 +18,8 @@ pub use crate::setup::Missing;
 pub use broker::{Broker, Running};
 pub use early_commit::early_commit;
 pub use gaps::{Gap, KNOWN_GAPS, unexpected};
-pub use program::{CLIENTS, Client, SARAMA};
+pub use program::{CLIENTS, Client, PLATFORMATIC, SARAMA};
+pub use remote::{CallError, Remote};
 pub use table::markdown;
 
 /// The steps that every client runs, in order.
@@ -76,7 +78,7 @@ pub fn concurrently<T: Send>(
 ) -> Vec<T> {
     // Install first, so that no program's deadline includes a build. `Client::run` reports an absent runtime.
     for client in clients {
-        let _ = client.runtime.command();
+        let _ = client.install();
     }
     let queue = Mutex::new(clients.iter().enumerate());
     let done = Mutex::new(BTreeMap::new());

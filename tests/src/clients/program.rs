@@ -39,6 +39,9 @@ pub const CLIENTS: [Client; 8] = [
 /// Its program has only the steps `commit`, `abort`, `transform` and `recover`, and runs one at a time.
 pub const SARAMA: Client = client("sarama 1.62.0", Runtime::Sarama);
 
+/// Its program has no steps, only a [`Remote`](super::Remote) producer.
+pub const PLATFORMATIC: Client = client("@platformatic/kafka 1.35.0", Runtime::Platformatic);
+
 const fn client(name: &'static str, runtime: Runtime) -> Client {
     Client { name, runtime }
 }

@@ -18,6 +18,8 @@ pub(crate) enum Runtime {
     Python(&'static str),
     /// kafkajs.
     JavaScript,
+    /// @platformatic/kafka.
+    Platformatic,
     /// krafka.
     Rust,
 }
@@ -45,6 +47,12 @@ impl Runtime {
                 install("javascript")?;
                 let mut command = Command::new("node");
                 command.arg(root().join("tests/clients/kafkajs/main.js"));
+                Ok(command)
+            }
+            Self::Platformatic => {
+                install("platformatic")?;
+                let mut command = Command::new("node");
+                command.arg(root().join("tests/clients/platformatic/main.js"));
                 Ok(command)
             }
             Self::Rust => {

@@ -5,6 +5,7 @@
 mod late_requests;
 mod proxy;
 mod rejections;
+mod reused_sequences;
 
 use std::time::Duration;
 

@@ -45,4 +45,5 @@ mod support;
 mod syscalls;
 mod terminal;
 mod tidy;
+mod trial;
 mod txn;

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -24,11 +25,14 @@ type copier struct {
 
 func main() {
 	sarama.Logger = log.Default()
-	c := &copier{brokers: os.Args[1:2], version: sarama.DefaultVersion}
+	c := &copier{brokers: strings.Split(os.Args[1], ","), version: sarama.DefaultVersion}
 	switch os.Args[2] {
 	case "default":
 	case "newest":
 		c.version = sarama.MaxVersion
+	case "remote":
+		c.remote(os.Args[3])
+		return
 	default:
 		fmt.Println(c.runStep(os.Args[2]))
 		return

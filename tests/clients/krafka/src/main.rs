@@ -1,6 +1,7 @@
 //! Runs the steps, or the named ones, on a broker with krafka: `krafka HOST:PORT [STEP...]` prints a line a step.
 
 mod cluster;
+mod remote;
 mod steps;
 mod transform;
 
@@ -35,6 +36,11 @@ async fn main() -> Outcome {
         .split_first()
         .ok_or("krafka HOST:PORT [STEP...]")?;
     let cluster = Cluster::connect(bootstrap).await?;
+    if let [step, transactional_id] = named
+        && step == "remote"
+    {
+        return remote::remote(&cluster, transactional_id).await;
+    }
     for step in STEPS {
         if !named.is_empty() && !named.iter().any(|it| it == step) {
             continue;
