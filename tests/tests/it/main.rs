@@ -51,4 +51,5 @@ mod support;
 mod syscalls;
 mod terminal;
 mod tidy;
+mod trial;
 mod txn;
