@@ -34,7 +34,7 @@ pub(super) const VERIFY_GUARDS: [Guard; 2] = [same_producer_id, current_epoch];
 /// KIP-939: the epoch issued to end a prepared transaction cannot write to it.
 fn not_taken_over(input: &GuardInput<'_>) -> Result<(), ErrorCode> {
     let stored = input.slot.current();
-    let promised = stored.is_kept()
+    let promised = stored.is_kept_open()
         && input.claim.producer_id == Some(stored.client_producer_id())
         && input.claim.producer_epoch == stored.client_producer_epoch();
     require(!promised, ErrorCode::InvalidTxnState)

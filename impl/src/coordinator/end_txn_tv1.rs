@@ -2,9 +2,7 @@
 //!
 //! Source: KIP-98.
 
-use super::decision::{
-    Guard, GuardInput, current_epoch, no_pending_transition, require, same_producer_id,
-};
+use super::decision::{Guard, GuardInput, no_pending_transition, require};
 use super::requests::Claim;
 use super::state_transitions::TransactionState;
 use super::transaction_metadata::{Slot, TransactionMetadata};
@@ -13,15 +11,34 @@ use crate::types::{ProducerEpoch, Timestamp, TransactionResult, TransactionVersi
 
 /// In order of precedence.
 pub(super) const GUARDS: [Guard; 4] = [
-    same_producer_id,
-    current_epoch,
+    clients_producer_id,
+    clients_epoch,
     no_pending_transition,
     not_kept,
 ];
 
+/// The producer ID is the last one issued to a client.
+fn clients_producer_id(input: &GuardInput<'_>) -> Result<(), ErrorCode> {
+    let issued = input.slot.current().client_producer_id();
+    require(
+        input.claim.producer_id == Some(issued),
+        ErrorCode::InvalidProducerIdMapping,
+    )
+}
+
+/// The epoch is the last one issued to a client, so the instance that wrote a resumed transaction is fenced (KIP-939).
+fn clients_epoch(input: &GuardInput<'_>) -> Result<(), ErrorCode> {
+    let issued = input.slot.current().client_producer_epoch();
+    require(
+        input.claim.producer_epoch == issued,
+        ErrorCode::ProducerFenced,
+    )
+}
+
 /// KIP-939: a resumed prepared transaction ends with its newly issued epoch, which needs version 5.
 fn not_kept(input: &GuardInput<'_>) -> Result<(), ErrorCode> {
-    require(!input.slot.current().is_kept(), ErrorCode::InvalidTxnState)
+    let stored = input.slot.current();
+    require(!stored.is_kept_open(), ErrorCode::InvalidTxnState)
 }
 
 /// The decision for a transaction state.

@@ -150,7 +150,14 @@ pub(super) fn decide(
 ) -> Result<Row, ErrorCode> {
     let input = GuardInput { slot, claim };
     GUARDS.iter().try_for_each(|guard| guard(&input))?;
-    Ok(row(slot.current().state, result, input.attempt()))
+    let row = row(slot.current().state, result, input.attempt());
+    // Fencing may have left the epoch at 32767. Kafka 4.4 then aborts without a bump and cannot commit.
+    let can_bump = raised(slot.current().producer_epoch).is_some();
+    require(
+        can_bump || row != Row::Begin(TransactionState::PrepareCommit),
+        ErrorCode::UnknownServerError,
+    )?;
+    Ok(row)
 }
 
 /// Whether the request belongs to the transaction that was aborted last, so that an abort would succeed as a retry.
@@ -169,17 +176,13 @@ pub(super) fn prepared(
 ) -> TransactionMetadata {
     let (next_id, next_epoch) = next_identity;
     let rotated = next_id != stored.producer_id;
-    // Fencing may have left the epoch at 32767. Kafka 4.4 then aborts without a bump and cannot commit.
-    let at_the_end = stored
-        .producer_epoch
-        .filter(|_| state == TransactionState::PrepareAbort);
     TransactionMetadata {
         // KIP-939: the values that a retry will carry.
         previous_producer_id: Some(stored.client_producer_id()),
         next_producer_id: (rotated || stored.is_kept()).then_some(next_id),
         // Except under KIP-939 the next producer ID starts at epoch 0, which Kafka 4.4 does not log.
         next_producer_epoch: next_epoch.filter(|_| stored.is_kept()),
-        producer_epoch: raised(stored.producer_epoch).or(at_the_end),
+        producer_epoch: raised(stored.producer_epoch).or(stored.producer_epoch),
         last_producer_epoch: stored.client_producer_epoch(),
         start_timestamp,
         client_transaction_version: TransactionVersion::V2,

@@ -110,6 +110,11 @@ impl TransactionMetadata {
         self.next_producer_epoch.is_some()
     }
 
+    /// Whether a resumed prepared transaction awaits its decision. After that, the next epoch is the next transaction's.
+    pub(super) fn is_kept_open(&self) -> bool {
+        self.is_kept() && self.state == TransactionState::Ongoing
+    }
+
     /// The producer ID that the client was last given.
     #[must_use]
     pub fn client_producer_id(&self) -> ProducerId {

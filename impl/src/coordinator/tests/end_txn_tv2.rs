@@ -288,7 +288,7 @@ fn a_transaction_left_at_epoch_32767_by_fencing_can_still_be_aborted() {
     assert_eq!(commit, Err(ErrorCode::UnknownServerError));
     assert_eq!(fixture.brief(), (Ongoing, 42, MAX));
     let abort = fixture.end(end(5, claim(42, MAX), ABORT));
-    assert_eq!(abort, Ok(Some(producer(P + 1, 0))));
+    assert_eq!(abort, Ok(Some(producer(P, 0))));
 }
 
 #[test]

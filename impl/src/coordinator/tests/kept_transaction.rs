@@ -99,8 +99,13 @@ fn the_original_producer_id_and_epoch_cannot_end_a_kept_transaction() {
     );
     assert_eq!(
         fixture.end(end(4, claim(42, EXH), COMMIT)),
-        Err(ErrorCode::InvalidTxnState),
+        Err(ErrorCode::InvalidProducerIdMapping),
         "nor by version 4"
+    );
+    assert_eq!(
+        fixture.end(end(4, claim(FIRST, 1), COMMIT)),
+        Err(ErrorCode::InvalidTxnState),
+        "the new instance needs version 5"
     );
     assert_eq!(
         fixture.end(end(5, claim(FIRST, 0), COMMIT)),
