@@ -48,7 +48,7 @@ pub enum AddGuard {
     NoPendingTransition,
     /// No mapping: INVALID_PRODUCER_ID_MAPPING.
     MappingExists,
-    /// KIP-939: a client that has taken over the transaction may not add to it: INVALID_TXN_STATE.
+    /// KIP-939: a client that has taken over the transaction may not add to it: INVALID_TXN_STATE. Verification skips this check.
     NotTakenOver,
     /// Another producer id: INVALID_PRODUCER_ID_MAPPING.
     SameProducerId,

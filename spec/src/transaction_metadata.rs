@@ -117,6 +117,17 @@ impl TransactionMetadata {
         }
     }
 
+    /// Whether a new instance has taken over the transaction with keepPreparedTxn (KIP-939). The other reason for `next` is an
+    /// overflow, in which the stored producer ID itself requested the decision, at its last epoch.
+    #[doc(hidden)]
+    pub fn is_kept(&self) -> bool {
+        let overflows = self.state != TransactionState::Ongoing
+            && self.prev_producer_id == self.producer_id
+            && self.producer_epoch == ProducerEpoch::MAX;
+        self.next
+            .is_some_and(|next| !overflows || next.producer_epoch != ProducerEpoch::FIRST)
+    }
+
     /// The initial metadata of a new transactional ID.
     pub fn created(producer_id: ProducerId, two_phase: bool) -> Self {
         Self {

@@ -18,7 +18,7 @@ pub enum Exclusion {
     OffsetsSequences,
     /// A marker that is appended but not yet applied.
     MarkerAhead,
-    /// The error code for a wrong producer ID or epoch after keepPreparedTxn.
+    /// No run reports this: both sides return the same error codes after keepPreparedTxn.
     KeptIdentity,
     /// TV1 EndTxn after keepPreparedTxn.
     KeptTv1,
@@ -31,7 +31,7 @@ pub enum Exclusion {
 }
 
 impl Exclusion {
-    /// Every exclusion but those that end a path, which no run under Fencepost's rules reaches.
+    /// Every exclusion that a run under Fencepost's rules can report.
     pub const ALL: &[Self] = &[
         Self::Environment,
         Self::Client(Gap::GivenUpOffsets),
@@ -45,7 +45,6 @@ impl Exclusion {
         Self::DecidedPartitions,
         Self::OffsetsSequences,
         Self::MarkerAhead,
-        Self::KeptIdentity,
         Self::SnapshotBatches,
         Self::Applied,
     ];

@@ -4,11 +4,9 @@
 
 use super::Exclusion;
 use crate::actors::{Excluded, Frame};
-use fencepost_spec::coordinator::{Slot, TransactionState};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::fault::Fault;
 use fencepost_spec::message::Message;
-use fencepost_spec::types::TransactionVersion;
 use fencepost_spec::world::{Action, State};
 
 const STALE_MEMBER: Excluded = Excluded {
@@ -18,8 +16,7 @@ const STALE_MEMBER: Excluded = Excluded {
 
 /// Whether this row of a run's exclusions counts responses that differed, or that were not compared.
 pub(super) fn counts_responses(row: &str) -> bool {
-    let known = [Exclusion::KeptIdentity, Exclusion::MarkerAhead];
-    row == STALE_MEMBER.what || known.map(Exclusion::what).contains(&row)
+    row == STALE_MEMBER.what || row == Exclusion::MarkerAhead.what()
 }
 
 /// The known difference, if any, between the two sides' responses to this step.
@@ -29,18 +26,14 @@ pub(super) fn known_difference(
     model: &[Message],
     production: &[Message],
 ) -> Option<Exclusion> {
-    let (Action::Deliver { message, broker } | Action::Stranger { message, broker }) = action
-    else {
+    let (Action::Deliver { message, .. } | Action::Stranger { message, .. }) = action else {
         return None;
     };
-    if let (Message::OffsetFetch(_), Some(group)) = (message, &before.group) {
-        let waits = !group.unapplied.is_empty()
-            && error(model) == Some(ErrorCode::UnstableOffsetCommit)
-            && error(production) == Some(ErrorCode::None);
-        return waits.then_some(Exclusion::MarkerAhead);
-    }
-    let slots = &before.coordinators[usize::from((*broker)?.0)].slots;
-    at_coordinator(slots, message, (error(model), error(production)))
+    let waits = matches!(message, Message::OffsetFetch(_))
+        && !before.group.as_ref()?.unapplied.is_empty()
+        && error(model) == Some(ErrorCode::UnstableOffsetCommit)
+        && error(production) == Some(ErrorCode::None);
+    waits.then_some(Exclusion::MarkerAhead)
 }
 
 /// Whether both sides reject a verified offset commit of a static member whose instance ID was released and reassigned meanwhile.
@@ -72,59 +65,11 @@ pub(super) fn stale_member(
     (applies && rejects_member(model) && rejects_member(production)).then_some(STALE_MEMBER)
 }
 
-fn at_coordinator(
-    slots: &[Slot],
-    message: &Message,
-    (model, production): (Option<ErrorCode>, Option<ErrorCode>),
-) -> Option<Exclusion> {
-    let id = match message {
-        Message::EndTxn(m) => m.transactional_id,
-        Message::VerifyPartition(m) => m.transactional_id,
-        Message::AddPartitionsToTxn(m) | Message::AddOffsetsToTxn(m) => m.transactional_id,
-        Message::InitProducerId(_)
-        | Message::Produce(_)
-        | Message::TxnOffsetCommit(_)
-        | Message::OffsetFetch(_)
-        | Message::WriteTxnMarkers(_)
-        | Message::AppendTxnRecord(_)
-        | Message::CoordinatorAnswer(_)
-        | Message::ProduceAnswer { .. }
-        | Message::TxnOffsetCommitAnswer { .. }
-        | Message::OffsetFetchAnswer { .. }
-        | Message::VerifyAnswer { .. }
-        | Message::WriteTxnMarkersAnswer(_)
-        | Message::AppendTxnRecordAnswer(_) => return None,
-    };
-    let metadata = slots[usize::from(id.0)].metadata;
-    let metadata = metadata.filter(|it| it.next.is_some());
-    let kept = metadata.is_some_and(|it| it.state == TransactionState::Ongoing);
-    // Once it is decided, the model checks a request against the marker's epoch and production against the client's.
-    let decided = metadata.is_some_and(|it| it.two_phase && it.state.prepared().is_some());
-    let waits = |code| is_rejection(code) || code == ErrorCode::ConcurrentTransactions;
-    let both = |is: &dyn Fn(ErrorCode) -> bool| model.is_some_and(is) && production.is_some_and(is);
-    // Both reject every TV1 EndTxn of a kept transaction, but check its producer ID against different ones.
-    let is_tv1 = matches!(message, Message::EndTxn(m) if m.version == TransactionVersion::Tv1);
-    let rejects = |code| is_rejection(code) || is_tv1 && code != ErrorCode::None;
-    (kept && both(&rejects) || decided && both(&waits)).then_some(Exclusion::KeptIdentity)
-}
-
-fn is_rejection(code: ErrorCode) -> bool {
-    matches!(
-        code,
-        ErrorCode::ProducerFenced
-            | ErrorCode::InvalidProducerIdMapping
-            | ErrorCode::InvalidTxnState
-    )
-}
-
 /// The error code, if exactly one response was sent.
 fn error(sent: &[Message]) -> Option<ErrorCode> {
     match sent {
-        [Message::CoordinatorAnswer(m)] => Some(m.error),
         [
-            Message::VerifyAnswer { error, .. }
-            | Message::TxnOffsetCommitAnswer { error, .. }
-            | Message::OffsetFetchAnswer { error, .. },
+            Message::TxnOffsetCommitAnswer { error, .. } | Message::OffsetFetchAnswer { error, .. },
         ] => Some(*error),
         _ => None,
     }

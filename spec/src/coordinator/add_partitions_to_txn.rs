@@ -219,7 +219,12 @@ pub(super) fn first_refusal(
 
 /// The guards of a request that only verifies.
 pub(super) fn of_verification(guards: [AddGuard; 6]) -> impl Iterator<Item = AddGuard> {
-    let applies = |guard: &AddGuard| *guard != AddGuard::NoPendingTransition;
+    let applies = |guard: &AddGuard| {
+        !matches!(
+            guard,
+            AddGuard::NoPendingTransition | AddGuard::NotTakenOver
+        )
+    };
     guards.into_iter().filter(applies)
 }
 

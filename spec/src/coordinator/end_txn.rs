@@ -295,7 +295,7 @@ fn wrong_producer_id(
     request: &EndTxn,
     metadata: &TransactionMetadata,
 ) -> Option<ErrorCode> {
-    let same = request.identity.producer_id == metadata.client_identity().producer_id;
+    let same = request.identity.producer_id == last_issued(metadata).producer_id;
     let retry = request.version == TransactionVersion::Tv2
         && retry_on_overflow(metadata, request.identity)
         && rules.overflow().retry_by_prev_producer_id;
@@ -308,7 +308,7 @@ fn wrong_epoch(
     metadata: &TransactionMetadata,
 ) -> Option<ErrorCode> {
     use TransactionState::*;
-    let stored = metadata.client_identity().producer_epoch;
+    let stored = last_issued(metadata).producer_epoch;
     let requested = request.identity.producer_epoch;
     let equal = match ctx.rules.end_txn.epoch_rule {
         EpochRule::Equal => requested == stored,
@@ -354,14 +354,22 @@ fn is_retry(metadata: &TransactionMetadata, identity: Identity) -> bool {
     retry_on_epoch_bump(metadata, identity) || retry_on_overflow(metadata, identity)
 }
 
-/// The stored epoch is the next one after the request's.
+/// What a request is checked against: the stored producer ID and epoch, or the next ones of a kept transaction (KIP-939).
+fn last_issued(metadata: &TransactionMetadata) -> Identity {
+    match metadata.next {
+        Some(next) if metadata.is_kept() => next,
+        Some(_) | None => metadata.identity(),
+    }
+}
+
+/// The last epoch issued is the next one after the request's.
 fn retry_on_epoch_bump(metadata: &TransactionMetadata, identity: Identity) -> bool {
-    metadata.producer_epoch == identity.producer_epoch.next()
+    last_issued(metadata).producer_epoch == identity.producer_epoch.next()
 }
 
 /// The request carries PrevProducerId at the last epoch, and no transaction has ended under the new producer ID.
 fn retry_on_overflow(metadata: &TransactionMetadata, identity: Identity) -> bool {
     metadata.prev_producer_id == identity.producer_id
         && identity.producer_epoch == ProducerEpoch::EXHAUSTED
-        && metadata.producer_epoch == ProducerEpoch::FIRST
+        && last_issued(metadata).producer_epoch == ProducerEpoch::FIRST
 }

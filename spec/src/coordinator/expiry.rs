@@ -11,10 +11,11 @@ impl Coordinator {
     /// Expires the idle transactional ID `id`.
     pub fn expire(&mut self, ctx: &Context<'_>, id: TransactionalId, out: &mut Out) -> Step {
         let slot = *self.slot(id);
-        let Some(metadata) = slot.metadata else {
-            return Step::NotEnabled;
+        let expirable = match slot.metadata {
+            Some(metadata) => metadata.state.may_expire(),
+            // KAFKA-14880: an ID whose first append failed expires too.
+            None => slot.created.is_some(),
         };
-        let expirable = metadata.state.may_expire();
         if self.role != Role::Leader || slot.pending.is_some() || !expirable {
             return Step::NotEnabled;
         }

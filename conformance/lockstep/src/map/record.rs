@@ -95,11 +95,7 @@ fn log_value(
         next_producer_epoch: m
             .next
             // Without keepPreparedTxn, a decision leaves a next epoch of 0 implicit.
-            .filter(|next| {
-                form.kept
-                    || m.state == TransactionState::Ongoing
-                    || next.producer_epoch != ProducerEpoch::FIRST
-            })
+            .filter(|_| form.kept || m.is_kept())
             .map(|next| producer_epoch(next.producer_epoch))
             .transpose()?,
         transaction_timeout_ms: if m.two_phase {
