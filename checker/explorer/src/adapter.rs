@@ -4,7 +4,7 @@ use crate::panels;
 use crate::presentation::conditions;
 use fencepost_model::actor_model::is_checked;
 use fencepost_model::export::{Chart, svg};
-use fencepost_model::model::Model;
+use fencepost_model::model::{AnyAction, AnyModel, AnyState, Model};
 use fencepost_model::traces::Execution;
 use fencepost_spec::extended::PROPERTIES;
 use stateright::{Path, Property};
@@ -18,8 +18,8 @@ const BLAMED: &str = " ◀";
 
 /// On our own pages it declares no properties to stateright, because violations are part of each state's text.
 #[derive(Clone)]
-pub(crate) struct Adapter<M> {
-    model: Arc<M>,
+pub(crate) struct Adapter {
+    model: Arc<AnyModel>,
     title: String,
     drawn: Arc<AtomicBool>,
     /// Whether it is shown on stateright's page, which lists the invariants.
@@ -28,25 +28,25 @@ pub(crate) struct Adapter<M> {
 
 /// A state whose `Debug` form, which stateright serves, lists its facts.
 #[derive(Clone)]
-pub(crate) struct Facts<M: Model> {
-    state: M::State,
-    model: Arc<M>,
+pub(crate) struct Facts {
+    state: AnyState,
+    model: Arc<AnyModel>,
 }
 
-impl<M: Model> PartialEq for Facts<M> {
+impl PartialEq for Facts {
     fn eq(&self, other: &Self) -> bool {
         self.state == other.state
     }
 }
 
-impl<M: Model> Hash for Facts<M> {
+impl Hash for Facts {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        self.state.hash(hasher);
+        self.state.fingerprint().hash(hasher);
     }
 }
 
 /// Each actor on a line, followed by its facts as indented `FIELD = VALUE` lines.
-impl<M: Model> fmt::Debug for Facts<M> {
+impl fmt::Debug for Facts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let run = Execution::of(&*self.model, &[], slice::from_ref(&self.state));
         if !run.violated.is_empty() {
@@ -70,8 +70,8 @@ impl<M: Model> fmt::Debug for Facts<M> {
     }
 }
 
-impl<M: Model> Adapter<M> {
-    pub(crate) fn new(model: M, title: String) -> Self {
+impl Adapter {
+    pub(crate) fn new(model: AnyModel, title: String) -> Self {
         Self {
             model: Arc::new(model),
             title,
@@ -92,46 +92,46 @@ impl<M: Model> Adapter<M> {
         self.drawn.load(Ordering::Relaxed)
     }
 
-    fn holds<const BIT: u32>(&self, facts: &Facts<M>) -> bool {
+    fn holds<const BIT: u32>(&self, facts: &Facts) -> bool {
         self.model.violations(&facts.state) & 1 << BIT == 0
     }
 
-    fn wrap(&self, state: M::State) -> Facts<M> {
+    fn wrap(&self, state: AnyState) -> Facts {
         let model = Arc::clone(&self.model);
         Facts { state, model }
     }
 }
 
-impl<M: Model> stateright::Model for Adapter<M> {
-    type State = Facts<M>;
-    type Action = M::Action;
+impl stateright::Model for Adapter {
+    type State = Facts;
+    type Action = AnyAction;
 
-    fn init_states(&self) -> Vec<Facts<M>> {
+    fn init_states(&self) -> Vec<Facts> {
         let states = self.model.init_states().into_iter();
         states.map(|state| self.wrap(state)).collect()
     }
 
-    fn actions(&self, from: &Facts<M>, actions: &mut Vec<M::Action>) {
+    fn actions(&self, from: &Facts, actions: &mut Vec<AnyAction>) {
         actions.extend(self.model.successors(&from.state).iter().map(|it| it.0));
     }
 
-    fn next_state(&self, from: &Facts<M>, action: M::Action) -> Option<Facts<M>> {
+    fn next_state(&self, from: &Facts, action: AnyAction) -> Option<Facts> {
         Some(self.wrap(self.model.next_state(&from.state, action)?))
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
-        let conditions = conditions!(fn(&Self, &Facts<M>) -> bool);
+        let conditions = conditions!(fn(&Self, &Facts) -> bool);
         let ids = PROPERTIES.iter().map(|row| row.id);
         ids.filter(|id| self.is_standalone && is_checked(*id))
             .map(|id| Property::always(id.name(), conditions[id.bit().trailing_zeros() as usize]))
             .collect()
     }
 
-    fn format_action(&self, action: &M::Action) -> String {
+    fn format_action(&self, action: &AnyAction) -> String {
         label(&*self.model, action)
     }
 
-    fn format_step(&self, from: &Facts<M>, action: M::Action) -> Option<String> {
+    fn format_step(&self, from: &Facts, action: AnyAction) -> Option<String> {
         let states = [
             from.state.clone(),
             self.model.next_state(&from.state, action)?,
@@ -144,7 +144,7 @@ impl<M: Model> stateright::Model for Adapter<M> {
         Some(lines.join("\n"))
     }
 
-    fn as_svg(&self, path: Path<Facts<M>, M::Action>) -> Option<String> {
+    fn as_svg(&self, path: Path<Facts, AnyAction>) -> Option<String> {
         self.drawn.store(true, Ordering::Relaxed);
         let steps = path.into_vec();
         let actions: Vec<_> = steps.iter().filter_map(|(_, action)| *action).collect();

@@ -1,7 +1,6 @@
 //! The static assets, embedded in the binary.
 
-use axum::http::header;
-use axum::response::{IntoResponse, Response};
+use crate::server::{Body, Response, content};
 
 const CSS: &str = "text/css; charset=utf-8";
 const SCRIPT: &str = "text/javascript; charset=utf-8";
@@ -15,5 +14,5 @@ pub(crate) fn find(name: &str) -> Option<Response> {
         "model.js" => (SCRIPT, include_str!("assets/model.js")),
         _ => return None,
     };
-    Some(([(header::CONTENT_TYPE, kind)], text).into_response())
+    Some(content(kind, Body::Complete(text.into())))
 }

@@ -1,23 +1,59 @@
 //! Child processes that run a hidden command of this program, and never outlive their parent.
 
-use std::process::{self, Stdio};
+use std::process::{self, ChildStderr, ChildStdin, ChildStdout, Command, ExitStatus, Stdio};
 use std::{env, io, thread};
-use tokio::process::Command;
 
-/// In the parent, which must keep the child's stdin open. Dropping the child kills it.
-pub(crate) fn command(name: &str) -> io::Result<Command> {
-    let program = env::current_exe()?;
-    let mut command = Command::new(&program);
-    if let Some(folder) = program.parent() {
-        // stateright's server serves pages from `ui` in its working directory, if that exists.
-        command.current_dir(folder);
+/// A running child. Dropping it kills the process.
+pub(crate) struct Child {
+    process: process::Child,
+    /// The child exits when this is closed.
+    stdin: ChildStdin,
+}
+
+impl Child {
+    pub(crate) fn spawn(
+        name: &str,
+        arguments: &[String],
+        stderr: Stdio,
+    ) -> io::Result<(Self, ChildStdout)> {
+        let program = env::current_exe()?;
+        let mut command = Command::new(&program);
+        if let Some(folder) = program.parent() {
+            // stateright's server serves pages from `ui` in its working directory, if that exists.
+            command.current_dir(folder);
+        }
+        let mut process = command
+            .arg(name)
+            .args(arguments)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(stderr)
+            .spawn()?;
+        let stdin = process.stdin.take().expect("stdin is piped");
+        let stdout = process.stdout.take().expect("stdout is piped");
+        Ok((Self { process, stdin }, stdout))
     }
-    command
-        .arg(name)
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .kill_on_drop(true);
-    Ok(command)
+
+    pub(crate) fn stdin(&mut self) -> &mut ChildStdin {
+        &mut self.stdin
+    }
+
+    pub(crate) fn take_stderr(&mut self) -> io::Result<ChildStderr> {
+        let stderr = self.process.stderr.take();
+        stderr.ok_or_else(|| io::Error::other("stderr is not piped"))
+    }
+
+    pub(crate) fn wait(&mut self) -> io::Result<ExitStatus> {
+        self.process.wait()
+    }
+}
+
+impl Drop for Child {
+    fn drop(&mut self) {
+        // It may have exited already.
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
 }
 
 /// In the child: exits at EOF on stdin, which also occurs if the parent is killed.

@@ -109,7 +109,7 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
     announce(format!("http://{address}{path}"), model, json)?;
     let traces = args.traces.clone();
     serve(
-        listener,
+        &listener,
         Settings {
             traces: traces.unwrap_or_else(|| PathBuf::from(".")),
             trace: named_trace,

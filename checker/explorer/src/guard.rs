@@ -1,10 +1,8 @@
 //! Access control: accepts only browser requests addressed to this machine.
 
 use super::pages::Problem;
-use axum::extract::Request;
-use axum::http::{HeaderMap, HeaderValue, StatusCode, header, uri::Authority};
-use axum::middleware::Next;
-use axum::response::{IntoResponse, Response};
+use super::server::{Request, Response};
+use http::{HeaderMap, HeaderValue, StatusCode, header, uri::Authority};
 use std::net::IpAddr;
 
 /// The Content Security Policy: same-origin scripts and styles only. Knockout needs `unsafe-eval` to compile its bindings.
@@ -14,7 +12,7 @@ const CONTENT: &str = "default-src 'none'; script-src 'self' 'unsafe-eval'; styl
 
 /// Rejects requests with a foreign `Host` header (DNS rebinding), and cross-site requests other than navigations. Responses get
 /// security headers that prevent embedding by other sites.
-pub(crate) async fn guard(request: Request, next: Next) -> Response {
+pub(crate) fn guard(request: &Request, respond: impl FnOnce() -> Response) -> Response {
     let hosts = request.headers().get_all(header::HOST);
     let mut hosts = hosts.iter();
     let mut response = match (hosts.next(), hosts.next()) {
@@ -25,7 +23,7 @@ pub(crate) async fn guard(request: Request, next: Next) -> Response {
             )
             .into_response()
         }
-        (Some(host), None) if is_loopback(host) => next.run(request).await,
+        (Some(host), None) if is_loopback(host) => respond(),
         (Some(_), None) => Problem::new(
             StatusCode::FORBIDDEN,
             "The Host header must be localhost or a loopback address.",

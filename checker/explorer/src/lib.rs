@@ -19,6 +19,7 @@ mod pages;
 mod panels;
 mod presentation;
 mod saved;
+mod server;
 mod stateright_ui;
 mod tour;
 

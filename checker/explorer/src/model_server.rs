@@ -5,7 +5,7 @@ use super::adapter::Adapter;
 use super::child::exit_with_parent;
 use super::presentation::Presentation;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::model::{Model, Target, with_model};
+use fencepost_model::model::Target;
 use fencepost_model::output::print_text;
 use stateright::Model as _;
 use std::io::{self, Write};
@@ -27,10 +27,7 @@ pub(crate) fn run(target: Target) -> Result<Exit, Failure> {
     exit_with_parent();
     // The server panics if its port is taken, which is expected.
     panic::set_hook(Box::new(|_| {}));
-    let started = with_model!(target, |model| start(
-        &Adapter::new(model, target.title()),
-        free_address
-    ));
+    let started = start(&Adapter::new(target.model(), target.title()), free_address);
     drop(panic::take_hook());
     let (address, server) = started?;
     print_text(&format!("{address}\n"))?;
@@ -44,14 +41,14 @@ fn free_address() -> io::Result<SocketAddr> {
 }
 
 /// Starts stateright's server on an address from `pick`, retrying if it is in use. Returns once the server is listening.
-fn start<M: Model>(
-    shown: &Adapter<M>,
+fn start(
+    shown: &Adapter,
     mut pick: impl FnMut() -> io::Result<SocketAddr>,
 ) -> Result<(SocketAddr, JoinHandle<()>), Failure> {
     for _ in 0..TRIES {
         let address = pick().map_err(|error| Failure::Internal(error.to_string()))?;
-        // With the same type as stateright's own page has, its server is compiled once for each model.
-        let served = Presentation::<Adapter<M>>::new(shown.clone(), Vec::new());
+        // With the same type as stateright's own page has, its server is compiled once.
+        let served = Presentation::new(shown.clone(), Vec::new());
         let server = thread::spawn(move || drop(served.checker().threads(1).serve(address)));
         if listens(address, &server, shown) {
             return Ok((address, server));
@@ -63,7 +60,7 @@ fn start<M: Model>(
 }
 
 /// Whether this server, and not another process, serves the port. It draws a chart for its response, which identifies it.
-fn listens(address: SocketAddr, server: &JoinHandle<()>, shown: &Adapter<impl Model>) -> bool {
+fn listens(address: SocketAddr, server: &JoinHandle<()>, shown: &Adapter) -> bool {
     for _ in 0..PROBES {
         thread::sleep(PAUSE);
         if server.is_finished() {
@@ -96,12 +93,7 @@ mod tests {
     #[test]
     fn startup_retries_on_another_port_if_the_bind_fails() {
         let run = (select::scenario("smoke").expect("a scenario"), RuleSet::Tv2);
-        let shown = || {
-            Adapter::new(
-                fencepost_spec::extended::ExtendedWorld::new(run.0, run.1),
-                String::new(),
-            )
-        };
+        let shown = || Adapter::new(Target::from(run).model(), String::new());
         let taken = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
         let taken_at = taken.local_addr().expect("a bound socket has an address");
         let mut choices = vec![free_address().expect("a free port"), taken_at, taken_at];

@@ -1,28 +1,24 @@
 //! A bounded pool of model server processes, one per open model. Idle ones are terminated.
 
-use crate::child;
-use axum::body::{Body, Bytes, to_bytes};
-use axum::http::{Request, StatusCode, header};
+use crate::child::Child;
 use fencepost_model::address::segments;
 use fencepost_model::exit::Failure;
 use fencepost_model::model::Target;
 use fencepost_spec::extended::Id;
-use hyper_util::client::legacy::Client;
-use hyper_util::rt::TokioExecutor;
-use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use http::StatusCode;
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::net::{SocketAddr, TcpStream};
+use std::process::Stdio;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, mpsc};
+use std::thread;
 use std::time::{Duration, Instant};
-use tokio::io::{AsyncBufReadExt, BufReader};
-use tokio::process::{Child, ChildStdin};
-use tokio::sync::OnceCell;
-use tokio::time::timeout;
 
 /// The time limit for a new process to report its address. It may first search for a counterexample.
 const START_TIMEOUT: Duration = Duration::from_secs(180);
 /// The response timeout.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum response size, in bytes.
-const MAX_RESPONSE_BYTES: usize = 256 << 20;
+const MAX_RESPONSE_BYTES: u64 = 256 << 20;
 
 /// The open models, the most recently used last.
 pub(crate) struct Models {
@@ -31,9 +27,12 @@ pub(crate) struct Models {
     opened: Mutex<Vec<Opened>>,
 }
 
+/// Filled by the first request for the model.
+type Slot = OnceLock<Result<Process, Failure>>;
+
 struct Opened {
     arguments: Vec<String>,
-    process: Arc<OnceCell<Process>>,
+    process: Arc<Slot>,
     last_used: Instant,
 }
 
@@ -43,7 +42,6 @@ struct Process {
     /// The URL fragment that opens its counterexample, if it searched for one.
     fragment: String,
     _child: Child,
-    _lifeline: ChildStdin,
 }
 
 /// A response from a model's server.
@@ -51,7 +49,7 @@ pub(crate) struct ModelResponse {
     /// Its status.
     pub status: StatusCode,
     /// Its body.
-    pub body: Bytes,
+    pub body: Vec<u8>,
 }
 
 impl Models {
@@ -68,15 +66,15 @@ impl Models {
     ///
     /// # Errors
     /// [`Failure::Internal`] if the server does not start or does not respond.
-    pub(crate) async fn get(&self, model: Target, path: &str) -> Result<ModelResponse, Failure> {
-        Ok(self.request(&segments(model), path).await?.0)
+    pub(crate) fn get(&self, model: Target, path: &str) -> Result<ModelResponse, Failure> {
+        Ok(self.request(&segments(model), path)?.0)
     }
 
     /// The URL of stateright's own Explorer on a model's actors, at a counterexample of the property if one is given.
     ///
     /// # Errors
     /// Also [`Failure::Usage`] if the model has no actors or no counterexample is found.
-    pub(crate) async fn stateright_url(
+    pub(crate) fn stateright_url(
         &self,
         model: Target,
         property: Option<Id>,
@@ -84,31 +82,35 @@ impl Models {
         let mut arguments = segments(model).to_vec();
         arguments.push("--ui=stateright".to_owned());
         arguments.extend(property.map(|id| format!("--at={}", id.name())));
-        Ok(self.request(&arguments, "/.status").await?.1)
+        Ok(self.request(&arguments, "/.status")?.1)
     }
 
     /// The response and the URL of the server that `serve-model` starts with these arguments. A process that has exited since its
     /// last request is restarted once.
-    async fn request(
+    fn request(
         &self,
         arguments: &[String],
         path: &str,
     ) -> Result<(ModelResponse, String), Failure> {
-        match self.request_once(arguments, path).await {
-            Err(Failure::Internal(_)) => self.request_once(arguments, path).await,
+        match self.request_once(arguments, path) {
+            Err(Failure::Internal(_)) => self.request_once(arguments, path),
             response => response,
         }
     }
 
-    async fn request_once(
+    fn request_once(
         &self,
         arguments: &[String],
         path: &str,
     ) -> Result<(ModelResponse, String), Failure> {
         let cell = self.cell(arguments);
-        let response = match cell.get_or_try_init(|| Process::start(arguments)).await {
-            Ok(process) => process.get(path).await.map(|it| (it, process.url())),
-            Err(failure) => Err(failure),
+        let response = match cell.get_or_init(|| Process::start(arguments)) {
+            Ok(process) => match process.get(path) {
+                Ok(response) => Ok((response, process.url())),
+                Err(error) => Err(internal("stateright's server", &error)),
+            },
+            Err(Failure::Internal(why)) => Err(Failure::Internal(why.clone())),
+            Err(failure) => Err(Failure::Usage(failure.to_string())),
         };
         if response.is_err() {
             self.lock()
@@ -119,7 +121,7 @@ impl Models {
 
     /// Returns the slot of a model's process, and marks it most recently used. Evicts the least recently used if the pool is
     /// full.
-    fn cell(&self, arguments: &[String]) -> Arc<OnceCell<Process>> {
+    fn cell(&self, arguments: &[String]) -> Arc<Slot> {
         let mut opened = self.lock();
         let at = opened.iter().position(|open| open.arguments == arguments);
         let process = at.map_or_else(Arc::default, |at| opened.remove(at).process);
@@ -134,10 +136,10 @@ impl Models {
     }
 
     /// Periodically terminates idle processes. Never returns.
-    pub(crate) async fn end_idle(&self) {
+    pub(crate) fn end_idle(&self) {
         let pause = (self.idle / 4).clamp(Duration::from_millis(50), Duration::from_secs(10));
         loop {
-            tokio::time::sleep(pause).await;
+            thread::sleep(pause);
             self.lock()
                 .retain(|open| open.last_used.elapsed() < self.idle);
         }
@@ -150,34 +152,25 @@ impl Models {
 }
 
 impl Process {
-    async fn start(arguments: &[String]) -> Result<Self, Failure> {
-        let spawned = child::command("serve-model").and_then(|mut it| it.args(arguments).spawn());
-        let mut child =
-            spawned.map_err(|error| internal("cannot start the model server process", &error))?;
-        let (Some(lifeline), Some(stdout)) = (child.stdin.take(), child.stdout.take()) else {
-            return Err(Failure::Internal(
-                "the child process has no pipes".to_owned(),
-            ));
-        };
-        let mut lines = BufReader::new(stdout).lines();
-        let first_line = timeout(START_TIMEOUT, lines.next_line())
-            .await
-            .map_err(|_| {
-                let seconds = START_TIMEOUT.as_secs();
-                Failure::Usage(format!(
-                    "the search is inconclusive after {seconds} seconds"
-                ))
-            })?;
+    fn start(arguments: &[String]) -> Result<Self, Failure> {
+        let (child, stdout) = Child::spawn("serve-model", arguments, Stdio::inherit())
+            .map_err(|error| internal("cannot start the model server process", &error))?;
+        let (sender, first_line) = mpsc::channel();
+        thread::spawn(move || sender.send(BufReader::new(stdout).lines().next()));
+        let first_line = first_line.recv_timeout(START_TIMEOUT).map_err(|_| {
+            let seconds = START_TIMEOUT.as_secs();
+            Failure::Usage(format!(
+                "the search is inconclusive after {seconds} seconds"
+            ))
+        })?;
         let line = first_line
-            .ok()
-            .flatten()
+            .and_then(Result::ok)
             .ok_or_else(|| Failure::Internal("stateright's server did not start".to_owned()))?;
         let (address, fragment) = line.split_at(line.find('#').unwrap_or(line.len()));
         Ok(Self {
             address: address.parse().map_err(|_| Failure::Usage(line.clone()))?,
             fragment: fragment.to_owned(),
             _child: child,
-            _lifeline: lifeline,
         })
     }
 
@@ -185,26 +178,32 @@ impl Process {
         format!("http://{}/{}", self.address, self.fragment)
     }
 
-    async fn get(&self, path: &str) -> Result<ModelResponse, Failure> {
-        let failed = |why: &dyn std::fmt::Display| internal("stateright's server", why);
-        let request = Request::get(format!("http://{}{path}", self.address))
-            .header(header::CONNECTION, "close")
-            .body(Body::empty())
-            .map_err(|error| failed(&error))?;
-        let client = Client::builder(TokioExecutor::new())
-            .pool_max_idle_per_host(0)
-            .build_http();
-        let request_done = async {
-            let response = client.request(request).await.map_err(|e| failed(&e))?;
-            let (parts, body) = response.into_parts();
-            let body = to_bytes(Body::new(body), MAX_RESPONSE_BYTES).await;
-            Ok(ModelResponse {
-                status: parts.status,
-                body: body.map_err(|error| failed(&error))?,
-            })
+    /// The response is always read to its end, because a client that disconnects early can terminate stateright's server.
+    fn get(&self, path: &str) -> io::Result<ModelResponse> {
+        let mut server = TcpStream::connect(self.address)?;
+        server.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
+        // Under HTTP/1.0 the body is not chunked, and the connection ends with it.
+        server.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes())?;
+        let mut bytes = Vec::new();
+        server.take(MAX_RESPONSE_BYTES).read_to_end(&mut bytes)?;
+        ModelResponse::parse(&bytes).ok_or_else(|| io::Error::other("its response is incomplete"))
+    }
+}
+
+impl ModelResponse {
+    fn parse(bytes: &[u8]) -> Option<Self> {
+        let mut headers = [httparse::EMPTY_HEADER; 16];
+        let mut head = httparse::Response::new(&mut headers);
+        let httparse::Status::Complete(start) = head.parse(bytes).ok()? else {
+            return None;
         };
-        let response = timeout(RESPONSE_TIMEOUT, request_done).await;
-        response.unwrap_or_else(|_| Err(failed(&"timed out")))
+        let mut headers = head.headers.iter();
+        let length = headers.find(|it| it.name.eq_ignore_ascii_case("content-length"))?;
+        let length: usize = str::from_utf8(length.value).ok()?.parse().ok()?;
+        Some(Self {
+            status: StatusCode::from_u16(head.code?).ok()?,
+            body: bytes[start..].get(..length)?.to_vec(),
+        })
     }
 }
 

@@ -28,15 +28,6 @@ pub(crate) struct Exhibit {
     pub explanation: String,
 }
 
-/// The page shows the Rust type of its model, so `Presentation` takes a type that only names the model.
-pub(crate) trait Subject {
-    type Model: Model;
-}
-
-impl<M: Model> Subject for M {
-    type Model = M;
-}
-
 type Label<A> = dyn Fn(&A) -> Option<String> + Send + Sync;
 
 /// What stateright's own page needs, and our pages do not.
@@ -49,12 +40,12 @@ pub(crate) struct Standalone<A> {
     pub label: Box<Label<A>>,
 }
 
-pub(crate) struct Presentation<S: Subject> {
-    model: S::Model,
+pub(crate) struct Presentation<M: Model> {
+    model: M,
     /// Each with the states of its path.
-    exhibits: Vec<(Exhibit, Vec<<S::Model as Model>::State>)>,
-    properties: Vec<(&'static str, Condition<S::Model>)>,
-    standalone: Option<Standalone<<S::Model as Model>::Action>>,
+    exhibits: Vec<(Exhibit, Vec<M::State>)>,
+    properties: Vec<(&'static str, Condition<M>)>,
+    standalone: Option<Standalone<M::Action>>,
 }
 
 enum Condition<M: Model> {
@@ -69,7 +60,7 @@ fn name(id: Id) -> &'static str {
     format!("{} {}", id.name(), id.row().name).leak()
 }
 
-impl<S: Subject<Model = M>, M: Model<State: Clone + PartialEq>> Presentation<S> {
+impl<M: Model<State: Clone + PartialEq>> Presentation<M> {
     /// Without exhibits, the checker searches the whole model for violations of all its properties.
     ///
     /// # Panics
@@ -147,9 +138,8 @@ impl<S: Subject<Model = M>, M: Model<State: Clone + PartialEq>> Presentation<S> 
     }
 }
 
-impl<S, M> Model for Presentation<S>
+impl<M> Model for Presentation<M>
 where
-    S: Subject<Model = M>,
     M: Model<State: Clone + PartialEq + Debug, Action: Clone + PartialEq + Debug>,
 {
     type State = Numbered<M::State>;

@@ -2,19 +2,19 @@
 
 use crate::adapter::{Adapter, label};
 use crate::child::exit_with_parent;
-use crate::presentation::{Exhibit, Presentation, Standalone, Subject};
+use crate::presentation::{Exhibit, Presentation, Standalone};
 use fencepost_model::actor_model;
 use fencepost_model::defects::Defect;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::export::html;
-use fencepost_model::model::{Model as _, Source, Target, with_model};
+use fencepost_model::model::Target;
 use fencepost_model::output::print_text;
 use fencepost_model::search::search;
 use fencepost_model::traces::{Replay, Trace, replay};
 use fencepost_model::{address, program, progress, select};
 use fencepost_search::Options;
 use fencepost_spec::actor_model::ActorSystem;
-use fencepost_spec::extended::{ExtendedWorld, Id};
+use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::Granularity;
 use maud::html;
 use stateright::Model;
@@ -43,13 +43,6 @@ pub(crate) fn run_child(target: Target, property: Option<&str>) -> Result<Exit, 
         }
         Err(failure) => print_text(&format!("{failure}\n")).map(|()| failure.exit()),
     }
-}
-
-/// The manual's name for the model.
-enum ProtocolModel {}
-
-impl Subject for ProtocolModel {
-    type Model = Adapter<ExtendedWorld>;
 }
 
 pub(crate) struct Server {
@@ -117,7 +110,7 @@ impl Server {
         let model = system.model().clone();
         page.label =
             Box::new(move |action| Some(label(&model, &ActorSystem::model_action(action)?)));
-        Self::start::<ActorSystem, _>(listener, system, exhibits, page)
+        Self::start(listener, system, exhibits, page)
     }
 
     /// Opens a trace at its last step. Its steps are those of its own model, which has reductions that the actor model lacks.
@@ -136,36 +129,25 @@ impl Server {
             violated,
             explanation: explanation(trace, replay),
         }];
-        let title = trace.target.title();
-        if let Source::Protocol(entry) = trace.target.scenario.source {
-            let model = Adapter::new(ExtendedWorld::build(entry, trace.target), title);
-            let page = page(trace.target, |_| false);
-            return Self::start::<ProtocolModel, _>(listener, model.standalone(), exhibits, page);
-        }
-        with_model!(trace.target, |model| Self::start::<Adapter<_>, _>(
-            listener,
-            Adapter::new(model, title).standalone(),
-            exhibits,
-            page(trace.target, |_| false)
-        ))
+        let model = Adapter::new(trace.target.model(), trace.target.title()).standalone();
+        Self::start(listener, model, exhibits, page(trace.target, |_| false))
     }
 
     /// Serves on the listener's address. Returns once the page is ready.
-    fn start<S, M>(
+    fn start<M>(
         listener: TcpListener,
         model: M,
         exhibits: Vec<Exhibit>,
         page: Standalone<M::Action>,
     ) -> Result<Self, Failure>
     where
-        S: Subject<Model = M> + 'static,
         M: Model + Send + Sync + 'static,
         M::State: Clone + Debug + Hash + PartialEq + Send + Sync,
         M::Action: Clone + Debug + PartialEq + Send + Sync,
     {
         let internal = |error: io::Error| Failure::Internal(error.to_string());
         let opened = exhibits.first().map(|exhibit| exhibit.choices.clone());
-        let presentation = Presentation::<S>::new(model, exhibits).standalone(page);
+        let presentation = Presentation::new(model, exhibits).standalone(page);
         let address = listener.local_addr().map_err(internal)?;
         // stateright binds its own socket. The listener has reserved the port during the search.
         drop(listener);

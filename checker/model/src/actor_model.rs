@@ -1,7 +1,7 @@
 //! Searches a target's actor model with stateright's checker, which shares no search code or reduction with ours.
 
 use crate::exit::Failure;
-use crate::model::{Model, Target};
+use crate::model::{Catalogued, Model, Target};
 use crate::modes::Observed;
 use crate::search::{self, Counterexample, Searched, Stats};
 use crate::traces::Trace;

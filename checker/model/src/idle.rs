@@ -1,7 +1,7 @@
 //! Warns of faults and actors that never acted, so that a verdict is not taken to cover them.
 
 use crate::exit::Failure;
-use crate::model::{Model, Target};
+use crate::model::{Catalogued, Target};
 use fencepost_runs::protocol::{self, Instrumented, Search};
 use fencepost_search::Options;
 use fencepost_spec::extended::ExtendedWorld;

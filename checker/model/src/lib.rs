@@ -1,6 +1,6 @@
 //! The commands that need only the model, shared by the `fencepost` and `fencepost-model` binaries. Not a stable API.
 //!
-//! `model` puts the models behind one trait. `plan` decides what a request must search. `search`, `reachability` and `traces` run the
+//! `model` puts the models behind one type. `plan` decides what a request must search. `search`, `reachability` and `traces` run the
 //! models and return results that no longer depend on them. `commands` and `export` present those results.
 //! `notation` words the steps of a run, and `harm` what an application would observe after a violation.
 //!

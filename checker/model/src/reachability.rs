@@ -2,13 +2,13 @@
 
 use crate::args::Limits;
 use crate::exit::Failure;
-use crate::model::{Model, Target, with_model};
+use crate::model::{Catalogued, Model, Target};
 use crate::plan::condition::{Plan, Scope, Search, Stage};
 use crate::select::Run;
 use crate::traces::{Replay, Trace, replay, text};
 use crate::{address, idle, run, warnings};
-use fencepost_runs::Path;
-use fencepost_search::{Options, Reason};
+use fencepost_runs::{Path, QueryResult, any_model, protocol};
+use fencepost_search::{Options, Reason, TooManyProperties};
 use fencepost_spec::extended::{Action, Expect, ExtendedWorld, WITH_LASSOS};
 use fencepost_spec::fault::AllBudgets;
 use fencepost_spec::query::{Condition, Query, QueryModel, key_steps};
@@ -145,7 +145,7 @@ fn absent_value_hint(condition: &Query) -> Option<String> {
 }
 
 fn assumptions(plan: &Plan) -> Vec<&'static str> {
-    let of = |target: &Target| with_model!(*target, |model| Model::assumptions(&model));
+    let of = |target: &Target| target.model().assumptions();
     let mut all = Vec::from_iter(plan.assumed.iter().flat_map(of));
     if plan.condition.names_end_of_run() {
         all.push("A run ends only when no step is enabled, not even a fault, or when it retries for ever.");
@@ -224,7 +224,11 @@ fn cheapest(
                 Some((entry, _)) if search.stage == Stage::Cycles => {
                     nearest_cycle(ExtendedWorld::build(entry, target), search, &options)
                 }
-                _ => with_model!(target, |model| shortest(model, search, &options)),
+                Some((entry, _)) => {
+                    let model = ExtendedWorld::build(entry, target);
+                    shortest(model, protocol::find, search, &options)
+                }
+                None => shortest(target.model(), any_model::find, search, &options),
             }?;
             match (found, stopped) {
                 (Some(found), _) if cost.is_none_or(|cost| found.cost() < cost) => {
@@ -251,9 +255,17 @@ fn compile<M: Model>(model: M, search: &Search) -> Result<QueryModel<M>, Failure
         .ok_or_else(|| Failure::Internal("a planned condition does not apply".to_owned()))
 }
 
-fn shortest<M: Model>(model: M, search: &Search, options: &Options) -> Searched {
+/// One of the compiled searches for a condition.
+type Find<M, S, A> = fn(&QueryModel<M>, &Options) -> Result<QueryResult<S, A>, TooManyProperties>;
+
+fn shortest<M: Model>(
+    model: M,
+    find: Find<M, M::State, M::Action>,
+    search: &Search,
+    options: &Options,
+) -> Searched {
     let query = compile(model, search)?;
-    let result = M::find(&query, options)?;
+    let result = find(&query, options)?;
     let found = result
         .way
         .map(|path| annotated(query.world(), search, &path));

@@ -4,7 +4,7 @@
 //! faults of a known violation is told apart by the known cause: it is new if it survives the removal of that cause.
 
 use crate::exit::Failure;
-use crate::model::{Model, Target};
+use crate::model::{Catalogued, Target};
 use crate::search::{Counterexample, Searched, search, search_without_known_causes};
 use crate::traces::{Cause, Execution, Trace, known_defect, replay};
 use fencepost_search::Options;

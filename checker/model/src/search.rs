@@ -1,11 +1,13 @@
 //! Checks the properties of a target. The result does not depend on the model's types.
 
 use crate::exit::Failure;
-use crate::model::{Model, Target, with_model};
-use crate::modes::{Method, Observed};
+use crate::model::{AnyAction, AnyModel, AnyState, Catalogued, Model, Target};
+use crate::modes::{self, Checkpoint, How, Method, Observed};
 use crate::select;
 use crate::traces::{Trace, replay};
-use fencepost_search::{Checks, Hit, HitPlace, Options, Outcome, Reason, Verdict, run_bfs};
+use fencepost_runs::any_model::{self, Search};
+use fencepost_runs::protocol;
+use fencepost_search::{Checks, Hit, HitPlace, Options, Outcome, Reason, Verdict};
 use fencepost_spec::extended::{Expect, ExtendedWorld, Id};
 use fencepost_spec::scenario::pairs::Faults;
 use serde::Serialize;
@@ -67,13 +69,61 @@ pub fn search(
     method: Option<&Method>,
     options: &Options,
 ) -> Result<Searched, Failure> {
-    match target.scenario.entry().filter(|_| target.fair) {
-        Some(entry) => fair_cycles(&ExtendedWorld::build(entry, target), target, options),
-        None => with_model!(target, |model| {
-            let (outcome, observed) = model.search(target, method, options)?;
-            searched(&model, target, outcome, observed)
-        }),
+    let Some(run) = target.entry() else {
+        let method = method.unwrap_or(&Method::IN_MEMORY);
+        let (outcome, observed) = of_other_model(target, method, options)?;
+        return searched::<AnyModel>(target, outcome, observed);
+    };
+    let model = ExtendedWorld::build(run.0, target);
+    if target.fair {
+        return fair_cycles(&model, target, options);
     }
+    let (outcome, observed) = match method {
+        Some(method) => modes::search(method, run, &target.title(), model, options)?,
+        None => (protocol::search(&model, options)?, Observed::default()),
+    };
+    searched::<ExtendedWorld>(target, outcome, observed)
+}
+
+/// The other models share one compiled search, which records no coverage and has no symmetry reduction.
+fn of_other_model(
+    target: Target,
+    method: &Method,
+    options: &Options,
+) -> Result<(any_model::Found, Observed), Failure> {
+    let checks = Checks::new(
+        target.property_names().iter().copied(),
+        |model: &AnyModel, state| u64::from(model.violations(state)),
+        |model: &AnyModel, state| u64::from(model.terminal_violations(state)),
+    )?
+    .stepping(any_model::step)
+    .prefetching(AnyState::content)
+    .pacing(AnyAction::fingerprint, AnyModel::budgets_digest);
+    let (name, codec) = (target.title(), target.codec());
+    let checkpoint = Checkpoint::of(method, &name, name.clone(), codec)?;
+    let unsupported = [
+        ("--symmetry on", method.symmetry),
+        ("--spill", method.spill.is_some() && codec.is_none()),
+    ];
+    let ignored = unsupported.into_iter().filter(|(_, is_given)| *is_given);
+    let observed = Observed {
+        ignored_flags: ignored.map(|(flag, _)| flag).collect(),
+        ..Observed::default()
+    };
+    let search = Search {
+        model: &target.model(),
+        checks: &checks,
+        options,
+    };
+    let outcome = match (&method.how, checkpoint) {
+        (How::Dfs, _) => search.depth_first(),
+        (How::Simulate(walks), _) => search.walks(*walks),
+        (How::Bfs(_), None) => search.breadth_first(),
+        (How::Bfs(_), Some(kept)) => search
+            .stored(&kept.storage, kept.visited_memory)
+            .map_err(|source| kept.failed(source))?,
+    };
+    Ok((outcome, observed))
 }
 
 /// Searches the states that no [known cause](Model::is_known_cause) precedes.
@@ -81,30 +131,30 @@ pub(crate) fn search_without_known_causes(
     target: Target,
     options: &Options,
 ) -> Result<Searched, Failure> {
-    with_model!(target, |model| {
-        let outcome = run_bfs(&model, &checks_without_known_causes()?, options);
-        searched(&model, target, outcome, Observed::default())
-    })
-}
-
-fn checks_without_known_causes<M: Model>() -> Result<Checks<M>, Failure> {
     // A run may end before a fault, but not before another step that was left out.
-    let terminal = |model: &M, state: &M::State| {
-        let is_fault = |(_, next): &(_, M::State)| M::faults_left(next) < M::faults_left(state);
+    let terminal = |model: &AnyModel, state: &AnyState| {
+        let is_fault = |(_, next): &_| AnyModel::faults_left(next) < AnyModel::faults_left(state);
         match model.successors(state).iter().all(is_fault) {
             true => u64::from(model.terminal_violations(state)),
             false => 0,
         }
     };
-    let violated = |model: &M, state: &M::State| u64::from(model.violations(state));
-    let checks = Checks::new(M::PROPERTIES.iter().copied(), violated, terminal)?;
-    Ok(checks.stepping(|model, from, action, to| {
-        model.step_into(from, &action, to, &mut None) && !model.is_known_cause(from, &action, to)
-    }))
+    let violated = |model: &AnyModel, state: &AnyState| u64::from(model.violations(state));
+    let checks = Checks::new(target.property_names().iter().copied(), violated, terminal)?;
+    let checks = checks
+        .prefetching(AnyState::content)
+        .stepping(|model, from, action, to| {
+            any_model::step(model, from, action, to) && !model.is_known_cause(from, &action, to)
+        });
+    let search = Search {
+        model: &target.model(),
+        checks: &checks,
+        options,
+    };
+    searched::<AnyModel>(target, search.breadth_first(), Observed::default())
 }
 
 fn searched<M: Model>(
-    _: &M,
     target: Target,
     outcome: Outcome<M::State, M::Action>,
     observed: Observed,
@@ -155,7 +205,7 @@ fn fair_cycles(
     target: Target,
     options: &Options,
 ) -> Result<Searched, Failure> {
-    let outcome = fencepost_runs::protocol::cycles(world, options);
+    let outcome = protocol::cycles(world, options);
     if outcome.incomplete == Some(Reason::NotReproducible) {
         return Err(Failure::Internal("a lasso does not replay".to_owned()));
     }

@@ -30,13 +30,25 @@ pub fn find_in<M: Observable + SearchModel + 'static>(
     query: &QueryModel<M>,
     options: &Options,
 ) -> Result<QueryResult<M::State, M::Action>, TooManyProperties> {
+    Ok(shortest(query, &condition_checks()?, options))
+}
+
+pub(crate) fn condition_checks<M: Observable + 'static>()
+-> Result<Checks<QueryModel<M>>, TooManyProperties> {
     let checks = Checks::new(
         ["condition"],
         |query: &QueryModel<M>, moment| u64::from(query.holds(moment)),
         |query: &QueryModel<M>, moment| u64::from(query.holds_at_end(moment)),
     )?;
-    let checks = checks.stepping(|query, from, action, to| query.step(from, &action, to));
-    let mut found = run_bfs(query, &checks, options);
+    Ok(checks.stepping(|query, from, action, to| query.step(from, &action, to)))
+}
+
+pub(crate) fn shortest<M: Observable + SearchModel>(
+    query: &QueryModel<M>,
+    checks: &Checks<QueryModel<M>>,
+    options: &Options,
+) -> QueryResult<M::State, M::Action> {
+    let mut found = run_bfs(query, checks, options);
     let path = found.violations.pop().map(|hit| Path {
         actions: hit.trace.actions,
         states: hit
@@ -46,9 +58,9 @@ pub fn find_in<M: Observable + SearchModel + 'static>(
             .map(|moment| moment.state)
             .collect(),
     });
-    Ok(QueryResult {
+    QueryResult {
         incomplete: found.incomplete.filter(|_| path.is_none()),
         distinct: found.distinct,
         way: path,
-    })
+    }
 }

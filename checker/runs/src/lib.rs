@@ -3,6 +3,8 @@
 //! Generic code is compiled where it is used. Calling these functions instead of the engine's compiles it once, in parallel with
 //! the binary's other dependencies. The commands call `protocol`.
 
+#[doc(hidden)]
+pub mod any_model;
 mod cells;
 mod compat;
 mod contested;

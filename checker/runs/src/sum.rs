@@ -90,13 +90,13 @@ fn join<S: Clone, A: Clone>(all: &mut Outcome<S, A>, more: Outcome<S, A>) {
         let known = all.violations.iter().find(|it| it.bit == bit);
         if known.is_none_or(|it| hit.trace.len() < it.trace.len()) {
             all.violations.retain(|it| it.bit != bit);
-            all.violations.push(hit);
+            let at = all.violations.partition_point(|it| it.bit < bit);
+            all.violations.insert(at, hit);
             all.ways.retain(|it| it.bit != bit);
             let by_action = more.ways.iter().filter(|it| it.bit == bit);
             all.ways.extend(by_action.cloned());
         }
     }
-    all.violations.sort_by_key(|hit| hit.bit);
     let news = more.witnesses.into_iter();
     let known: Vec<_> = all.witnesses.iter().map(|hit| hit.bit).collect();
     all.witnesses

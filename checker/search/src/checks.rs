@@ -1,5 +1,7 @@
 //! The properties that a run checks.
 
+use std::any::Any;
+
 use stateright::{Expectation, Model, Property};
 use thiserror::Error;
 
@@ -18,6 +20,7 @@ type Step<M> = Box<
         + Sync,
 >;
 type Canonical<M> = Box<dyn Fn(&M, &<M as Model>::State) -> <M as Model>::State + Send + Sync>;
+type Content<S> = fn(&S) -> &dyn Any;
 type Packing<S> = (Pack<S>, Unpack<S>);
 
 /// More names were given than the 64 that one run can check.
@@ -45,6 +48,7 @@ pub struct Checks<M: Model> {
     canonical: Option<Canonical<M>>,
     packing: Option<Packing<M::State>>,
     pub(crate) pacing: Option<Pacing<M>>,
+    pub(crate) content: Option<Content<M::State>>,
 }
 
 impl<M: Model> Checks<M> {
@@ -61,6 +65,7 @@ impl<M: Model> Checks<M> {
             canonical: None,
             packing: None,
             pacing: None,
+            content: None,
         }
     }
 
@@ -137,6 +142,14 @@ impl<M: Model> Checks<M> {
         budgets: fn(&M::State) -> Fingerprint,
     ) -> Self {
         self.pacing = Some(Pacing { action, budgets });
+        self
+    }
+
+    /// For a state that is only a pointer: breadth-first search prefetches what `content` returns instead.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn prefetching(mut self, content: Content<M::State>) -> Self {
+        self.content = Some(content);
         self
     }
 

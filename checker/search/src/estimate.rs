@@ -71,18 +71,13 @@ pub fn estimate_within<M: SearchModel>(
             false => caught(next.values().map(|(_, halves)| *halves)),
         };
         seen.extend(next.keys());
-        let mut states: Vec<_> = next
-            .into_iter()
-            .map(|(mark, (state, _))| (mark, state))
-            .collect();
         // Sorting by fingerprint gives a reproducible random sample.
-        states.sort_unstable_by_key(|(mark, _)| *mark);
-        exact &= states.len() <= kept;
-        level = states
-            .into_iter()
-            .take(kept)
-            .map(|(_, state)| state)
-            .collect();
+        let mut marks = Vec::from_iter(next.keys().copied());
+        marks.sort_unstable();
+        exact &= marks.len() <= kept;
+        marks.truncate(kept);
+        let sample = marks.iter().filter_map(|mark| next.remove(mark));
+        level = sample.map(|(state, _)| state).collect();
     }
     (Estimate { distinct, exact }, true)
 }

@@ -283,7 +283,8 @@ mod tests {
         for (scenario, max_pairs, expected) in [
             ("sequence-wrap", None, "bisimilar"),
             ("sequence-wrap", Some(3), "Only"),
-            ("two-phase-rotation", None, "responses differed"),
+            ("two-phase-rotation", None, "bisimilar"),
+            ("rebalance", None, "responses differed"),
             (
                 "P: send p0;faults: paused-handler",
                 None,

@@ -4,7 +4,7 @@ use super::conform_plan::require_replay;
 use super::replay_impl::outcome;
 use fencepost_conformance::journal_replay::replay_shards_trace;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::model::Model;
+use fencepost_model::model::{Catalogued, Model};
 use fencepost_model::output::bold;
 use fencepost_model::reports::{self, Destination};
 use fencepost_model::traces::{self, NotEnabled, Trace};

@@ -5,9 +5,7 @@
 mod args;
 mod broker;
 mod conform;
-mod default_set;
 mod rows;
-mod search;
 mod state_machines;
 
 pub use args::Bench;
@@ -19,7 +17,7 @@ use fencepost_model::exit::{Exit, Failure};
 pub fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
     args.check()?;
     match args.subject {
-        Subject::Search => search::run(args, json),
+        Subject::Search => fencepost_search_bench::run(args.repeats().into(), args.large, json),
         Subject::Conform => conform::run(args, json),
         Subject::Core => state_machines::run(args, json),
         Subject::Broker => broker::run(&args.broker, json),

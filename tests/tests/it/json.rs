@@ -90,6 +90,16 @@ fn check_finds_exactly_the_known_violations() {
     let report = json(&output);
     let runs = report["runs"].as_array().expect("runs");
     assert!(runs.len() > 200, "{} runs", runs.len());
+
+    let cross_checked = Vec::from_iter(runs.iter().filter(|run| run["stateright"].is_object()));
+    for run in &cross_checked {
+        assert_eq!(run["stateright"]["verdict"], "agrees", "{run}");
+    }
+    assert!(cross_checked.len() > 60, "{} runs", cross_checked.len());
+    for overflow in ["rotation", "two-phase-rotation", "retry-eager-overflow"] {
+        let is_among_them = cross_checked.iter().any(|run| run["scenario"] == overflow);
+        assert!(is_among_them, "{overflow}");
+    }
 }
 
 #[test]

@@ -265,7 +265,7 @@ fn the_model_binary_depends_on_no_implementation_crate() {
             "-spec"
         ]
     );
-    for heavy in ["kafka-protocol", "openraft", "ring", "rustls"] {
+    for heavy in ["kafka-protocol", "openraft", "ring", "rustls", "tokio"] {
         assert!(!names.contains(heavy), "{heavy}");
     }
 }

@@ -2,17 +2,19 @@
 
 use super::form::Form;
 use super::verdict;
-use crate::child;
-use axum::body::Body;
+use crate::child::Child;
+use crate::server::{Body, Client};
 use fencepost_model::exit::Failure;
-use futures_util::stream;
-use serde_json::{Value, json};
-use std::convert::Infallible;
-use std::io;
+use serde_json::json;
+use std::io::{self, BufRead, BufReader, Write};
 use std::process::Stdio;
-use std::sync::Arc;
-use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
-use tokio::sync::{Mutex, mpsc};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
+use std::thread;
+use std::time::Duration;
+
+/// How often a search looks whether its client has disconnected.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Runs one search at a time, because each uses every core.
 #[derive(Default)]
@@ -20,62 +22,73 @@ pub(crate) struct Searches {
     running: Arc<Mutex<()>>,
 }
 
+/// A line from the search's process.
+enum Event {
+    Progress(String),
+    /// `None` if the process ended without one.
+    Verdict(Option<io::Result<String>>),
+}
+
 impl Searches {
-    /// Any number of `{"progress": TEXT}`, then one `{"verdict": HTML}`. Dropping the body kills the search.
+    /// Any number of `{"progress": TEXT}`, then one `{"verdict": HTML}`. The search is killed if its client disconnects.
     pub(crate) fn start(&self, form: Form) -> Body {
-        let (events, receiver) = mpsc::channel(16);
         let running = Arc::clone(&self.running);
-        tokio::spawn(async move {
-            let verdict = tokio::select! {
-                verdict = search(&form, &running, &events) => verdict,
-                () = events.closed() => return,
-            };
-            let verdict = verdict.unwrap_or_else(|error| {
+        Body::Streamed(Box::new(move |client| {
+            let _running = wait_for_turn(&running, client)?;
+            let verdict = search(&form, client).unwrap_or_else(|error| {
                 let failure = Failure::Internal(format!("the search failed: {error}"));
                 verdict::error(&failure).into_string()
             });
-            // The client may have disconnected.
-            let _ = events.send(json!({ "verdict": verdict })).await;
-        });
-        Body::from_stream(stream::unfold(receiver, async |mut receiver| {
-            let line = format!("{}\n", receiver.recv().await?);
-            Some((Ok::<_, Infallible>(line), receiver))
+            client.send(&format!("{}\n", json!({ "verdict": verdict })))
         }))
     }
 }
 
-async fn search(
-    form: &Form,
-    running: &Mutex<()>,
-    events: &mpsc::Sender<Value>,
-) -> io::Result<String> {
-    // A client that reads slowly misses progress events instead of blocking the search.
-    let progress = |text: &str| drop(events.try_send(json!({ "progress": text })));
-    if running.try_lock().is_err() {
-        progress("Waiting for another search to finish");
-    }
-    let _running = running.lock().await;
-    progress("Searching");
-    let mut child = child::command("search-model")?
-        .stderr(Stdio::piped())
-        .spawn()?;
-    let pipes = (child.stdin.take(), child.stdout.take(), child.stderr.take());
-    let (Some(mut stdin), Some(stdout), Some(stderr)) = pipes else {
-        return Err(io::Error::other("its process has no pipes"));
-    };
-    let line = serde_json::to_string(form)? + "\n";
-    stdin.write_all(line.as_bytes()).await?;
-    let (mut stdout, mut stderr) = (
-        BufReader::new(stdout).lines(),
-        BufReader::new(stderr).lines(),
-    );
+fn progress(client: &Client, text: &str) -> io::Result<()> {
+    client.send(&format!("{}\n", json!({ "progress": text })))
+}
+
+fn wait_for_turn<'a>(running: &'a Mutex<()>, client: &Client) -> io::Result<MutexGuard<'a, ()>> {
+    let mut is_waiting = false;
     loop {
-        tokio::select! {
-            Ok(Some(line)) = stderr.next_line() => progress(&line),
-            line = stdout.next_line() => return match line? {
-                Some(line) => Ok(serde_json::from_str(&line)?),
-                None => Err(io::Error::other(format!("its process ended with {}", child.wait().await?))),
-            },
+        match running.try_lock() {
+            Ok(turn) => return Ok(turn),
+            Err(TryLockError::Poisoned(turn)) => return Ok(turn.into_inner()),
+            Err(TryLockError::WouldBlock) if is_waiting => client.check_connected()?,
+            Err(TryLockError::WouldBlock) => {
+                progress(client, "Waiting for another search to finish")?
+            }
         }
+        is_waiting = true;
+        thread::sleep(POLL_INTERVAL);
+    }
+}
+
+fn search(form: &Form, client: &Client) -> io::Result<String> {
+    progress(client, "Searching")?;
+    let (mut child, stdout) = Child::spawn("search-model", &[], Stdio::piped())?;
+    let stderr = child.take_stderr()?;
+    let line = serde_json::to_string(form)? + "\n";
+    child.stdin().write_all(line.as_bytes())?;
+    let (verdicts, events) = mpsc::sync_channel(16);
+    let reports = verdicts.clone();
+    thread::spawn(move || {
+        for line in BufReader::new(stderr).lines().map_while(Result::ok) {
+            // A client that reads slowly misses progress events instead of blocking the search.
+            let _ = reports.try_send(Event::Progress(line));
+        }
+    });
+    thread::spawn(move || verdicts.send(Event::Verdict(BufReader::new(stdout).lines().next())));
+    loop {
+        match events.recv_timeout(POLL_INTERVAL) {
+            Ok(Event::Progress(line)) => progress(client, &line)?,
+            Ok(Event::Verdict(Some(line))) => return Ok(serde_json::from_str(&line?)?),
+            Ok(Event::Verdict(None)) | Err(RecvTimeoutError::Disconnected) => {
+                let status = child.wait()?;
+                return Err(io::Error::other(format!("its process ended with {status}")));
+            }
+            Err(RecvTimeoutError::Timeout) => {}
+        }
+        client.check_connected()?;
     }
 }

@@ -2,7 +2,6 @@
 
 use super::page;
 use crate::ask::{Form, MAX_SECONDS, MAX_STATES};
-use axum::response::Html;
 use fencepost_model::model::MUTANTS;
 use fencepost_spec::query::EXAMPLES;
 use fencepost_spec::rules::{Rule, Rules};
@@ -11,7 +10,7 @@ use maud::{Markup, html};
 /// A rule with more values than this, such as a cell of a decision table, must be typed.
 const MAX_LISTED_VALUES: usize = 12;
 
-pub(crate) fn ask(form: &Form) -> Html<String> {
+pub(crate) fn ask(form: &Form) -> String {
     let body = html! {
         body.ask {
             header { a href="/" { "Fencepost" } h1 { "Ask the model" } }

@@ -12,7 +12,6 @@ pub(crate) use pairs::pairs;
 pub(crate) use problem::Problem;
 pub(crate) use start::start;
 
-use axum::response::Html;
 use fencepost_model::address;
 use fencepost_model::model::Target;
 use fencepost_spec::extended::Id;
@@ -21,7 +20,7 @@ use fencepost_spec::scenario::RuleSet;
 use maud::{DOCTYPE, Markup, html};
 
 /// A page with its head.
-fn page(title: &str, scripts: &[&str], body: &Markup) -> Html<String> {
+fn page(title: &str, scripts: &[&str], body: &Markup) -> String {
     let markup = html! {
         (DOCTYPE)
         html lang="en" {
@@ -39,7 +38,7 @@ fn page(title: &str, scripts: &[&str], body: &Markup) -> Html<String> {
             (body)
         }
     };
-    Html(markup.into_string())
+    markup.into_string()
 }
 
 /// The address of another page about a model.

@@ -3,7 +3,6 @@
 
 use super::{page, path_under, property, rules};
 use crate::tour::{self, STOPS};
-use axum::response::Html;
 use fencepost_model::defects::Defect;
 use fencepost_model::model::Target;
 use fencepost_model::traces::{Trace, replay};
@@ -19,7 +18,7 @@ pub(crate) fn model(
     model: Target,
     property: Option<Id>,
     trace: Option<(Option<&str>, Trace)>,
-) -> Html<String> {
+) -> String {
     let lasso = trace
         .as_ref()
         .and_then(|(_, it)| Some((it.loop_start()?, address::steps(&replay(it).ok()?.choices))));
@@ -28,7 +27,7 @@ pub(crate) fn model(
 }
 
 /// The page for a defect that is reproduced on Kafka.
-pub(crate) fn defect(model: Target, defect: &Defect) -> Html<String> {
+pub(crate) fn defect(model: Target, defect: &Defect) -> String {
     let summary = defect.summary();
     // The symptom is that of the defect's first result.
     let is_first = Defect::numbered(defect.number).is_some_and(|first| std::ptr::eq(first, defect));
@@ -44,7 +43,7 @@ pub(crate) fn defect(model: Target, defect: &Defect) -> Html<String> {
 }
 
 /// The page for a stop of the tour.
-pub(crate) fn stop(model: Target, number: usize) -> Html<String> {
+pub(crate) fn stop(model: Target, number: usize) -> String {
     page_of(model, None, &guide(number), None)
 }
 
@@ -53,7 +52,7 @@ fn page_of(
     violated: Option<Id>,
     about: &Markup,
     lasso: Option<(usize, String)>,
-) -> Html<String> {
+) -> String {
     let (loop_start, steps_of_lasso) = lasso.unzip();
     let body = html! {
         body.model data-repeats=[loop_start] data-places=[steps_of_lasso] {

@@ -1,7 +1,6 @@
 //! The grid of fault pairs. Each square links to a run that injects both faults.
 
 use super::{page, property, rules};
-use axum::response::Html;
 use fencepost_model::address;
 use fencepost_model::model::Target;
 use fencepost_model::program;
@@ -13,7 +12,7 @@ use fencepost_spec::scenario::{RuleSet, find};
 use maud::{Markup, html};
 
 /// The page.
-pub(crate) fn pairs() -> Html<String> {
+pub(crate) fn pairs() -> String {
     let squares: Vec<_> = Square::grid().collect();
     let body = html! {
         body.start {

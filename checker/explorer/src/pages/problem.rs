@@ -1,9 +1,9 @@
 //! Error pages.
 
 use super::page;
-use axum::http::StatusCode;
-use axum::response::{IntoResponse, Response};
+use crate::server::{self, Response};
 use fencepost_model::exit::{Exit, Failure};
+use http::StatusCode;
 use maud::html;
 use std::fmt::Display;
 
@@ -27,9 +27,33 @@ impl Problem {
         Self::new(StatusCode::NOT_FOUND, says)
     }
 
+    /// The error page for a URL that cannot be decoded.
+    pub(crate) fn malformed(why: impl Display) -> Self {
+        Self::new(
+            StatusCode::BAD_REQUEST,
+            format!("The URL is malformed: {why}."),
+        )
+    }
+
     /// An internal server error.
     pub(crate) fn internal(why: impl Display) -> Self {
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, why.to_string())
+    }
+
+    pub(crate) fn into_response(self) -> Response {
+        let title = self.status.canonical_reason().unwrap_or("Problem");
+        let body = html! {
+            body.problem {
+                main {
+                    h1 { (title) }
+                    p { (self.says) }
+                    p { a href="/" { "Start page" } }
+                }
+            }
+        };
+        let mut response = server::html(page(title, &[], &body));
+        *response.status_mut() = self.status;
+        response
     }
 }
 
@@ -42,21 +66,5 @@ impl From<Failure> for Problem {
             }
         };
         Self::new(status, failure.to_string())
-    }
-}
-
-impl IntoResponse for Problem {
-    fn into_response(self) -> Response {
-        let title = self.status.canonical_reason().unwrap_or("Problem");
-        let body = html! {
-            body.problem {
-                main {
-                    h1 { (title) }
-                    p { (self.says) }
-                    p { a href="/" { "Start page" } }
-                }
-            }
-        };
-        (self.status, page(title, &[], &body)).into_response()
     }
 }

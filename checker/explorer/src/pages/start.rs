@@ -3,7 +3,6 @@
 use super::{label, page, property, rules};
 use crate::saved::Listed;
 use crate::tour::STOPS;
-use axum::response::Html;
 use fencepost_model::address::{self, encode};
 use fencepost_model::defects::{DEFECTS, HARMS, SUMMARIES, Summary};
 use fencepost_model::model::{
@@ -19,7 +18,7 @@ use maud::{Markup, html};
 use std::collections::BTreeMap;
 
 /// The page.
-pub(crate) fn start(saved: &[Listed]) -> Html<String> {
+pub(crate) fn start(saved: &[Listed]) -> String {
     let body = html! {
         body.start {
             header {

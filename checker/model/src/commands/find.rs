@@ -4,7 +4,7 @@ use crate::args::UserInputs;
 use crate::args::{Find, RulesArg};
 use crate::defects::Defect;
 use crate::exit::{Exit, Failure};
-use crate::model::{self, Model, SCENARIOS, Target, with_model};
+use crate::model::{self, Model, SCENARIOS, Target};
 use crate::numbers::{count, several};
 use crate::output::{bold, print_json, print_text};
 use crate::plan::condition::{Plan, Scope};
@@ -117,7 +117,7 @@ fn plan(args: &Find, condition: &Query) -> Result<Plan, Failure> {
 /// The bounds of what was searched, and what was not.
 fn scope(targets: &[Target], not_searched: &[Target]) -> String {
     let bounds = |target: &Target| {
-        let bounds = with_model!(*target, |model| model.bounds());
+        let bounds = target.model().bounds();
         format!("  Bounds of {}: {}.\n", target.scenario.name, bounds.text)
     };
     let mut lines = Vec::from_iter(targets.iter().map(bounds));

@@ -3,7 +3,7 @@
 use crate::args::Scenarios;
 use crate::bounds::Bounds;
 use crate::exit::{Exit, Failure};
-use crate::model::{self, Model, SCENARIOS, Source, Target, with_model};
+use crate::model::{self, Model, SCENARIOS, Source, Target};
 use crate::output::{bold, print_json, print_text, print_verbatim};
 use crate::wrap;
 use fencepost_spec::scenario::{Profile, overflow};
@@ -102,10 +102,8 @@ fn listed(scenario: model::Scenario) -> Scenario {
             .iter()
             .map(|id| id.name())
             .collect(),
-        assumptions: with_model!(Target::new(scenario, *rules), |model| Model::assumptions(
-            &model
-        )),
-        bounds: with_model!(Target::new(scenario, *rules), |model| model.bounds()),
+        assumptions: Target::new(scenario, *rules).model().assumptions(),
+        bounds: Target::new(scenario, *rules).model().bounds(),
     });
     Scenario {
         name: scenario.name,

@@ -1,7 +1,7 @@
 //! The cluster model: the journal replicated by Raft, under elections.
 
 use super::catalogue::{Kind, Mutant, MutantPlan, Source};
-use super::interface::{Model, split_line};
+use super::interface::{Catalogued, Model, split_line};
 use super::journal::journal_event;
 use super::target::Target;
 use crate::bounds::Bounds;
@@ -18,14 +18,10 @@ use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::world;
 
-impl Model for Cluster {
+impl Catalogued for Cluster {
     type Entry = Entry;
 
     const CODEC: Option<Codec<State>> = Some((State::encode, State::decode));
-
-    fn setting(&self) -> Option<String> {
-        Some("One broker, the Raft leader, is the coordinator and leads every partition. A write is safe, which Raft calls committed, once a majority of the replicas has it, and each replica applies it to its own logs later. A term is one leader's time in office. If a step logs several entries, only the last is shown.".to_owned())
-    }
 
     fn scenarios() -> Vec<Source> {
         CATALOGUE.iter().map(Source::Cluster).collect()
@@ -48,6 +44,12 @@ impl Model for Cluster {
         target.apply_our_rules(&mut model.leader.rules.protocol);
         target.apply_our_rules(&mut model.leader.world.rules);
         model
+    }
+}
+
+impl Model for Cluster {
+    fn setting(&self) -> Option<String> {
+        Some("One broker, the Raft leader, is the coordinator and leads every partition. A write is safe, which Raft calls committed, once a majority of the replicas has it, and each replica applies it to its own logs later. A term is one leader's time in office. If a step logs several entries, only the last is shown.".to_owned())
     }
 
     fn assumptions(&self) -> Vec<&'static str> {

@@ -1,7 +1,7 @@
 //! The connections model: late TV1 requests, and the fence that stops them.
 
 use super::catalogue::{Kind, Mutant, MutantPlan, Source};
-use super::interface::{Model, split_line};
+use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
 use crate::harm::{Harm, History};
@@ -16,12 +16,8 @@ use fencepost_spec::types::ProducerIndex;
 
 const PRODUCER: ProducerIndex = ProducerIndex(0);
 
-impl Model for Connections {
+impl Catalogued for Connections {
     type Entry = Entry;
-
-    fn setting(&self) -> Option<String> {
-        Some("P uses TV1, and each of its transactions writes one record and one consumer offset. A connection delivers in order, even after P has left it. This broker has a connection fence, which Kafka lacks. It retires each connection that may hold a late request. If a request arrives on a retired connection, the broker closes that connection and applies nothing.".to_owned())
-    }
 
     fn scenarios() -> Vec<Source> {
         CATALOGUE.iter().map(Source::Connections).collect()
@@ -38,6 +34,12 @@ impl Model for Connections {
     fn build(entry: &Entry, target: Target) -> Self {
         let mutant = MUTANTS.iter().find(|it| Some(it.id) == target.mutant_id());
         Self::new(entry, mutant)
+    }
+}
+
+impl Model for Connections {
+    fn setting(&self) -> Option<String> {
+        Some("P uses TV1, and each of its transactions writes one record and one consumer offset. A connection delivers in order, even after P has left it. This broker has a connection fence, which Kafka lacks. It retires each connection that may hold a late request. If a request arrives on a retired connection, the broker closes that connection and applies nothing.".to_owned())
     }
 
     fn assumptions(&self) -> Vec<&'static str> {

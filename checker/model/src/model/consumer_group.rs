@@ -1,7 +1,7 @@
 //! The consumer group model: KIP-848 member epochs and transactional offset commits.
 
 use super::catalogue::{Kind, Mutant, MutantPlan, Source};
-use super::interface::{Model, split_line};
+use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
 use crate::harm::{Harm, History};
@@ -14,12 +14,8 @@ use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::types::ProducerIndex;
 
-impl Model for ConsumerGroup {
+impl Catalogued for ConsumerGroup {
     type Entry = Entry;
-
-    fn setting(&self) -> Option<String> {
-        Some("P, Q and R are members of one consumer group, and p0 and p1 are its input. A heartbeat returns a member's partitions and its member epoch, by which the group recognizes outdated offset commits (KIP-848).".to_owned())
-    }
 
     fn scenarios() -> Vec<Source> {
         CATALOGUE.iter().map(Source::ConsumerGroup).collect()
@@ -36,6 +32,12 @@ impl Model for ConsumerGroup {
     fn build(entry: &Entry, target: Target) -> Self {
         let mutant = MUTANTS.iter().find(|it| Some(it.id) == target.mutant_id());
         Self::new(entry, target.rules, mutant)
+    }
+}
+
+impl Model for ConsumerGroup {
+    fn setting(&self) -> Option<String> {
+        Some("P, Q and R are members of one consumer group, and p0 and p1 are its input. A heartbeat returns a member's partitions and its member epoch, by which the group recognizes outdated offset commits (KIP-848).".to_owned())
     }
 
     fn assumptions(&self) -> Vec<&'static str> {

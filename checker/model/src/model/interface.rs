@@ -3,30 +3,20 @@
 use super::catalogue::{Mutant, Source};
 use super::target::Target;
 use crate::bounds::Bounds;
-use crate::exit::Failure;
 use crate::harm::{Harm, History};
-use crate::modes::{Checkpoint, Codec, How, Method, Observed};
+use crate::modes::Codec;
 use crate::notation::{Event, Row};
-use fencepost_runs::Answer;
-use fencepost_search::{
-    Checks, Fingerprint, Options, Outcome, SearchModel, run_bfs, run_bfs_within, run_dfs,
-    run_simulation,
-};
+use fencepost_search::{Fingerprint, SearchModel};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::{Expect, Id};
 use fencepost_spec::properties::{NAMES, Place};
-use fencepost_spec::query::{Observable, Query, QueryModel};
+use fencepost_spec::query::{Observable, Query};
 use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::world;
 use std::fmt::Debug;
-use std::hash::Hash;
 
-pub(super) type SearchResult<S, A> = Result<(Outcome<S, A>, Observed), Failure>;
-
-/// A model with one initial state, its catalogue, its properties and its text forms.
-pub trait Model:
-    SearchModel<Action: Copy + Debug + Hash + PartialEq + Sync> + Observable + Send + 'static
-{
+/// A model with a catalogue of scenarios and mutants.
+pub trait Catalogued: Model {
     /// The type of its catalogue entries.
     type Entry;
 
@@ -35,9 +25,6 @@ pub trait Model:
 
     /// The names of the properties, in the order of their bits.
     const PROPERTIES: &[&str] = NAMES;
-
-    /// What a reader who knows only Kafka's protocol needs in order to follow its steps.
-    fn setting(&self) -> Option<String>;
 
     fn scenarios() -> Vec<Source>;
 
@@ -60,6 +47,14 @@ pub trait Model:
     fn repaired(_: Target) -> Vec<Self> {
         Vec::new()
     }
+}
+
+/// A model with one initial state, its properties and its text forms.
+pub trait Model:
+    SearchModel<Action: Copy + Debug + PartialEq + Sync> + Observable + Send + 'static
+{
+    /// What a reader who knows only Kafka's protocol needs in order to follow its steps.
+    fn setting(&self) -> Option<String>;
 
     fn bounds(&self) -> Bounds;
 
@@ -142,57 +137,6 @@ pub trait Model:
     /// Whether a run is the witness or the lasso that a trace header claims.
     fn confirms(&self, _: &Expect, _: &[Self::Action], _: &[Self::State]) -> bool {
         false
-    }
-
-    /// Checks every property; without a method, breadth first and in memory.
-    fn search(
-        &self,
-        target: Target,
-        method: Option<&Method>,
-        options: &Options,
-    ) -> SearchResult<Self::State, Self::Action> {
-        let checks = Checks::new(
-            Self::PROPERTIES.iter().copied(),
-            |model: &Self, state| u64::from(model.violations(state)),
-            |model: &Self, state| u64::from(model.terminal_violations(state)),
-        )?
-        .stepping(|model, from, action, to| model.step_into(from, &action, to, &mut None))
-        .pacing(Fingerprint::of, Self::budgets_digest);
-        let (method, name) = (method.unwrap_or(&Method::IN_MEMORY), target.title());
-        let checkpoint = Checkpoint::of(method, &name, name.clone(), Self::CODEC)?;
-        let unsupported = [
-            ("--symmetry on", method.symmetry),
-            ("--spill", method.spill.is_some() && Self::CODEC.is_none()),
-        ];
-        let ignored = unsupported.into_iter().filter(|(_, is_given)| *is_given);
-        let observed = Observed {
-            ignored_flags: ignored.map(|(flag, _)| flag).collect(),
-            ..Observed::default()
-        };
-        let minimised = |mut outcome: Outcome<_, _>| {
-            for hit in &mut outcome.violations {
-                *hit = hit.minimised(self, &checks);
-            }
-            outcome
-        };
-        let outcome = match (&method.how, checkpoint) {
-            (How::Dfs, _) => minimised(run_dfs(self, &checks, options)),
-            (How::Simulate(walks), _) => minimised(run_simulation(self, &checks, options, *walks)),
-            (How::Bfs(_), None) => run_bfs(self, &checks, options),
-            (How::Bfs(_), Some(kept)) => {
-                run_bfs_within(self, &checks, options, &kept.storage, kept.visited_memory)
-                    .map_err(|source| kept.failed(source))?
-            }
-        };
-        Ok((outcome, observed))
-    }
-
-    /// Searches for the shortest run that satisfies a condition.
-    fn find(
-        query: &QueryModel<Self>,
-        options: &Options,
-    ) -> Result<Answer<Self::State, Self::Action>, Failure> {
-        Ok(fencepost_runs::find_in(query, options)?)
     }
 
     /// The enabled actions with their successors. Explorer URLs are indexes into this list.

@@ -1,7 +1,7 @@
 //! The journal model: one broker with a write-ahead journal, under power failures and kills.
 
 use super::catalogue::{Expected, Kind, Mutant, MutantPlan, Source};
-use super::interface::{Model, split_line};
+use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
 use super::world::Inner;
 use crate::bounds::Bounds;
@@ -19,19 +19,10 @@ use fencepost_spec::query::Query;
 use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::world::{self, World};
 
-impl Model for Node {
+impl Catalogued for Node {
     type Entry = Entry;
 
     const CODEC: Option<Codec<State>> = Some((State::encode, State::decode));
-
-    fn setting(&self) -> Option<String> {
-        Some(
-            "One broker is the coordinator and leads every partition. It appends each write to \
-             one file, its journal. A power loss keeps only what was fsynced. If a step logs \
-             several entries, only the last is shown."
-                .to_owned(),
-        )
-    }
 
     fn scenarios() -> Vec<Source> {
         CATALOGUE.iter().map(Source::Journal).collect()
@@ -73,6 +64,17 @@ impl Model for Node {
         }
         target.apply_our_rules(&mut node.rules.protocol);
         Self::new(node.scenario, node.rules)
+    }
+}
+
+impl Model for Node {
+    fn setting(&self) -> Option<String> {
+        Some(
+            "One broker is the coordinator and leads every partition. It appends each write to \
+             one file, its journal. A power loss keeps only what was fsynced. If a step logs \
+             several entries, only the last is shown."
+                .to_owned(),
+        )
     }
 
     fn assumptions(&self) -> Vec<&'static str> {

@@ -1,7 +1,9 @@
-//! The models behind one trait.
+//! The models behind one trait, and behind one type that implements it.
 //!
-//! To add a model, implement [`Model`], add a variant to `Source` and [`Kind`], and list it in `registry`.
+//! To add a model, implement [`Model`] and [`Catalogued`], add a variant to `Source`, [`Kind`] and [`AnyModel`], and list it in
+//! `registry`.
 
+mod any;
 mod catalogue;
 mod cluster;
 mod connections;
@@ -18,7 +20,7 @@ mod target;
 mod world;
 
 pub use catalogue::{Expected, Kind, Mutant, MutantPlan, Scenario, Source};
-pub use interface::Model;
-pub use registry::with_model;
+pub use fencepost_runs::any_model::{AnyAction, AnyModel, AnyState};
+pub use interface::{Catalogued, Model};
 pub use registry::{MUTANTS, SCENARIOS, built_in, mutant, named_targets, scenario};
 pub use target::Target;

@@ -1,7 +1,7 @@
 //! The offsets model: one consumer group under plain commits and topic deletion.
 
 use super::catalogue::{Kind, Mutant, MutantPlan, Source};
-use super::interface::{Model, split_line};
+use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
 use crate::harm::{Harm, History};
@@ -15,17 +15,8 @@ use fencepost_spec::types::ProducerIndex;
 
 const MEMBER: Actor = Actor::Producer(ProducerIndex(0));
 
-impl Model for Group {
+impl Catalogued for Group {
     type Entry = Entry;
-
-    fn setting(&self) -> Option<String> {
-        Some(
-            "P consumes topics of one partition each, as a member of a group. Each transaction \
-             processes the next record of each topic, if there is one, and commits the offsets \
-             after them."
-                .to_owned(),
-        )
-    }
 
     fn scenarios() -> Vec<Source> {
         CATALOGUE.iter().map(Source::Offsets).collect()
@@ -41,6 +32,17 @@ impl Model for Group {
 
     fn build(entry: &Entry, target: Target) -> Self {
         entry.group(target.rules, target.mutant_id().and_then(mutants::find))
+    }
+}
+
+impl Model for Group {
+    fn setting(&self) -> Option<String> {
+        Some(
+            "P consumes topics of one partition each, as a member of a group. Each transaction \
+             processes the next record of each topic, if there is one, and commits the offsets \
+             after them."
+                .to_owned(),
+        )
     }
 
     fn assumptions(&self) -> Vec<&'static str> {

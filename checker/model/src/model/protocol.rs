@@ -1,40 +1,28 @@
 //! The protocol model: producers, coordinators, partitions and the network.
-//!
-//! Its searches are delegated to `fencepost_runs`, which is compiled with full optimisation.
 
 use super::catalogue::{Expected, Kind, Mutant, MutantPlan, Source};
-use super::interface::{Model, SearchResult};
+use super::interface::{Catalogued, Model};
 use super::target::Target;
 use super::world::Inner;
 use crate::bounds::Bounds;
-use crate::exit::Failure;
 use crate::harm::{self, Harm, History};
-use crate::modes::{self, Method, Observed};
+use crate::modes;
 use crate::notation::{self, Event, Meaning, Names, Row};
-use fencepost_runs::{QueryResult, protocol};
-use fencepost_search::Options;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::{
     Action, Expect, ExtendedWorld, Id, MUTANT_PLANS, NAMES, State, Variation,
 };
 use fencepost_spec::mutants::{self, FAIR_PLANS, MUTANTS};
 use fencepost_spec::properties::{Place, witness};
-use fencepost_spec::query::{Query, QueryModel};
+use fencepost_spec::query::Query;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
 use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::world;
 
-impl Model for ExtendedWorld {
+impl Catalogued for ExtendedWorld {
     type Entry = Entry;
 
     const PROPERTIES: &[&str] = NAMES;
-
-    fn setting(&self) -> Option<String> {
-        if self.world.rules.verification {
-            return None;
-        }
-        Some("Verification is off: under TV1, a leader appends a batch without asking the coordinator.".to_owned())
-    }
 
     fn scenarios() -> Vec<Source> {
         scenario::all().map(Source::Protocol).collect()
@@ -98,6 +86,15 @@ impl Model for ExtendedWorld {
         changes
             .map(|line| Self::build(entry.with_line(line), target))
             .collect()
+    }
+}
+
+impl Model for ExtendedWorld {
+    fn setting(&self) -> Option<String> {
+        if self.world.rules.verification {
+            return None;
+        }
+        Some("Verification is off: under TV1, a leader appends a batch without asking the coordinator.".to_owned())
     }
 
     fn assumptions(&self) -> Vec<&'static str> {
@@ -193,26 +190,6 @@ impl Model for ExtendedWorld {
             Expect::Lasso(id, from) => self.is_lasso((states, actions), *id, *from),
             Expect::Holds | Expect::Violates(_) => false,
         }
-    }
-
-    fn search(
-        &self,
-        target: Target,
-        method: Option<&Method>,
-        options: &Options,
-    ) -> SearchResult<State, Action> {
-        if let Some((method, run)) = method.zip(target.entry()) {
-            return modes::search(method, run, &target.title(), self.clone(), options);
-        }
-        let outcome = protocol::search(self, options)?;
-        Ok((outcome, Observed::default()))
-    }
-
-    fn find(
-        query: &QueryModel<Self>,
-        options: &Options,
-    ) -> Result<QueryResult<State, Action>, Failure> {
-        Ok(protocol::find(query, options)?)
     }
 }
 

@@ -1,7 +1,7 @@
 //! The list of models, and lookup by name across all of them.
 
 use super::catalogue::{Mutant, MutantPlan, Scenario, Source};
-use super::interface::Model;
+use super::interface::Catalogued;
 use super::target::Target;
 use crate::args::RulesArg;
 use crate::exit::Failure;
@@ -17,59 +17,13 @@ use fencepost_spec::scenario::Entry;
 use fencepost_spec::shards::Shards;
 use std::sync::LazyLock;
 
-/// Builds a target's model and evaluates an expression that is generic in it. A second name binds the catalogue entry.
-#[macro_export]
-macro_rules! with_model {
-    ($target:expr, |$model:ident| $body:expr) => {
-        $crate::with_model!($target, |$model, entry| $body)
-    };
-    ($target:expr, |$model:ident, $entry:ident| $body:expr) => {
-        match $target.scenario.source {
-            $crate::model::Source::Protocol($entry) => {
-                let $model = fencepost_spec::extended::ExtendedWorld::build($entry, $target);
-                $body
-            }
-            $crate::model::Source::Journal($entry) => {
-                let $model = fencepost_spec::journal::Node::build($entry, $target);
-                $body
-            }
-            $crate::model::Source::Cluster($entry) => {
-                let $model = fencepost_spec::cluster::Cluster::build($entry, $target);
-                $body
-            }
-            $crate::model::Source::Replicas($entry) => {
-                let $model = fencepost_spec::replicas::Replicas::build($entry, $target);
-                $body
-            }
-            $crate::model::Source::ConsumerGroup($entry) => {
-                let $model = fencepost_spec::consumer_group::ConsumerGroup::build($entry, $target);
-                $body
-            }
-            $crate::model::Source::Shards($entry) => {
-                let $model = fencepost_spec::shards::Shards::build($entry, $target);
-                $body
-            }
-            $crate::model::Source::Connections($entry) => {
-                let $model = fencepost_spec::connections::Connections::build($entry, $target);
-                $body
-            }
-            $crate::model::Source::Offsets($entry) => {
-                let $model = fencepost_spec::offsets::Group::build($entry, $target);
-                $body
-            }
-        }
-    };
-}
-
-pub use with_model;
-
 /// How to list one model's scenarios and mutants.
 struct Catalogue {
     scenarios: fn() -> Vec<Source>,
     mutants: fn() -> Vec<Mutant>,
 }
 
-const fn catalogue<M: Model>() -> Catalogue {
+const fn catalogue<M: Catalogued>() -> Catalogue {
     Catalogue {
         scenarios: M::scenarios,
         mutants: M::mutants,

@@ -1,7 +1,7 @@
 //! The replicas model: Kafka's ISR, leader elections and log cleaner.
 
 use super::catalogue::{Kind, Mutant, MutantPlan, Source};
-use super::interface::{Model, split_line};
+use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
 use super::world::Inner;
 use crate::bounds::Bounds;
@@ -19,12 +19,8 @@ use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::world::{self, World};
 
-impl Model for Replicas {
+impl Catalogued for Replicas {
     type Entry = Entry;
-
-    fn setting(&self) -> Option<String> {
-        Some("One partition has several replicas, and replica 0 leads first. The ISR is the set of replicas that are in sync. Compaction keeps only the last record of each key, and all records here have the same key.".to_owned())
-    }
 
     fn scenarios() -> Vec<Source> {
         CATALOGUE.iter().map(Source::Replicas).collect()
@@ -46,6 +42,12 @@ impl Model for Replicas {
             model.scenario.faults.make_elections_clean();
         }
         model
+    }
+}
+
+impl Model for Replicas {
+    fn setting(&self) -> Option<String> {
+        Some("One partition has several replicas, and replica 0 leads first. The ISR is the set of replicas that are in sync. Compaction keeps only the last record of each key, and all records here have the same key.".to_owned())
     }
 
     fn assumptions(&self) -> Vec<&'static str> {

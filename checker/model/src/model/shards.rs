@@ -1,7 +1,7 @@
 //! The shards model: transactions across two Raft groups.
 
 use super::catalogue::{Kind, Mutant, MutantPlan, Source};
-use super::interface::{Model, split_line};
+use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
 use super::world::Inner;
 use crate::bounds::Bounds;
@@ -15,19 +15,8 @@ use fencepost_spec::shards::{self, Action, CATALOGUE, Entry, MUTANTS, Shards, St
 use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::world::{self, World};
 
-impl Model for Shards {
+impl Catalogued for Shards {
     type Entry = Entry;
-
-    fn setting(&self) -> Option<String> {
-        let shards = self.assignment(&self.initial()).into_iter().enumerate();
-        let placement = Vec::from_iter(
-            shards.map(|(partition, shard)| format!("p{partition} on shard {shard}")),
-        );
-        Some(format!(
-            "A shard is a group of replicas with its own leader and partitions. At first, the coordinator is on shard 0, {}. Messages from one shard to the other should arrive in order. A controller creates and deletes topics, and each shard learns of that later.",
-            placement.join(", ")
-        ))
-    }
 
     fn scenarios() -> Vec<Source> {
         CATALOGUE.iter().map(Source::Shards).collect()
@@ -46,6 +35,19 @@ impl Model for Shards {
         let mut model = Self::new(entry, target.rules, mutant);
         target.apply_our_rules(&mut model.world.rules);
         model
+    }
+}
+
+impl Model for Shards {
+    fn setting(&self) -> Option<String> {
+        let shards = self.assignment(&self.initial()).into_iter().enumerate();
+        let placement = Vec::from_iter(
+            shards.map(|(partition, shard)| format!("p{partition} on shard {shard}")),
+        );
+        Some(format!(
+            "A shard is a group of replicas with its own leader and partitions. At first, the coordinator is on shard 0, {}. Messages from one shard to the other should arrive in order. A controller creates and deletes topics, and each shard learns of that later.",
+            placement.join(", ")
+        ))
     }
 
     fn assumptions(&self) -> Vec<&'static str> {

@@ -4,7 +4,7 @@
 
 use super::{has_cycle_search, is_small, may_retry_for_ever};
 use crate::exit::Failure;
-use crate::model::{Kind, Model, Target, with_model};
+use crate::model::{Catalogued, Kind, Model, Target};
 use fencepost_spec::extended::ExtendedWorld;
 use fencepost_spec::query::{Query, QueryModel};
 
@@ -164,7 +164,7 @@ impl Plan {
             self.push(condition, (written, target), Stage::Confirmation);
         }
         self.assumed.push(target);
-        if let Some(reason) = with_model!(target, |model| model.blind_spot(condition)) {
+        if let Some(reason) = target.model().blind_spot(condition) {
             self.skip(written, reason);
         }
     }
@@ -220,7 +220,7 @@ fn is_same(one: Target, other: Target) -> bool {
 
 /// Whether a target has everything that the condition refers to.
 fn applies(condition: &Query, target: Target) -> bool {
-    with_model!(target, |model| QueryModel::new(model, condition).is_some())
+    QueryModel::new(target.model(), condition).is_some()
 }
 
 /// The error for a condition that applies to none of the targets.
@@ -239,7 +239,7 @@ fn inapplicable(condition: &Query, targets: &[Target]) -> Failure {
             .scenario
             .entry()
             .map(|it| ExtendedWorld::build(it, *target).world);
-        let reason = with_model!(*target, |model| condition.obstacle(&model, actors.as_ref()));
+        let reason = condition.obstacle(&target.model(), actors.as_ref());
         if let Some(reason) = reason.filter(|it| reasons.iter().all(|(known, _)| known != it)) {
             reasons.push((reason, target.scenario.name));
         }
@@ -304,7 +304,7 @@ mod tests {
     #[test]
     fn every_model_states_assumptions_and_offers_only_lines_that_it_accepts() {
         for target in other_models() {
-            let stated = with_model!(target, |model| Model::assumptions(&model));
+            let stated = target.model().assumptions();
             assert!(!stated.is_empty(), "{}", target.title());
             // A line follows a semicolon, whereas another scenario gets a sentence of its own.
             assert!(!stated.concat().contains("; `"), "{stated:?}");

@@ -3,7 +3,7 @@
 use super::{has_cycle_search, may_retry_for_ever};
 use crate::args::Engine;
 use crate::exit::Failure;
-use crate::model::{Model, Target, with_model};
+use crate::model::{Model, Target};
 use crate::modes::{How, Method};
 use crate::regression::{Comparison, baseline};
 use crate::search::{Searched, search};
@@ -113,7 +113,7 @@ pub fn violations(
 
 /// The properties that the model leaves unchecked in some states, if the `wanted` one is among them.
 pub fn omitted(target: Target, wanted: Option<Id>) -> Option<&'static str> {
-    let (mask, omitted) = with_model!(target, |model| model.omitted_properties())?;
+    let (mask, omitted) = target.model().omitted_properties()?;
     wanted
         .is_none_or(|id| mask & id.bit() != 0)
         .then_some(omitted)

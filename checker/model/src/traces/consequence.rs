@@ -1,7 +1,7 @@
 //! Continues a run that violates an invariant inside a broker, until an application notices.
 
 use super::execution::Execution;
-use crate::model::Model;
+use crate::model::{AnyAction, AnyModel, AnyState, Model};
 use crate::numbers::several;
 use fencepost_spec::extended::Id;
 use std::collections::HashSet;
@@ -13,12 +13,12 @@ const INTERNAL: [Id; 7] = [Id::S8, Id::S9, Id::S10, Id::S11, Id::S12, Id::S14, I
 const MAX_STATES: usize = 5_000;
 
 /// The nearest harm to an application that can follow `property`'s violation. Kafka's `known` violations would occur anyway.
-pub(super) fn consequence<M: Model>(
-    model: &M,
+pub(super) fn consequence(
+    model: &AnyModel,
     property: Id,
     known: &[Id],
-    actions: &[M::Action],
-    states: &[M::State],
+    actions: &[AnyAction],
+    states: &[AnyState],
 ) -> Option<String> {
     if !INTERNAL.contains(&property) {
         return None;
@@ -40,20 +40,15 @@ pub(super) fn consequence<M: Model>(
     Some(format!("After {further}, this can happen. {}", harm.text))
 }
 
-type Steps<M> = Vec<(
-    <M as stateright::Model>::Action,
-    <M as stateright::Model>::State,
-)>;
-
 /// The shortest continuation of `start` that violates a wanted property.
-fn nearest<M: Model>(
-    model: &M,
-    start: &M::State,
+fn nearest(
+    model: &AnyModel,
+    start: &AnyState,
     is_wanted: impl Fn(&Id) -> bool,
-) -> Option<(Id, Steps<M>)> {
-    let mut seen = HashSet::from([start.clone()]);
+) -> Option<(Id, Vec<(AnyAction, AnyState)>)> {
+    let mut seen = HashSet::from([start.fingerprint()]);
     // Each state, with its predecessor's index and the action that leads from there.
-    let mut queue = vec![(start.clone(), None::<(usize, M::Action)>)];
+    let mut queue = vec![(start.clone(), None::<(usize, AnyAction)>)];
     for at in 0..MAX_STATES {
         let (state, _) = queue.get(at)?;
         if let Some(id) = Id::in_mask(model.final_violations(state)).find(&is_wanted) {
@@ -65,7 +60,7 @@ fn nearest<M: Model>(
             return Some((id, steps));
         }
         for (action, next) in model.successors(state) {
-            if seen.insert(next.clone()) {
+            if seen.insert(next.fingerprint()) {
                 queue.push((next, Some((at, action))));
             }
         }

@@ -7,9 +7,10 @@ use super::execution::Execution;
 use super::file::Trace;
 use crate::exit::Failure;
 use crate::harm::Harm;
-use crate::model::{Model, Target, with_model};
+use crate::model::{AnyAction, AnyModel, AnyState, Model, Target};
 use fencepost_spec::extended::{Expect, Id, WITH_LASSOS};
 use serde::Serialize;
+use stateright::Model as _;
 use thiserror::Error;
 
 pub struct Replay {
@@ -45,18 +46,13 @@ impl From<NotEnabled> for Failure {
 }
 
 pub fn replay(trace: &Trace) -> Result<Replay, NotEnabled> {
-    with_model!(trace.target, |model, entry| replay_on(&model, entry, trace))
-}
-
-fn replay_on<M: Model>(
-    model: &M,
-    entry: &'static M::Entry,
-    trace: &Trace,
-) -> Result<Replay, NotEnabled> {
+    let model = &trace.target.model();
     let (mut states, mut actions, mut choices) = (model.init_states(), Vec::new(), Vec::new());
     for (at, (line, text)) in trace.lines.iter().enumerate() {
         let mut successors = model.successors(&states[at]);
-        let enabled = successors.iter().map(|(it, _)| M::line(it).to_string());
+        let enabled = successors
+            .iter()
+            .map(|(it, _)| AnyModel::line(it).to_string());
         let enabled: Vec<_> = enabled.collect();
         let Some(choice) = position(&enabled, text) else {
             return Err(NotEnabled {
@@ -78,7 +74,7 @@ fn replay_on<M: Model>(
         if trace.target.mutant.is_none() && trace.target.changed_rules().len() > 2 {
             modification = "the rule changes".to_owned();
         }
-        let unmodified = M::unmodified(entry, trace.target);
+        let unmodified = trace.target.unmodified_model();
         for (at, step) in execution.steps.iter_mut().enumerate() {
             step.divergence = divergence(
                 model,
@@ -105,7 +101,7 @@ fn replay_on<M: Model>(
             let is_cause = model.is_known_cause(&states[at], &actions[at], &states[at + 1]);
             is_cause.then(|| "the defect takes effect here".to_owned())
         });
-        for repaired in M::repaired(trace.target) {
+        for repaired in trace.target.repaired_models() {
             mark(&|at| {
                 divergence(
                     model,
@@ -138,10 +134,10 @@ fn position(enabled: &[String], text: &str) -> Option<usize> {
     exact.or_else(|| enabled.iter().position(|it| it.starts_with(&with_id)))
 }
 
-fn harms<M: Model>(
-    model: &M,
+fn harms(
+    model: &AnyModel,
     trace: &Trace,
-    (actions, states): (&[M::Action], &[M::State]),
+    (actions, states): (&[AnyAction], &[AnyState]),
     run: &Execution,
     as_expected: bool,
 ) -> Vec<(Id, Harm)> {
@@ -162,15 +158,7 @@ fn harms<M: Model>(
 
 /// The trace that makes these choices, with a header that states what it violates, `preferred` first.
 pub fn from_choices(target: Target, choices: &[usize], preferred: Option<Id>) -> Option<Trace> {
-    with_model!(target, |model| follow(&model, target, choices, preferred))
-}
-
-fn follow<M: Model>(
-    model: &M,
-    target: Target,
-    choices: &[usize],
-    preferred: Option<Id>,
-) -> Option<Trace> {
+    let model = target.model();
     let (mut states, mut actions) = (model.init_states(), Vec::new());
     for choice in choices {
         let (action, state) = model.successors(states.last()?).into_iter().nth(*choice)?;
@@ -192,5 +180,5 @@ fn follow<M: Model>(
         0 => Expect::Holds,
         mask => Expect::Violates(ranked(Id::in_mask(mask).collect())),
     });
-    Some(Trace::new::<M>(target, expect, &actions))
+    Some(Trace::new::<AnyModel>(target, expect, &actions))
 }

@@ -1,7 +1,7 @@
 //! Every violation that the spec reports has a harm. The two are derived separately, so each checks the other.
 
 use super::{Cause, Trace, from_choices, key_steps, replay, text};
-use crate::model::{MUTANTS, Model, SCENARIOS, Target, with_model};
+use crate::model::{MUTANTS, Model, SCENARIOS, Target};
 use crate::{builtin_traces, wrap};
 use fencepost_search::Random;
 use fencepost_spec::extended::{Id, PROPERTIES};
@@ -61,7 +61,7 @@ fn every_violation_in_a_random_run_has_a_harm() {
     for target in targets {
         // The other models have few targets, and need more walks to meet a violation.
         let walks = if target.entry().is_some() { 2 } else { 12 };
-        for (id, choices) in with_model!(target, |model| violating_walks(&model, walks)) {
+        for (id, choices) in violating_walks(&target.model(), walks) {
             let trace = from_choices(target, &choices, Some(id)).expect("a run of the model");
             let run = replay(&trace).expect("it replays").execution;
             models.insert(target.scenario.kind.name());

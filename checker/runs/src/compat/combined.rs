@@ -49,19 +49,19 @@ pub fn checks() -> Result<Checks<Combined>, TooManyProperties> {
 
 impl Combined {
     /// Measures this engine.
-    #[inline(never)]
+    #[inline]
     pub fn bench(&self, name: &str, checks: &Checks<Self>) -> BenchRow {
         bench_bfs(name, self, checks, 1)
     }
 
     /// Measures stateright's engine.
-    #[inline(never)]
+    #[inline]
     pub fn bench_spawn(&self, name: &str) -> BenchRow {
         bench_spawn_bfs(name, self.clone(), 1)
     }
 
     /// Measures both, as [`BenchReport::compare`].
-    #[inline(never)]
+    #[inline]
     pub fn compare(
         &self,
         measured: &mut BenchReport,
@@ -74,7 +74,7 @@ impl Combined {
 }
 
 /// Measures stateright's search of the same scenario as actors.
-#[inline(never)]
+#[inline]
 pub fn bench_actors(name: &str, actors: &ActorModel<Role>) -> BenchRow {
     bench_spawn_bfs(name, actors.clone(), 1)
 }

@@ -11,6 +11,8 @@ use crate::models::{InitPid, TwoPhase};
 ///
 /// # Errors
 /// [`TooManyProperties`] never, as these models have few.
+// Only a caller compiles these searches.
+#[inline]
 pub fn bench_known_models(effort: Effort, large: bool) -> Result<BenchReport, TooManyProperties> {
     let mut report = BenchReport::default();
     let model = InitPid::new(4, 1, 1);

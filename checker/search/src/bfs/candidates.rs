@@ -3,6 +3,7 @@
 use stateright::Model;
 
 use super::state_buffer::StateBuffers;
+use super::thread_pool::ThreadPool;
 use crate::fingerprint::Fingerprint;
 use crate::links::Link;
 use crate::visited::{Shard, Sharing};
@@ -62,9 +63,9 @@ impl<M: Model> Candidates<M> {
         self.links.len()
     }
 
-    /// The candidates of one shard.
-    pub(super) fn list(&self, shard: usize) -> &ShardList {
-        &self.lists[shard]
+    /// The candidates of each shard.
+    pub(super) fn lists(&self) -> &[ShardList] {
+        &self.lists
     }
 
     /// Takes the marks that were set during expansion.
@@ -114,9 +115,35 @@ impl<M: Model> Candidates<M> {
     }
 }
 
+/// Claims the shards in parallel, and returns the marks of each share. A share is given by its lists and its number of candidates.
+pub(super) fn claim_all(
+    pool: &ThreadPool,
+    threads: usize,
+    shards: Vec<Shard<'_>>,
+    shares: &[(&[ShardList], usize)],
+) -> Vec<Marks> {
+    let mut jobs = Vec::new();
+    for (number, mut shard) in shards.into_iter().enumerate() {
+        jobs.push(move |(): &mut ()| {
+            shares
+                .iter()
+                .map(|(lists, candidates)| claim(&mut shard, &lists[number], *candidates))
+                .collect::<Vec<Marks>>()
+        });
+    }
+    let by_shard = pool.run(&mut vec![(); threads], jobs).into_iter();
+    let all = by_shard.reduce(|mut all, more| {
+        all.iter_mut()
+            .zip(&more)
+            .for_each(|(to, from)| unite(to, from));
+        all
+    });
+    all.unwrap_or_default()
+}
+
 /// Adds the fingerprints of one share that belong to this shard, in order, and marks those that were not there among
 /// the share's `candidates`.
-pub(super) fn claim(shard: &mut Shard<'_>, list: &ShardList, candidates: usize) -> Marks {
+fn claim(shard: &mut Shard<'_>, list: &ShardList, candidates: usize) -> Marks {
     let mut marks = vec![0; candidates.div_ceil(64)];
     let mut ahead = list.fingerprints.iter();
     let mut expect = |shard: &Shard<'_>| {
@@ -146,7 +173,7 @@ pub(super) fn count(marks: &Marks) -> usize {
 }
 
 /// The union of two sets of marks.
-pub(super) fn unite(marks: &mut Marks, more: &Marks) {
+fn unite(marks: &mut Marks, more: &Marks) {
     marks
         .iter_mut()
         .zip(more)

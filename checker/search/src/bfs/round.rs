@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::candidates::{Candidates, Marks, claim, count, unite};
+use super::candidates::{Candidates, Marks, claim_all, count};
 use super::state_buffer::BUFFER_STATES;
 use super::worker::{Admitted, MOST_ACTIONS, Table, Worker};
 use super::{SHARES_EACH, Search};
@@ -140,31 +140,11 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         }
         let threads = self.threads_for_candidates();
         let shards = self.visited.shards(self.sharing);
-        let findings = &self.findings[..used];
-        let mut jobs = Vec::new();
-        for (number, mut shard) in shards.into_iter().enumerate() {
-            let lists = findings
-                .iter()
-                .map(|found| (found.list(number), found.len()));
-            let lists: Vec<_> = lists.collect();
-            jobs.push(move |_: &mut Worker<M, O>| {
-                lists
-                    .into_iter()
-                    .map(|(list, candidates)| claim(&mut shard, list, candidates))
-                    .collect::<Vec<Marks>>()
-            });
+        let mut lists = Vec::new();
+        for found in &self.findings[..used] {
+            lists.push((found.lists(), found.len()));
         }
-        let by_shard = self
-            .pool
-            .run(&mut self.workers[..threads], jobs)
-            .into_iter();
-        let all = by_shard.reduce(|mut all, more| {
-            all.iter_mut()
-                .zip(&more)
-                .for_each(|(to, from)| unite(to, from));
-            all
-        });
-        all.unwrap_or_default()
+        claim_all(&self.pool, threads, shards, &lists)
     }
 
     fn admit(

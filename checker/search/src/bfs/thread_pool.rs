@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use rayon_core::ThreadPoolBuilder;
@@ -38,37 +38,50 @@ impl ThreadPool {
         workers: &mut [W],
         jobs: Vec<F>,
     ) -> Vec<T> {
-        let [own, of_others @ ..] = workers else {
-            return Vec::new();
-        };
-        let helpers = of_others.len().min(jobs.len().saturating_sub(1));
+        let count = jobs.len();
+        let (mut pending, mut results) = (Vec::new(), Vec::new());
+        for job in jobs {
+            pending.push(Mutex::new(Some(job)));
+            results.push(Mutex::new(None));
+        }
+        let workers = Vec::from_iter(workers.iter_mut().map(Mutex::new));
+        self.run_numbered(workers.len(), count, &|thread, number| {
+            let job = lock(&pending[number]).take().expect("a job runs once");
+            let result = job(&mut lock(&workers[thread]));
+            *lock(&results[number]) = Some(result);
+        });
+        results.iter().filter_map(|it| lock(it).take()).collect()
+    }
+
+    /// Calls `job` with the number of a thread and that of each job. It is not generic, so every model shares its code.
+    fn run_numbered(&self, threads: usize, jobs: usize, job: &(dyn Fn(usize, usize) + Sync)) {
+        let helpers = threads.min(jobs).saturating_sub(1);
         let Some(others) = self.others.as_ref().filter(|_| helpers > 0) else {
-            return jobs.into_iter().map(|job| job(own)).collect();
+            (0..jobs).for_each(|number| job(0, number));
+            return;
         };
-        let results: Vec<Mutex<Option<T>>> = jobs.iter().map(|_| Mutex::new(None)).collect();
         let at_work = AtomicUsize::new(1 + helpers);
-        let queues = Queues::of(jobs.into_iter().zip(&results), 1 + helpers);
-        let work = |thread, worker: &mut W| {
-            while let Some((job, result)) = queues.next(thread) {
-                put(result, job(worker));
+        let queues = Queues::of(jobs, 1 + helpers);
+        let work = |thread| {
+            while let Some(number) = queues.next(thread) {
+                job(thread, number);
             }
             at_work.fetch_sub(1, Ordering::Relaxed);
             stay_awake_until(|| at_work.load(Ordering::Relaxed) == 0);
         };
         others.in_place_scope(|scope| {
-            for (thread, worker) in (1..=helpers).zip(of_others) {
+            for thread in 1..=helpers {
                 let work = &work;
-                scope.spawn(move |_| work(thread, worker));
+                scope.spawn(move |_| work(thread));
             }
             self.begun.fetch_add(1, Ordering::Relaxed);
-            work(0, own);
+            work(0);
         });
         let begun = self.begun.clone();
         let last = begun.load(Ordering::Relaxed);
         others.spawn_broadcast(move |_| {
             stay_awake_until(|| begun.load(Ordering::Relaxed) != last);
         });
-        results.into_iter().filter_map(take).collect()
     }
 }
 
@@ -93,25 +106,21 @@ fn stay_awake_until(over: impl Fn() -> bool) {
     }
 }
 
-/// A work-stealing queue per thread. Each gets the same contiguous jobs in every phase, for cache locality.
-struct Queues<T>(Mutex<Vec<VecDeque<T>>>);
+/// A work-stealing queue of job numbers per thread. Each gets the same contiguous jobs in every phase, for cache locality.
+struct Queues(Mutex<Vec<VecDeque<usize>>>);
 
-impl<T> Queues<T> {
-    fn of(jobs: impl ExactSizeIterator<Item = T>, threads: usize) -> Self {
-        let count = jobs.len();
+impl Queues {
+    fn of(jobs: usize, threads: usize) -> Self {
         let mut queues: Vec<_> = (0..threads).map(|_| VecDeque::new()).collect();
-        for (position, job) in jobs.enumerate() {
-            queues[position * threads / count].push_back(job);
+        for job in 0..jobs {
+            queues[job * threads / jobs].push_back(job);
         }
         Self(Mutex::new(queues))
     }
 
     /// The next job for a thread: the first of its own, or else the last of the longest queue.
-    fn next(&self, thread: usize) -> Option<T> {
-        let mut queues = self
-            .0
-            .lock()
-            .unwrap_or_else(|poisoned| poisoned.into_inner());
+    fn next(&self, thread: usize) -> Option<usize> {
+        let mut queues = lock(&self.0);
         queues[thread].pop_front().or_else(|| {
             let longest = queues.iter_mut().max_by_key(|queue| queue.len())?;
             longest.pop_back()
@@ -119,17 +128,9 @@ impl<T> Queues<T> {
     }
 }
 
-fn put<T>(result: &Mutex<Option<T>>, value: T) {
-    *result
-        .lock()
-        .unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(value);
-}
-
-/// A job's result. Every job has run by the time the scope ends.
-fn take<T>(result: Mutex<Option<T>>) -> Option<T> {
-    result
-        .into_inner()
-        .unwrap_or_else(|poisoned| poisoned.into_inner())
+/// A job's panic ends the search anyway, so a poisoned lock needs no handling of its own.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

@@ -150,7 +150,10 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         }
         while let Some((number, from)) = parents.next() {
             if let Some((_, next)) = parents.peek() {
-                prefetch::expect(*next);
+                match task.checks.content {
+                    Some(content) => prefetch::expect(content(next)),
+                    None => prefetch::expect(*next),
+                }
             }
             self.last = number;
             if !self.take_steps(task, number, from, table, found) {

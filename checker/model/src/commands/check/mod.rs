@@ -1,5 +1,7 @@
 //! `fencepost check`: searches targets and compares their violations with the known ones.
 
+mod actor_search;
+mod cross_check;
 mod fault_coverage;
 mod fault_interaction;
 mod fault_sampling;
@@ -60,7 +62,8 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
         true => print_text(&text::of_run(run, !args.is_of_all())?),
         false => Ok(()),
     };
-    let runs = in_order(allocation.at_once, searches.len(), check, print)?;
+    let mut runs = in_order(allocation.at_once, searches.len(), check, print)?;
+    cross_check::apply(args, &mut runs)?;
     let report = Report::of(args, runs, started.elapsed());
     let junit = args.junit.as_deref();
     reports::publish(

@@ -1,11 +1,12 @@
 //! The result of `fencepost check`. The serialized fields are its JSON interface.
 
+use super::actor_search::CrossCheck;
 use super::fault_interaction::Interaction;
 use super::fault_sampling::{self, CombinationCoverage};
 use crate::args::{Check, CheckProfile, Engine, Mode};
 use crate::bounds::Bounds;
 use crate::exit::Failure;
-use crate::model::{Model, Target, scenario_files, with_model};
+use crate::model::{Model, Target, scenario_files};
 use crate::modes::{How, Method, Observations, Observed, Symmetry, Uncovered};
 use crate::plan::properties::Checked;
 use crate::program;
@@ -83,6 +84,9 @@ pub(super) struct RunReport {
     pub met: Option<Interaction>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub together: Vec<CombinationCoverage>,
+    /// For a small run of the default profile: what stateright's checker found in its actor model.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stateright: Option<CrossCheck>,
     #[serde(skip)]
     pub target: Target,
     #[serde(skip)]
@@ -192,7 +196,7 @@ impl RunReport {
         let (stats, mut observed) = (searched.stats, searched.observed);
         let arguments = scenario_files::arguments(&args.inputs, target);
         let mut check = format!("{} check {arguments}", program::name());
-        let mut bounds = with_model!(target, |model| model.bounds());
+        let mut bounds = target.model().bounds();
         let (mut engine, mut disabled_reductions) = (None, Vec::new());
         if args.engine == Engine::Stateright {
             known.retain(|id| actor_model::is_checked(*id));
@@ -270,6 +274,7 @@ impl RunReport {
                 .iter()
                 .flat_map(CombinationCoverage::of)
                 .collect(),
+            stateright: None,
             target,
             observed,
             comparison,
@@ -297,7 +302,12 @@ impl RunReport {
                 true => "the faults were expected to interact and did not".to_owned(),
                 false => "the faults interacted unexpectedly".to_owned(),
             });
-        incomplete.chain(missing).chain(met).collect()
+        let disagreements = self.stateright.iter().flat_map(CrossCheck::problems);
+        incomplete
+            .chain(missing)
+            .chain(met)
+            .chain(disagreements)
+            .collect()
     }
 }
 

@@ -1,11 +1,11 @@
 //! The summary that ends `fencepost check`: counts, known violations, one counterexample, the verdict.
 
 use super::report::{Report, RunReport, Violation};
-use super::{fault_coverage, fault_sampling, repair, text};
+use super::{cross_check, fault_coverage, fault_sampling, repair, text};
 use crate::args::{Check, CheckProfile, Mode, RulesArg};
 use crate::defects::Defect;
 use crate::exit::Failure;
-use crate::model::{Model, Mutant, with_model};
+use crate::model::{Model, Mutant};
 use crate::numbers::{count, seconds, several};
 use crate::output::bold;
 use crate::regression::baseline;
@@ -27,6 +27,7 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
             .filter_map(|rules| tally(report, rules)),
     );
     out.extend(engine_note(report));
+    out.extend(cross_check::summary(&report.runs));
     out.extend(report.note.map(|note| format!("\n{note}\n")));
     out += &fault_coverage::summary(report);
     out.extend(
@@ -192,7 +193,7 @@ fn further_changes(args: &Check, report: &Report) -> String {
 
 /// A changed rule may pass only because the scenario assumes away what the rule is for.
 fn assumptions(report: &Report) -> String {
-    let of = |run: &RunReport| with_model!(run.target, |model| Model::assumptions(&model));
+    let of = |run: &RunReport| run.target.model().assumptions();
     let all = BTreeSet::from_iter(report.runs.iter().flat_map(of));
     let lines = String::from_iter(all.iter().map(|it| format!("  {it}\n")));
     match lines.is_empty() {

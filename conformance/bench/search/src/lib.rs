@@ -1,7 +1,12 @@
 //! `fencepost bench search`: this engine against stateright's, on the identical model and state, and on the actor model.
+//! Not a stable API.
+//!
+//! The measured searches are compiled here, with full optimization. In their own crates, `fencepost-model` would wait for them.
 
-use super::default_set;
-use crate::args::Bench;
+#![doc(hidden)]
+
+mod default_set;
+
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{bold, print_json, print_verbatim};
 use fencepost_model::run;
@@ -45,14 +50,14 @@ struct Row {
 /// A search that finishes sooner than this is repeated.
 const TURN: Duration = Duration::from_secs(1);
 
-/// Runs the command.
-pub(crate) fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
+/// Runs the command. With `large`, it also measures a model of ten million states.
+pub fn run(repeats: usize, large: bool, json: bool) -> Result<Exit, Failure> {
     let effort = Effort {
-        repeats: usize::from(args.repeats()),
+        repeats,
         turn: TURN,
     };
-    let mut measured = bench_known_models(effort, args.large)
-        .map_err(|error| Failure::Internal(error.to_string()))?;
+    let mut measured =
+        bench_known_models(effort, large).map_err(|error| Failure::Internal(error.to_string()))?;
     let checks = combined::checks()?;
     for (name, rules) in MEASURED {
         let world = world(name, rules, |scenario| scenario)?;
