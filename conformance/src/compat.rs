@@ -11,3 +11,12 @@ pub use crate::recording as observed;
 pub use crate::suite as cases;
 #[cfg(feature = "broker")]
 pub use crate::suite::{kafka_server, loopback, wire};
+
+#[cfg(feature = "broker")]
+impl crate::recording::Validator {
+    /// The released form of [`Self::with_rules`].
+    #[must_use]
+    pub fn new(rules: fencepost_spec::rules::Rules) -> Self {
+        Self::with_rules((&rules).into())
+    }
+}

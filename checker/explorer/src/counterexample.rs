@@ -12,7 +12,7 @@ use fencepost_model::reachability::find;
 use fencepost_model::traces::Trace;
 use fencepost_model::{address, idle, program};
 use fencepost_search::Options;
-use fencepost_spec::extended::Id;
+use fencepost_spec::system::Id;
 use std::time::Duration;
 
 const TIMEOUT: Duration = Duration::from_secs(120);

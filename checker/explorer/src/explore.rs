@@ -13,7 +13,8 @@ use fencepost_model::model::{self, Target};
 use fencepost_model::output::{print_json, print_text};
 use fencepost_model::traces::{NotEnabled, Trace, replay};
 use fencepost_model::{actor_model, builtin_traces, select, warnings};
-use fencepost_spec::extended::{Expect, Id};
+use fencepost_spec::system::Id;
+use fencepost_spec::trace::Expectation as Expect;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 

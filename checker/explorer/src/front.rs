@@ -15,7 +15,7 @@ use fencepost_model::export::html;
 use fencepost_model::model::Target;
 use fencepost_model::select;
 use fencepost_model::traces::{Trace, from_choices, replay};
-use fencepost_spec::extended::Id;
+use fencepost_spec::system::Id;
 use http::{Method, StatusCode, header};
 use percent_encoding::percent_decode_str;
 use serde::Deserialize;

@@ -4,7 +4,7 @@ use crate::child::Child;
 use fencepost_model::address::segments;
 use fencepost_model::exit::Failure;
 use fencepost_model::model::Target;
-use fencepost_spec::extended::Id;
+use fencepost_spec::system::Id;
 use http::StatusCode;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};

@@ -14,8 +14,8 @@ use fencepost_model::traces::{Replay, Trace, replay};
 use fencepost_model::{address, program, progress, select};
 use fencepost_search::Options;
 use fencepost_spec::actor_model::ActorSystem;
-use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::Granularity;
+use fencepost_spec::system::Id;
 use maud::html;
 use stateright::Model;
 use std::fmt::Debug;
@@ -107,7 +107,7 @@ impl Server {
         let mut page = page(target, move |action| {
             ActorSystem::continues_step(action, granularity)
         });
-        let model = system.model().clone();
+        let model = system.system().clone();
         page.label =
             Box::new(move |action| Some(label(&model, &ActorSystem::model_action(action)?)));
         Self::start(listener, system, exhibits, page)

@@ -4,10 +4,9 @@ use fencepost_model::args::Limits;
 use fencepost_model::exit::Failure;
 use fencepost_model::reachability::{Found, Report, search};
 use fencepost_model::select::Run;
-use fencepost_spec::fault::{AnyFault, Fault};
 use fencepost_spec::query::Condition;
+use fencepost_spec::system::{BaseAction, Fault};
 use fencepost_spec::types::TransactionalId;
-use fencepost_spec::world::Action;
 
 /// A trace and the faults in it.
 pub(crate) struct Cause {
@@ -16,7 +15,7 @@ pub(crate) struct Cause {
     /// The trace.
     pub found: Found,
     /// The distinct faults injected.
-    pub faults: Vec<AnyFault>,
+    pub faults: Vec<Fault>,
     /// The total number of fault injections.
     injections: u32,
     /// Whether a second instance of a transactional ID starts.
@@ -129,7 +128,7 @@ impl Causes {
 
 fn cause(report: Report, found: Found) -> Cause {
     Cause {
-        faults: found.injected.iter().map(|(fault, _)| fault).collect(),
+        faults: found.injected.faults().map(|(fault, _)| fault).collect(),
         injections: found.injected.total(),
         has_second_instance: has_second_instance(&found),
         report,
@@ -155,7 +154,7 @@ fn has_second_instance(found: &Found) -> bool {
         .actions
         .iter()
         .filter_map(|action| match action.base()? {
-            Action::Start(producer) => *ids.get(usize::from(producer.0))?,
+            BaseAction::Start(producer) => *ids.get(usize::from(producer.0))?,
             _ => None,
         });
     is_twice(&started.collect::<Vec<_>>())
@@ -178,7 +177,7 @@ fn by_likelihood(runs: impl Iterator<Item = Run>, two_phase: bool) -> [Vec<Run>;
         groups[group].push((entry, rules));
     }
     for runs in &mut groups {
-        runs.sort_by_key(|(entry, rules)| entry.budgets(*rules).total());
+        runs.sort_by_key(|(entry, rules)| entry.scenario(*rules).budgets.total());
     }
     groups
 }

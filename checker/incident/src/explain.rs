@@ -8,8 +8,8 @@ use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::{count, several};
 use fencepost_model::output::{bold, print_json, print_text};
 use fencepost_model::reachability::Report;
-use fencepost_spec::fault::AnyFault;
 use fencepost_spec::query::Condition;
+use fencepost_spec::system::Fault;
 use serde::Serialize;
 use std::fmt::Write;
 
@@ -236,7 +236,7 @@ fn explanation(
     }
 }
 
-fn names(faults: &[AnyFault]) -> Vec<&'static str> {
+fn names(faults: &[Fault]) -> Vec<&'static str> {
     faults.iter().map(|it| it.name()).collect()
 }
 

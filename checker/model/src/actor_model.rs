@@ -7,8 +7,9 @@ use crate::search::{self, Counterexample, Searched, Stats};
 use crate::traces::Trace;
 use fencepost_search::Options;
 use fencepost_spec::actor_model::{self, ActorSystem};
-use fencepost_spec::extended::{Action, Expect, ExtendedWorld, Id};
 use fencepost_spec::properties::Kind;
+use fencepost_spec::system::{Action, Id, System};
+use fencepost_spec::trace::Expectation as Expect;
 use stateright::Model as _;
 use std::time::Instant;
 
@@ -32,7 +33,7 @@ pub fn system(target: Target) -> Result<ActorSystem, Failure> {
             target.scenario.kind.name()
         ))
     })?;
-    Ok(ActorSystem::of(&ExtendedWorld::build(entry, target)))
+    Ok(ActorSystem::from_system(&System::build(entry, target)))
 }
 
 /// Checks the safety properties. stateright computes no digest and counts no terminal states, so those statistics are empty.
@@ -123,7 +124,7 @@ fn convert(
 ) -> Option<Counterexample> {
     let property = found.property;
     let target = target.with_every_delivery_a_step();
-    let world = ExtendedWorld::build(target.scenario.entry()?, target);
+    let world = System::build(target.scenario.entry()?, target);
     let (mut state, mut actions) = (world.initial(), Vec::new());
     for action in &found.actions {
         let mut enabled = Vec::new();
@@ -140,9 +141,9 @@ fn convert(
     }
     Some(Counterexample {
         property,
-        trace: Trace::new::<ExtendedWorld>(target, Expect::Violates(vec![property]), &actions),
+        trace: Trace::new::<System>(target, Expect::Violates(vec![property]), &actions),
         terminal: world.violations(&state) & property.bit() == 0,
-        last_action: actions.last().and_then(ExtendedWorld::action_name),
+        last_action: actions.last().and_then(System::action_name),
         sampled_faults: None,
         variants: Vec::new(),
     })

@@ -1,16 +1,11 @@
 //! The bounds that a verdict holds for.
 
-use fencepost_spec::client::{Item, Workload};
-use fencepost_spec::cluster;
-use fencepost_spec::connections;
-use fencepost_spec::consumer_group;
-use fencepost_spec::journal::{self, Fsync};
-use fencepost_spec::offsets;
-use fencepost_spec::replicas::{self, Topic};
-use fencepost_spec::scenario::{Granularity, Scenario};
-use fencepost_spec::shards;
+use fencepost_spec::actors::producer::{Item, Workload};
+use fencepost_spec::models::journal::{self, Fsync};
+use fencepost_spec::models::replicas::{self, Topic};
+use fencepost_spec::models::{cluster, connections, consumer_group, offsets, shards};
+use fencepost_spec::scenario::{Granularity, Scenario, Seed};
 use fencepost_spec::types::ProducerIndex;
-use fencepost_spec::world::Seed;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -127,7 +122,7 @@ impl Bounds {
             readers,
             faults: scenario
                 .budgets
-                .iter()
+                .faults()
                 .map(|(f, n)| (f.name(), n))
                 .collect(),
             granularity,

@@ -2,8 +2,8 @@
 
 use crate::model::Target;
 use crate::traces::Trace;
-use fencepost_spec::extended::Id;
 use fencepost_spec::query::Query;
+use fencepost_spec::system::Id;
 use std::fmt;
 use std::sync::LazyLock;
 

@@ -1,10 +1,9 @@
 //! The grid of pairs of faults, as `coverage` prints it and docs/results/fault-combinations.md shows it.
 
 use crate::numbers::several;
-use fencepost_spec::extended::Id;
-use fencepost_spec::fault::AnyFault;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::scenario::pairs::{APART, News, Square, reasons};
+use fencepost_spec::system::{Fault, Id};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -47,7 +46,7 @@ impl Row {
             why: why(square, news),
         };
         Self {
-            faults: square.faults.members().map(AnyFault::name).collect(),
+            faults: square.faults.members().map(Fault::name).collect(),
             meet: meet.collect(),
             apart: square.apart().map(|it| it.why),
             breaks: square.news.iter().map(broken).collect(),
@@ -76,8 +75,13 @@ pub(crate) fn text() -> String {
         several(alone.len(), "fault"),
         pairs.len() - meet
     );
-    let width = AnyFault::all().map(|it| it.name().len()).max().unwrap_or(0);
-    let numbers = 1..=AnyFault::COUNT;
+    let width = Fault::ALL
+        .iter()
+        .copied()
+        .map(|it| it.name().len())
+        .max()
+        .unwrap_or(0);
+    let numbers = 1..=Fault::ALL.len();
     let tens = numbers.clone().map(|n| {
         if n % 10 == 0 {
             (n / 10).to_string()
@@ -94,7 +98,7 @@ pub(crate) fn text() -> String {
         tens.collect::<String>().trim_end()
     );
     let _ = writeln!(text, "{:width$}    {}", "", ones.collect::<String>());
-    for (number, fault) in (1..).zip(AnyFault::all()) {
+    for (number, fault) in (1..).zip(Fault::ALL.iter().copied()) {
         let of_line = |square: &&Square<Id>| square.faults.members().last() == Some(fault);
         let mut line: Vec<_> = squares.iter().filter(of_line).collect();
         // The single fault comes last in its line.

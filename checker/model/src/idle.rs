@@ -4,8 +4,7 @@ use crate::exit::Failure;
 use crate::model::{Catalogued, Target};
 use fencepost_runs::protocol::{self, Instrumented, Search};
 use fencepost_search::Options;
-use fencepost_spec::extended::ExtendedWorld;
-use fencepost_spec::world::Idle;
+use fencepost_spec::system::{Idle, System};
 
 pub(crate) const FIRST_PASS: u64 = 20_000;
 
@@ -20,7 +19,7 @@ pub fn search(target: Target, options: &Options) -> Result<Option<Vec<Idle>>, Fa
         return Ok(None);
     };
     let (model, checks) = (
-        &Instrumented::new(ExtendedWorld::build(entry, target)),
+        &Instrumented::new(System::build(entry, target)),
         &protocol::checks()?,
     );
     let run = |options| {
@@ -30,7 +29,7 @@ pub fn search(target: Target, options: &Options) -> Result<Option<Vec<Idle>>, Fa
             options,
         }
         .breadth_first();
-        model.world.idle(model.activity())
+        model.activity().idle(&model.world)
     };
     // Usually everything acts within the first few states.
     let first = Options {

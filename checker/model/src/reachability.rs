@@ -9,10 +9,11 @@ use crate::traces::{Replay, Trace, replay, text};
 use crate::{address, idle, run, warnings};
 use fencepost_runs::{Path, QueryResult, any_model, protocol};
 use fencepost_search::{Options, Reason, TooManyProperties};
-use fencepost_spec::extended::{Action, Expect, ExtendedWorld, WITH_LASSOS};
-use fencepost_spec::fault::AllBudgets;
+use fencepost_spec::properties::WITH_LASSOS;
 use fencepost_spec::query::{Condition, Query, QueryModel, key_steps};
-use fencepost_spec::world::{Idle, Seed};
+use fencepost_spec::scenario::Seed;
+use fencepost_spec::system::{Action, Budgets, Idle, System};
+use fencepost_spec::trace::Expectation as Expect;
 use serde::Serialize;
 use std::collections::BTreeSet;
 
@@ -222,10 +223,10 @@ fn cheapest(
             options.max_depth = bound.map(|(.., steps)| steps as u32 + 1);
             let (found, distinct, stopped) = match target.entry() {
                 Some((entry, _)) if search.stage == Stage::Cycles => {
-                    nearest_cycle(ExtendedWorld::build(entry, target), search, &options)
+                    nearest_cycle(System::build(entry, target), search, &options)
                 }
                 Some((entry, _)) => {
-                    let model = ExtendedWorld::build(entry, target);
+                    let model = System::build(entry, target);
                     shortest(model, protocol::find, search, &options)
                 }
                 None => shortest(target.model(), any_model::find, search, &options),
@@ -272,7 +273,7 @@ fn shortest<M: Model>(
     Ok((found.transpose()?, result.distinct, result.incomplete))
 }
 
-fn nearest_cycle(world: ExtendedWorld, search: &Search, options: &Options) -> Searched {
+fn nearest_cycle(world: System, search: &Search, options: &Options) -> Searched {
     let query = compile(world, search)?;
     let may_rest = search.condition.names_liveness_property();
     let mut outcome = fencepost_runs::find_cycle(&query, may_rest, options);
@@ -331,7 +332,7 @@ fn annotated<M: Model>(
 pub struct Found {
     pub run: Run,
     pub actions: Vec<Action>,
-    pub injected: AllBudgets,
+    pub injected: Budgets,
     pub matched: Match,
 }
 
@@ -353,14 +354,14 @@ pub fn search(
     };
     let target = matched.trace.target;
     let run = target.entry().expect("a run of the protocol model");
-    let model = ExtendedWorld::build(run.0, target);
+    let model = System::build(run.0, target);
     let (mut state, mut actions) = (model.initial(), Vec::new());
     for choice in &matched.replay.choices {
         let (action, next) = model.successors(&state).swap_remove(*choice);
         actions.push(action);
         state = next;
     }
-    let injected = model.budgets().spent(state.faults_left());
+    let injected = model.scenario.budgets.spent(state.world.budgets);
     Ok((
         report,
         Some(Found {

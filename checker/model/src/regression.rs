@@ -8,8 +8,7 @@ use crate::model::{Catalogued, Target};
 use crate::search::{Counterexample, Searched, search, search_without_known_causes};
 use crate::traces::{Cause, Execution, Trace, known_defect, replay};
 use fencepost_search::Options;
-use fencepost_spec::extended::{ExtendedWorld, Id};
-use fencepost_spec::fault::AllBudgets;
+use fencepost_spec::system::{Budgets, Id, System};
 
 /// The properties that a search found violated, and that are known to be violated without the change too.
 #[derive(Default)]
@@ -167,7 +166,7 @@ impl Comparison {
             && !masked.is_empty()
         {
             let wanted = masked.iter().copied().map(Id::bit).sum();
-            let world = ExtendedWorld::build(entry, target);
+            let world = System::build(entry, target);
             let (minimal, stopped) = fencepost_runs::minimal_faults(&world, wanted, options)?;
             let mut stopped = stopped.map(|reason| reason.to_string());
             for (id, faults) in minimal {
@@ -275,7 +274,7 @@ fn remedied(target: Target) -> Option<Target> {
 fn regression(
     target: Target,
     baseline: Target,
-    (id, faults): (Id, AllBudgets),
+    (id, faults): (Id, Budgets),
     options: &Options,
     stopped: &mut Option<String>,
 ) -> Result<Option<Counterexample>, Failure> {

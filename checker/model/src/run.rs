@@ -6,10 +6,9 @@ use crate::numbers::count;
 use crate::progress::{self, progress};
 use crate::select::Run;
 use fencepost_search::{Options, TooManyProperties};
-use fencepost_spec::extended::ExtendedWorld;
 use fencepost_spec::mutants::Mutant;
 use fencepost_spec::scenario::Entry;
-use fencepost_spec::world::World;
+use fencepost_spec::system::System;
 use std::time::Duration;
 
 pub use fencepost_runs::Found;
@@ -21,12 +20,12 @@ impl From<TooManyProperties> for Failure {
 }
 
 /// The world of a run, optionally with a mutant.
-pub fn world((entry, rules): Run, mutant: Option<&Mutant>) -> World {
-    let mut edited = entry.rules(rules);
+pub fn world((entry, rules): Run, mutant: Option<&Mutant>) -> System {
+    let mut edited = entry.protocol_rules(rules);
     if let Some(mutant) = mutant {
-        (mutant.edit)(&mut edited);
+        mutant.apply(&mut edited);
     }
-    World::new(entry.scenario(rules), edited)
+    System::new(entry.scenario(rules), edited)
 }
 
 /// The options of a search, within the limits.
@@ -58,7 +57,7 @@ pub fn warn_if_large(run: Run, limits: &Limits) {
         return;
     }
     let (estimate, finished) =
-        fencepost_runs::protocol::estimate_within(&ExtendedWorld::new(run.0, run.1), TIMEOUT);
+        fencepost_runs::protocol::estimate_within(&System::of(run.0, run.1), TIMEOUT);
     if estimate.distinct > LARGE {
         let about = if finished { "about" } else { "more than" };
         let states = count(estimate.distinct as u64);

@@ -8,8 +8,9 @@ use crate::traces::{Trace, replay};
 use fencepost_runs::any_model::{self, Search};
 use fencepost_runs::protocol;
 use fencepost_search::{Checks, Hit, HitPlace, Options, Outcome, Reason, Verdict};
-use fencepost_spec::extended::{Expect, ExtendedWorld, Id};
 use fencepost_spec::scenario::pairs::Faults;
+use fencepost_spec::system::{Id, System};
+use fencepost_spec::trace::Expectation as Expect;
 use serde::Serialize;
 
 pub struct Searched {
@@ -74,7 +75,7 @@ pub fn search(
         let (outcome, observed) = of_other_model(target, method, options)?;
         return searched::<AnyModel>(target, outcome, observed);
     };
-    let model = ExtendedWorld::build(run.0, target);
+    let model = System::build(run.0, target);
     if target.fair {
         return fair_cycles(&model, target, options);
     }
@@ -82,7 +83,7 @@ pub fn search(
         Some(method) => modes::search(method, run, &target.title(), model, options)?,
         None => (protocol::search(&model, options)?, Observed::default()),
     };
-    searched::<ExtendedWorld>(target, outcome, observed)
+    searched::<System>(target, outcome, observed)
 }
 
 /// The other models share one compiled search, which records no coverage and has no symmetry reduction.
@@ -169,7 +170,8 @@ fn searched<M: Model>(
             trace: Trace::new::<M>(target, Expect::Violates(vec![property]), &hit.trace.actions),
             terminal: hit.place == HitPlace::Terminal,
             last_action: hit.trace.actions.last().and_then(M::action_name),
-            sampled_faults: budgets.map(|it| Faults::of_any(it.iter().map(|(fault, _)| fault))),
+            sampled_faults: budgets
+                .map(|it| Faults::from_iter(it.faults().map(|(fault, _)| fault))),
             variants: Vec::new(),
         };
         let variants = outcome.ways.iter().filter(|it| it.bit == hit.bit);
@@ -200,11 +202,7 @@ fn searched<M: Model>(
 }
 
 /// Each lasso is checked again from the text of its steps, by code that shares nothing with the search.
-fn fair_cycles(
-    world: &ExtendedWorld,
-    target: Target,
-    options: &Options,
-) -> Result<Searched, Failure> {
+fn fair_cycles(world: &System, target: Target, options: &Options) -> Result<Searched, Failure> {
     let outcome = protocol::cycles(world, options);
     if outcome.incomplete == Some(Reason::NotReproducible) {
         return Err(Failure::Internal("a lasso does not replay".to_owned()));
@@ -213,7 +211,7 @@ fn fair_cycles(
     for lasso in &outcome.violations {
         let property = select::property(&lasso.property)?;
         let claim = Expect::Lasso(property, lasso.loop_start);
-        let trace = Trace::new::<ExtendedWorld>(target, claim, &lasso.trace.actions);
+        let trace = Trace::new::<System>(target, claim, &lasso.trace.actions);
         if !replay(&trace)?.as_expected {
             return Err(Failure::Internal(format!("not a lasso: {trace}")));
         }

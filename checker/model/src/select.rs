@@ -4,16 +4,12 @@ use crate::args::RulesArg;
 use crate::exit::Failure;
 use crate::file_kind::{is_scenario, scenario_hint};
 use crate::input;
-use fencepost_spec::cluster;
-use fencepost_spec::connections;
-use fencepost_spec::consumer_group;
-use fencepost_spec::extended::{Id, PROPERTIES};
-use fencepost_spec::journal;
-use fencepost_spec::offsets;
+use fencepost_spec::models::{
+    cluster, connections, consumer_group, journal, offsets, replicas, shards,
+};
 use fencepost_spec::properties;
-use fencepost_spec::replicas;
 use fencepost_spec::scenario::{self, Entry, RuleSet, overflow, pairs};
-use fencepost_spec::shards;
+use fencepost_spec::system::{Id, PROPERTIES};
 use std::path::Path;
 
 /// One run: a scenario under rules.

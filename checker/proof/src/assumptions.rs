@@ -3,10 +3,10 @@
 use crate::protocol::Version;
 use fencepost_spec::message::Message;
 use fencepost_spec::mutants::Mutant;
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, RuleSet};
+use fencepost_spec::system::{Actors, BaseAction, System};
 use fencepost_spec::types::TransactionVersion;
-use fencepost_spec::world::{Action, State, World};
 
 /// The assumptions, each of which is a guard or the absence of an action in the abstract protocol.
 pub const ASSUMPTIONS: [&str; 25] = [
@@ -114,7 +114,7 @@ pub const NAMES: [&str; ASSUMPTIONS.len()] = [
 ];
 
 /// The assumptions that the connection fence ensures. The model has no connections, so a transition that violates one is skipped.
-pub(crate) fn ordering(rules: &Rules) -> &'static [&'static str] {
+pub(crate) fn ordering(rules: &ProtocolRules) -> &'static [&'static str] {
     if !rules.client.bump_after_give_up {
         return &["request-order"];
     }
@@ -148,21 +148,21 @@ pub fn only_version(name: &str) -> Option<Version> {
 }
 
 /// The rules to prove: Kafka's, with the assumed fixes and then the mutant's edit.
-pub fn rules(version: Version, mutant: Option<&Mutant>) -> Rules {
+pub fn rules(version: Version, mutant: Option<&Mutant>) -> ProtocolRules {
     let level = match version {
         Version::Tv1 => TransactionVersion::Tv1,
         Version::Tv2 => TransactionVersion::Tv2,
     };
-    assumed(Rules::with_kip_939(level), mutant)
+    assumed(ProtocolRules::with_kip_939(level), mutant)
 }
 
 /// A scenario under those rules. Only Fencepost orders TV1's requests, so under TV1 it has Fencepost's other rules too.
-pub fn world(entry: &'static Entry, version: Version, mutant: Option<&Mutant>) -> World {
+pub fn world(entry: &'static Entry, version: Version, mutant: Option<&Mutant>) -> System {
     let rules = match version {
-        Version::Tv1 => entry.on_fencepost().rules(RuleSet::Tv1),
-        Version::Tv2 => entry.rules(RuleSet::Tv2),
+        Version::Tv1 => entry.on_fencepost().protocol_rules(RuleSet::Tv1),
+        Version::Tv2 => entry.protocol_rules(RuleSet::Tv2),
     };
-    World::new(entry.scenario(version.rule_set()), assumed(rules, mutant))
+    System::new(entry.scenario(version.rule_set()), assumed(rules, mutant))
 }
 
 /// The scenarios of the catalogue that `fencepost check` searches under this version, except those without a transactional ID,
@@ -174,27 +174,27 @@ pub fn scenarios(version: Version) -> impl Iterator<Item = &'static Entry> {
     let defaults = entries.filter(move |it| it.profile == Profile::Default && has_run(it));
     defaults
         .filter(move |it| it.scenario(set).ids > 0)
-        .filter(move |it| it.rules(set).client.end_waits_for_registration)
-        .filter(move |it| it.rules(set).verification || set == RuleSet::Tv2)
+        .filter(move |it| it.protocol_rules(set).client.end_waits_for_registration)
+        .filter(move |it| it.protocol_rules(set).verification || set == RuleSet::Tv2)
         .filter(move |it| !LARGE_UNDER_TV1.contains(&it.name) || set == RuleSet::Tv2)
 }
 
 /// Whether the theorems assume that `action` never happens in `state`. The abstract protocol itself decides the [`ordering`].
-pub(crate) fn excludes(state: &State, action: &Action) -> bool {
+pub(crate) fn excludes(state: &Actors, action: &BaseAction) -> bool {
     let is_tv1 = state.version == TransactionVersion::Tv1;
     match action {
-        Action::OperatorMarker(_) | Action::Stranger { .. } => true,
+        BaseAction::OperatorMarker(_) | BaseAction::Stranger { .. } => true,
         // `current-coordinator`.
-        Action::Deliver {
+        BaseAction::Deliver {
             broker: Some(broker),
             ..
         } => is_tv1 && state.coordinators[usize::from(broker.0)].epoch != state.log.epoch,
         // `marker-order`.
-        Action::Deliver {
+        BaseAction::Deliver {
             message: Message::WriteTxnMarkers(marker),
             ..
         }
-        | Action::LoseMarkerAnswer(marker) => {
+        | BaseAction::LoseMarkerAnswer(marker) => {
             let logged = state.log.committed[usize::from(marker.transactional_id.0)];
             let mut log = state.partitions[usize::from(marker.partition.0)].log.iter();
             let copy = (marker.ghost, Some(marker.coordinator_epoch));
@@ -206,11 +206,11 @@ pub(crate) fn excludes(state: &State, action: &Action) -> bool {
     }
 }
 
-fn assumed(mut rules: Rules, mutant: Option<&Mutant>) -> Rules {
+fn assumed(mut rules: ProtocolRules, mutant: Option<&Mutant>) -> ProtocolRules {
     rules.markers.drop_leaderless = false;
     rules.storage.compact_after_replicas = true;
     if let Some(mutant) = mutant {
-        (mutant.edit)(&mut rules);
+        mutant.apply(&mut rules);
     }
     rules
 }

@@ -72,14 +72,14 @@ macro_rules! variants {
 }
 
 variants! {
-    Protocol(fencepost_spec::extended::ExtendedWorld),
-    Journal(fencepost_spec::journal::Node),
-    Offsets(fencepost_spec::offsets::Group),
-    Cluster(fencepost_spec::cluster::Cluster),
-    Replicas(fencepost_spec::replicas::Replicas),
-    ConsumerGroup(fencepost_spec::consumer_group::ConsumerGroup),
-    Shards(fencepost_spec::shards::Shards),
-    Connections(fencepost_spec::connections::Connections),
+    Protocol(fencepost_spec::system::System),
+    Journal(fencepost_spec::models::journal::Node),
+    Offsets(fencepost_spec::models::offsets::Group),
+    Cluster(fencepost_spec::models::cluster::Cluster),
+    Replicas(fencepost_spec::models::replicas::Replicas),
+    ConsumerGroup(fencepost_spec::models::consumer_group::ConsumerGroup),
+    Shards(fencepost_spec::models::shards::Shards),
+    Connections(fencepost_spec::models::connections::Connections),
 }
 
 /// Matches on an enum that has a variant for each model. The closure's parameters are the variant's content and the model's type.
@@ -88,14 +88,14 @@ variants! {
 macro_rules! dispatch {
     ($enum:ident, $value:expr, |$content:pat_param, $model:ident| $body:expr) => {
         $crate::dispatch!(@arms $enum, $value, $content, $model, $body;
-            Protocol(fencepost_spec::extended::ExtendedWorld),
-            Journal(fencepost_spec::journal::Node),
-            Offsets(fencepost_spec::offsets::Group),
-            Cluster(fencepost_spec::cluster::Cluster),
-            Replicas(fencepost_spec::replicas::Replicas),
-            ConsumerGroup(fencepost_spec::consumer_group::ConsumerGroup),
-            Shards(fencepost_spec::shards::Shards),
-            Connections(fencepost_spec::connections::Connections),
+            Protocol(fencepost_spec::system::System),
+            Journal(fencepost_spec::models::journal::Node),
+            Offsets(fencepost_spec::models::offsets::Group),
+            Cluster(fencepost_spec::models::cluster::Cluster),
+            Replicas(fencepost_spec::models::replicas::Replicas),
+            ConsumerGroup(fencepost_spec::models::consumer_group::ConsumerGroup),
+            Shards(fencepost_spec::models::shards::Shards),
+            Connections(fencepost_spec::models::connections::Connections),
         )
     };
     (@arms $enum:ident, $value:expr, $content:pat_param, $model:ident, $body:expr; $($variant:ident($type:ty),)+) => {

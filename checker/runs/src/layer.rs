@@ -1,4 +1,4 @@
-//! What the searches need of a model. They are generic only because the released ones take a `World`: see `compat.rs`.
+//! What the searches need of a model. They are generic only because the released ones take a `World`: see `compat`.
 
 use fencepost_search::{Checks, Fingerprint, Outcome, SearchModel, TooManyProperties};
 use fencepost_spec::query::Observable;
@@ -28,7 +28,7 @@ pub trait Layer:
 pub(crate) type OutcomeOf<W> = Outcome<<W as Model>::State, <W as Model>::Action>;
 
 /// Checks every property outside the `ignored` bit mask, on a model that wraps a layer.
-pub(crate) fn property_checks<W: Layer, M: SearchModel<State = W::State, Action = W::Action>>(
+pub fn property_checks<W: Layer, M: SearchModel<State = W::State, Action = W::Action>>(
     layer: impl Fn(&M) -> &W + Copy + Send + Sync + 'static,
     ignored: u32,
 ) -> Result<Checks<M>, TooManyProperties> {

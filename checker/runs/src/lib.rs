@@ -25,5 +25,5 @@ pub use fault_interaction::FaultInteraction;
 pub use fault_sampling::{AT_ONCE, FaultCoverage};
 pub use find::{Path, QueryResult, find_in};
 #[doc(hidden)]
-pub use layer::Layer;
+pub use layer::{Layer, property_checks};
 pub use minimal_faults::minimal_faults;

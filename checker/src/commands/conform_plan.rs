@@ -8,10 +8,10 @@ use fencepost_model::args::RulesArg;
 use fencepost_model::exit::Failure;
 use fencepost_model::model::{self, Kind, SCENARIOS, Scenario, Source};
 use fencepost_model::select;
-use fencepost_spec::fault::Fault;
 use fencepost_spec::properties::fair::FAIR_SCENARIOS;
 use fencepost_spec::scenario::pairs::{self, ClientSet, FaultCombination};
 use fencepost_spec::scenario::{Entry, Profile, RuleSet, overflow};
+use fencepost_spec::system::Fault;
 
 /// No limit on the number of replayed paths.
 const EXHAUSTIVE: u64 = u64::MAX;
@@ -255,10 +255,7 @@ fn names_cases(name: &str) -> bool {
 pub(super) fn of_one_producer(combination: FaultCombination) -> bool {
     let alone = matches!(combination.cast, ClientSet::Alone | ClientSet::Gone);
     let left_out = [Fault::Stranger, Fault::TopicDeletion];
-    alone
-        && !left_out
-            .iter()
-            .any(|fault| combination.faults.contains(*fault))
+    alone && !left_out.iter().any(|fault| combination.faults.has(*fault))
 }
 
 #[cfg(test)]

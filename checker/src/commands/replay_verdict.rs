@@ -9,11 +9,11 @@ use fencepost_model::notation::Meaning;
 use fencepost_model::output::property_names;
 use fencepost_model::traces::{Execution, Replay, Trace, text};
 use fencepost_model::wrap;
-use fencepost_spec::client::{ErrorClass, classify};
-use fencepost_spec::extended::Id;
+use fencepost_spec::actors::producer::{ErrorClass, classify};
 use fencepost_spec::message::Message;
 use fencepost_spec::partition::Partition;
 use fencepost_spec::properties::Kind;
+use fencepost_spec::system::Id;
 use serde::Serialize;
 
 #[derive(Clone, Copy, Serialize)]

@@ -10,7 +10,7 @@ use fencepost_junit::{Case, Conclusion, Outcome, Verdict};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::several;
 use fencepost_model::reports::{self, Destination};
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::types::TransactionVersion;
 use serde::Serialize;
 use std::time::Instant;
@@ -70,7 +70,8 @@ pub(super) fn run(args: &Validate, json: bool) -> Result<Exit, Failure> {
         _ => TransactionVersion::Tv1,
     };
     let mut recording = Recording::open(&args.recording)?;
-    let mut validator = Validator::new(Rules::kafka(version)).with_expiry(args.allow_expiry);
+    let mut validator =
+        Validator::with_rules(ProtocolRules::kafka(version)).with_expiry(args.allow_expiry);
     let begun = Instant::now();
     let mut first_rejection = None;
     while let Some(event) = recording.next_event()? {

@@ -1,6 +1,7 @@
 //! Names the rules under which the model would behave like Kafka in a differing sequence.
 
-use fencepost_spec::rules::{Rules, Setting};
+use fencepost_spec::rules::Rule;
+use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{Entry, RuleSet};
 use serde::Serialize;
 
@@ -25,14 +26,16 @@ pub(crate) struct Explainer {
 
 impl Explainer {
     pub(crate) fn new(entry: &'static Entry) -> Self {
-        let current = entry.rules(RuleSet::Tv2);
+        let current = entry.protocol_rules(RuleSet::Tv2);
         // `end_txn.cell` can describe any response, so it explains none.
-        let rules = Rules::all().chain(Rules::later());
+        let rules = Rule::all();
         let rules = rules.filter(|rule| rule.key.contains('.') && rule.key != "end_txn.cell");
-        let others = rules.flat_map(|rule| rule.others(&current)).map(|setting| {
-            let model = Model::new(entry.with_settings(std::slice::from_ref(&setting)));
-            (setting, model)
-        });
+        let others = rules
+            .flat_map(|rule| current.mutations(rule))
+            .map(|setting| {
+                let model = Model::new(entry.with_settings(std::slice::from_ref(&setting)));
+                (setting, model)
+            });
         Self {
             model: Model::new(entry),
             others: others.collect(),

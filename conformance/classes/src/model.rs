@@ -1,21 +1,21 @@
 //! Applies an input to the model's coordinator, and writes its output as the driver writes Kafka's.
 
+use fencepost_spec::actors::{Context, Out};
 use fencepost_spec::coordinator::{Coordinator, Role, Stage, TransactionLog, TransactionState};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::extended::{
-    self, Action, AppendError, ExtendedWorld, LoadError, MarkerError, Pause, Variation,
-};
 use fencepost_spec::message::*;
 use fencepost_spec::scenario::{Entry, RuleSet, Scenario};
-use fencepost_spec::step::{Context, Out};
+use fencepost_spec::system;
+use fencepost_spec::system::{
+    Action, AppendError, BaseAction, LoadError, MarkerError, Pause, System, Variation,
+};
 use fencepost_spec::types::*;
-use fencepost_spec::world;
 use itertools::Itertools;
 
 use crate::input::{CORRUPT, Focus, Input, MAX_TIMEOUT_MS, UNREPLICATED, names};
 use crate::state::{Append, State};
 
-/// It supplies the budgets of the faults that only [`ExtendedWorld`] has.
+/// It supplies the budgets of the faults that only [`System`] has.
 pub(crate) const SCENARIO: &str =
     "P: id 0, send p0;faults: unexpected-error 1, late-callback 1, election 1";
 /// `transactional.id.expiration.ms`, as in the driver.
@@ -39,14 +39,14 @@ pub(crate) struct Step {
     pub next: State,
 }
 
-pub(crate) struct Model(ExtendedWorld);
+pub(crate) struct Model(System);
 
 impl Model {
     pub(crate) fn new(entry: &Entry) -> Self {
-        let mut model = ExtendedWorld::new(entry, RuleSet::Tv2);
-        model.world.scenario = Scenario {
+        let mut model = System::of(entry, RuleSet::Tv2);
+        model.scenario = Scenario {
             ids: 1,
-            budgets: model.world.scenario.budgets,
+            budgets: model.scenario.budgets,
             ..Scenario::plain(Vec::new(), 3).answering()
         };
         Self(model)
@@ -98,11 +98,7 @@ impl Model {
     }
 
     fn context(&self, state: &State) -> Context<'_> {
-        Context {
-            rules: &self.0.world.rules,
-            version: state.version,
-            blocking: false,
-        }
+        Context::new(&self.0.rules, state.version, false)
     }
 
     fn apply(&self, state: &mut State, input: Input<'_>, out: &mut Out) -> Result<(), Unmodelled> {
@@ -119,14 +115,14 @@ impl Model {
                     timeout_in_range: (1..=MAX_TIMEOUT_MS).contains(&timeout),
                     authorized: true,
                 };
-                coordinator.handle(ctx, &Message::InitProducerId(request), out);
+                coordinator.receive(ctx, &Message::InitProducerId(request), out);
             }
             Input::AddPartitions(identity, partitions, Some(version)) => {
                 self.add_partitions(state, identity, partitions, version, out);
             }
             Input::AddPartitions(identity, partitions, None) => {
                 for partition in partitions.iter() {
-                    coordinator.handle(ctx, &from_leader(identity, partition, true), out);
+                    coordinator.receive(ctx, &from_leader(identity, partition, true), out);
                 }
             }
             Input::EndTxn(identity, result, version) => {
@@ -138,7 +134,7 @@ impl Model {
                     version,
                     ghost: Ghost::NONE,
                 };
-                coordinator.handle(ctx, &Message::EndTxn(request), out);
+                coordinator.receive(ctx, &Message::EndTxn(request), out);
             }
             Input::AppendResult(index, result) => self.append_result(state, index, result, out)?,
             Input::MarkerResult(index, results) => {
@@ -152,8 +148,8 @@ impl Model {
                     "expiration during a load, when Kafka scans the previous epoch's cache",
                 );
             }
-            Input::TimeoutScan { is_due: true } => _ = coordinator.timeout(ctx, ID, out),
-            Input::ExpirationScan { is_due: true } => _ = coordinator.expire(ctx, ID, out),
+            Input::TimeoutScan { is_due: true } => _ = coordinator.time_out(ctx, ID, out),
+            Input::ExpirationScan { is_due: true } => _ = coordinator.expire_id(ctx, ID, out),
             Input::TimeoutScan { is_due: false } | Input::ExpirationScan { is_due: false } => {}
             Input::Deletion => {
                 let resignation = Input::Election {
@@ -170,22 +166,22 @@ impl Model {
                     append.is_truncated |= !keeps_append && coordinator.role == Role::Leader;
                 }
                 // Kafka fails a waiting request only in the callback of its append.
-                coordinator.resign(ctx, &mut Out::default());
+                coordinator.on_resignation(ctx, &mut Out::default());
                 coordinator.epoch.0 += 1;
                 if wins {
-                    coordinator.elected(ctx, coordinator.epoch);
+                    coordinator.on_election(ctx, coordinator.epoch);
                 }
             }
-            Input::Load(UNREPLICATED) if self.0.load_waits_for_high_watermark() => {}
+            Input::Load(UNREPLICATED) if self.0.rules.later.load_waits_for_high_watermark => {}
             Input::Load(CORRUPT) => {
                 let fault = Variation::LoadFails(LoadError::CorruptMessage);
-                self.vary(coordinator, world::Action::Load(BROKER), fault, out)?;
+                self.vary(coordinator, BaseAction::Load(BROKER), fault, out)?;
             }
             Input::Load(_) => {
                 let mut log = TransactionLog::new(1);
                 log.epoch = coordinator.epoch;
                 (log.committed[0], state.times) = state.logged;
-                coordinator.load(ctx, &log, out);
+                coordinator.load_log(ctx, &log, out);
             }
             Input::Upgrade => state.version = TransactionVersion::Tv2,
         }
@@ -216,7 +212,7 @@ impl Model {
             }),
             TransactionVersion::Tv2 => from_leader(identity, partition, false),
         };
-        state.coordinator.handle(ctx, &request, out);
+        state.coordinator.receive(ctx, &request, out);
         for message in &mut out.messages {
             if let Message::AppendTxnRecord(record) = message
                 && let Some(pending) = &mut state.coordinator.slots[0].pending
@@ -262,7 +258,7 @@ impl Model {
             };
             let delivery = deliver(Message::AppendTxnRecord(record));
             match outcome {
-                Ok(error) => _ = coordinator.handle(ctx, &response(error), out),
+                Ok(error) => _ = coordinator.receive(ctx, &response(error), out),
                 Err(error) => {
                     _ = self.vary(coordinator, delivery, Variation::AppendFails(error), out)?
                 }
@@ -293,7 +289,7 @@ impl Model {
         }
         // Any other stale callback only fails its request.
         match result {
-            "NONE" => append.sender.resign(ctx, out),
+            "NONE" => append.sender.on_resignation(ctx, out),
             _ => finish(&mut append.sender, result, out)?,
         }
         out.messages.retain(|message| match message {
@@ -353,15 +349,15 @@ impl Model {
             })
         };
         match result {
-            "disconnect" | "leader-offline" => coordinator.marker_lost(ctx, &marker),
-            "no-leader" => _ = coordinator.no_leader(ctx, &marker, out),
+            "disconnect" | "leader-offline" => coordinator.on_marker_lost(ctx, &marker),
+            "no-leader" => _ = coordinator.on_no_leader(ctx, &marker, out),
             // In the model, this code means that the metadata lacks the topic.
             "topic-deleted" => {
-                _ = coordinator.handle(ctx, &response(ErrorCode::UnknownTopicOrPartition), out)
+                _ = coordinator.receive(ctx, &response(ErrorCode::UnknownTopicOrPartition), out)
             }
             // A partition that cannot hold a marker has no transactional records either.
             "NONE" | "UNSUPPORTED_FOR_MESSAGE_FORMAT" | "UNSUPPORTED_VERSION" => {
-                _ = coordinator.handle(ctx, &response(ErrorCode::None), out)
+                _ = coordinator.receive(ctx, &response(ErrorCode::None), out)
             }
             _ => {
                 let fault = Variation::MarkerFails(match result {
@@ -379,7 +375,7 @@ impl Model {
                 let delivery = deliver(Message::WriteTxnMarkers(marker));
                 self.vary(coordinator, delivery, fault, out)?;
                 if let Some(rejection) = out.messages.pop() {
-                    coordinator.handle(ctx, &rejection, out);
+                    coordinator.receive(ctx, &rejection, out);
                 }
             }
         }
@@ -390,12 +386,12 @@ impl Model {
     fn vary(
         &self,
         coordinator: &mut Coordinator,
-        step: world::Action,
+        step: BaseAction,
         fault: Variation,
         out: &mut Out,
-    ) -> Result<extended::State, Unmodelled> {
+    ) -> Result<system::State, Unmodelled> {
         let mut state = self.0.initial();
-        if let world::Action::Deliver { message, .. } = step {
+        if let BaseAction::Deliver { message, .. } = step {
             state.world.network.push(message);
         }
         self.take(state, coordinator, Action::Varied(step, fault), out)
@@ -403,11 +399,11 @@ impl Model {
 
     fn take(
         &self,
-        mut state: extended::State,
+        mut state: system::State,
         coordinator: &mut Coordinator,
         action: Action,
         out: &mut Out,
-    ) -> Result<extended::State, Unmodelled> {
+    ) -> Result<system::State, Unmodelled> {
         *state.world.coordinators[0] = coordinator.clone();
         state.world.log.epoch = coordinator.epoch;
         *out = self.0.output(&state, &action);
@@ -418,8 +414,8 @@ impl Model {
     }
 }
 
-fn deliver(message: Message) -> world::Action {
-    world::Action::Deliver {
+fn deliver(message: Message) -> BaseAction {
+    BaseAction::Deliver {
         message,
         broker: None,
     }

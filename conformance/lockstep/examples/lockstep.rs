@@ -6,8 +6,8 @@ use fencepost_lockstep::{
     DEFAULT, MUTATION, Options, Report, Run, SAMPLED_STEPS, run, run_case, run_offsets_case,
     run_replicas_case,
 };
-use fencepost_spec::scenario::{CATALOGUE, RuleSet, named};
-use fencepost_spec::{extended, offsets, replicas};
+use fencepost_spec::models::{offsets, replicas};
+use fencepost_spec::scenario::{RuleSet, named};
 use std::collections::BTreeMap;
 
 // As in the binary: these runs spend much of their time allocating.
@@ -47,7 +47,7 @@ fn main() {
         std::process::exit(i32::from(!sample(steps.unwrap_or(SAMPLED_STEPS))));
     }
     if words.first().is_some_and(|word| word == "catalogue") {
-        for entry in CATALOGUE.iter().chain(extended::CATALOGUE) {
+        for entry in fencepost_spec::scenario::all() {
             for (rules, _) in entry.runs {
                 print(&run_case(entry, *rules, options(1)));
             }

@@ -10,11 +10,10 @@ use fencepost::client::{BatchId, ProduceBatch};
 use fencepost::types::{ProducerId, ProducerIdAndEpoch, Timestamp, TopicPartition};
 use fencepost_broker::protocol::producer as wire;
 use fencepost_lockstep::map::{self, GROUP};
-use fencepost_spec::fault::Fault;
 use fencepost_spec::message::{Message, TxnOffsetCommit};
 use fencepost_spec::scenario::Scenario;
+use fencepost_spec::system::{Actors, Fault};
 use fencepost_spec::types::{self as model, Identity, TransactionVersion};
-use fencepost_spec::world::State;
 use fencepost_storage::Random;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
@@ -261,7 +260,7 @@ impl Client {
     pub(super) fn rebalance(
         &mut self,
         broker: &mut impl Server,
-        expected: &State,
+        expected: &Actors,
     ) -> Result<(), String> {
         let Some(expected) = &expected.group else {
             return Ok(());

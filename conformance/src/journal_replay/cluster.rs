@@ -3,13 +3,13 @@
 //! Like the model, this treats Raft as a contract: the model's steps decide what is committed and which node leads. The nodes,
 //! the replicated commit gate, the replicas' storage, the log cleaner and snapshots are production code.
 
+use fencepost_spec::system::{Actors, BaseAction};
 use std::io;
 use std::time::Duration;
 
-use fencepost_spec::cluster::{Action, Election, State};
-use fencepost_spec::journal::{self, Node};
+use fencepost_spec::models::cluster::{Action, Election, State};
+use fencepost_spec::models::journal::{self, Node};
 use fencepost_spec::types::PartitionIndex;
-use fencepost_spec::world;
 use fencepost_storage::replica::{EncodedGroup, LeaderState};
 use fencepost_storage::{Group, Position};
 
@@ -98,7 +98,7 @@ impl<'a> ClusterPath<'a> {
     }
 
     /// One pass of the leader's cleaner, after `delete.retention.ms`.
-    fn compact(&mut self, partition: PartitionIndex, model: &world::State) -> Result<(), String> {
+    fn compact(&mut self, partition: PartitionIndex, model: &Actors) -> Result<(), String> {
         let broker = &mut self.path.broker;
         broker.pass(Duration::from_millis(10));
         self.leader.apply(&self.log).map_err(text)?;
@@ -168,13 +168,13 @@ impl Replayer for ClusterPath<'_> {
         }
         match action {
             Action::Leader(action) => {
-                if let journal::Action::Step(world::Action::Compact(partition)) = action {
+                if let journal::Action::Step(BaseAction::Compact(partition)) = action {
                     self.compact(partition, &after.world)?;
                 }
                 self.path.take(action, step)
             }
             Action::Commit(records) => self.path.take(journal::Action::Flush(records), step),
-            Action::Deposed(world::Action::Deliver { message, .. }) => {
+            Action::Deposed(BaseAction::Deliver { message, .. }) => {
                 let (deposed, _) = self.deposed.as_mut().ok_or("no leader was deposed")?;
                 self.path.send_to_deposed(deposed, &message, &after)
             }

@@ -6,8 +6,8 @@ use fencepost::batch::{ControlRecord, RecordBatch, scan};
 use fencepost_broker::protocol::producer as wire;
 use fencepost_lockstep::map;
 use fencepost_spec::partition::{Partition, RecordKind};
+use fencepost_spec::system::Actors;
 use fencepost_spec::types::{IsolationLevel, PartitionIndex, TransactionalId};
-use fencepost_spec::world::State;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::fetch_response::AbortedTransaction;
 use kafka_protocol::messages::{DescribeTransactionsRequest, FetchRequest, FetchResponse};
@@ -93,7 +93,7 @@ fn read_committed(broker: &mut impl Server, partition: PartitionIndex) -> Result
 }
 
 /// Compares what the state machines hold, durable or not.
-pub(super) fn states(broker: &mut Broker, model: &State, partitions: u8) -> Result<(), String> {
+pub(super) fn states(broker: &mut Broker, model: &Actors, partitions: u8) -> Result<(), String> {
     for partition in &model.partitions[..partitions.into()] {
         logs(partition, &read_committed(broker, partition.index)?)?;
     }
@@ -130,7 +130,7 @@ pub(super) fn whole_log(broker: &mut impl Server, model: &Partition) -> Result<(
     logs(model, &read_committed(broker, model.index)?)
 }
 
-pub(super) fn transactions(broker: &mut impl Server, model: &State) -> Result<(), String> {
+pub(super) fn transactions(broker: &mut impl Server, model: &Actors) -> Result<(), String> {
     for (id, metadata) in (0..).map(TransactionalId).zip(&model.log.committed) {
         let request = DescribeTransactionsRequest::default()
             .with_transactional_ids(vec![wire::transactional_id(&name(id))]);
@@ -145,7 +145,7 @@ pub(super) fn transactions(broker: &mut impl Server, model: &State) -> Result<()
     Ok(())
 }
 
-pub(super) fn offsets(broker: &mut impl Server, model: &State) -> Result<(), String> {
+pub(super) fn offsets(broker: &mut impl Server, model: &Actors) -> Result<(), String> {
     if let Some(group) = &model.group {
         let (_, offset) = committed_offset(&broker.observe(1..=7, &offset_fetch(false))?);
         same("committed offset", group.committed.0.into(), offset)?;

@@ -20,11 +20,11 @@ use std::hash::Hash;
 use std::time::Instant;
 
 use fencepost_lockstep::{Deviation, enable_default_fixes};
-use fencepost_spec::cluster::{Cluster, Entry as ClusterEntry};
-use fencepost_spec::journal::Node;
-use fencepost_spec::journal::catalogue::Entry;
+use fencepost_spec::models::cluster::{Cluster, Entry as ClusterEntry};
+use fencepost_spec::models::journal::Node;
+use fencepost_spec::models::journal::catalogue::Entry;
+use fencepost_spec::models::shards::{Action as ShardsAction, Entry as ShardsEntry, Shards};
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::shards::{Action as ShardsAction, Entry as ShardsEntry, Shards};
 use fencepost_storage::Random;
 use serde::Serialize;
 use stateright::Model;
@@ -89,9 +89,9 @@ impl Replay {
 
 /// Replays every transition, or a sample if that takes more than `paths` paths. Stops at the first difference.
 pub fn replay(entry: &Entry, rules: RuleSet, paths: u64) -> Replay {
-    let mut model = entry.node(rules, None);
+    let mut model = entry.model(rules, None);
     let is_stepwise = std::mem::take(&mut model.scenario.stepwise);
-    add_default_fixes(&mut model);
+    enable_default_fixes(&mut model.system.rules);
     let responding = responding(&model);
     let mut replay = run(&model, paths, |seed| SingleNodePath::new(&responding, seed));
     if is_stepwise {
@@ -107,7 +107,7 @@ pub fn replay(entry: &Entry, rules: RuleSet, paths: u64) -> Replay {
 /// As [`replay`], for a scenario of the cluster model.
 pub fn replay_cluster(entry: &ClusterEntry, rules: RuleSet, paths: u64) -> Replay {
     let mut model = Cluster::new(entry, rules, None);
-    add_default_fixes(&mut model.leader);
+    enable_default_fixes(&mut model.leader.system.rules);
     let responding = responding(&model.leader);
     Replay {
         scenario: entry.name,
@@ -120,7 +120,7 @@ pub fn replay_cluster(entry: &ClusterEntry, rules: RuleSet, paths: u64) -> Repla
 #[doc(hidden)]
 pub fn replay_shards(entry: &ShardsEntry, rules: RuleSet, paths: u64) -> Replay {
     let mut model = Shards::new(entry, rules, None);
-    enable_default_fixes(&mut model.world.rules);
+    enable_default_fixes(&mut model.system.rules);
     Replay {
         scenario: entry.name,
         rules: rules.name(),
@@ -135,7 +135,7 @@ pub fn replay_shards_trace(
     actions: &[ShardsAction],
 ) -> Result<(), (usize, String)> {
     let model = &mut model.clone();
-    enable_default_fixes(&mut model.world.rules);
+    enable_default_fixes(&mut model.system.rules);
     let mut brokers = ShardsPath::new(model, 0).map_err(|it| (0, it))?;
     let mut state = model.initial();
     for (agreed, action) in actions.iter().enumerate() {
@@ -149,17 +149,14 @@ pub fn replay_shards_trace(
     Ok(())
 }
 
-fn add_default_fixes(model: &mut Node) {
-    enable_default_fixes(&mut model.rules.protocol);
-    enable_default_fixes(&mut model.world.rules);
-}
-
 /// The same node, responding even if the error is retriable or the client no longer waits, as the broker does.
 fn responding(model: &Node) -> Node {
     let mut scenario = model.scenario.clone();
     scenario.actors.prune = false;
     scenario.actors.blocking = false;
-    Node::new(scenario, model.rules.clone())
+    let mut responding = Node::new(scenario, model.rules.clone());
+    responding.system.rules = model.system.rules.clone();
+    responding
 }
 
 fn run<M, R>(model: &M, max_paths: u64, start: impl Fn(u64) -> Result<R, String>) -> Replay

@@ -1,13 +1,13 @@
 //! A serving broker beside the journal model: requests, responses, and the journal entry of each of the model's records.
 
+use fencepost_spec::system::BaseAction;
 use std::collections::{BTreeMap, VecDeque};
 
 use fencepost_broker::node::{ConnectionId, NodeConfig, Position};
 use fencepost_lockstep::map;
-use fencepost_spec::journal::{Action, Node, Record, State};
 use fencepost_spec::message::Message;
+use fencepost_spec::models::journal::{Action, Node, Record, State};
 use fencepost_spec::types::ProducerId;
-use fencepost_spec::world;
 use serde::Serialize;
 
 use super::broker::{Broker, Kind, text};
@@ -137,14 +137,14 @@ impl<'a> Path<'a> {
     pub(super) fn take(&mut self, action: Action, step: Step<'_, State>) -> Result<(), String> {
         let Step { before, after, .. } = step;
         match action {
-            Action::Step(delivery @ world::Action::Deliver { message, .. }) => {
+            Action::Step(delivery @ BaseAction::Deliver { message, .. }) => {
                 match message.is_from_producer() {
                     true => self.request(&message, delivery, &step)?,
                     false => self.deliver(&message)?,
                 }
             }
-            Action::Step(world::Action::Timeout(..)) => self.broker.pass(2 * TRANSACTION_TIMEOUT),
-            Action::Step(world::Action::CompleteRebalance(_)) => {
+            Action::Step(BaseAction::Timeout(..)) => self.broker.pass(2 * TRANSACTION_TIMEOUT),
+            Action::Step(BaseAction::CompleteRebalance(_)) => {
                 self.client.rebalance(&mut self.broker, &after.world)?;
             }
             Action::Fetch(reader) => self.fetch(reader.into(), after)?,
@@ -210,7 +210,7 @@ impl<'a> Path<'a> {
     fn request(
         &mut self,
         request: &Message,
-        delivery: world::Action,
+        delivery: BaseAction,
         Step { before, after, .. }: &Step<'_, State>,
     ) -> Result<(), String> {
         let sent = new_response(before, after);

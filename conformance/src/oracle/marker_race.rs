@@ -6,8 +6,8 @@
 
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
+use fencepost_spec::system::Actors;
 use fencepost_spec::types::*;
-use fencepost_spec::world::State;
 
 use super::{Allowed, ModelResponse, OFFSETS, Oracle};
 
@@ -17,11 +17,11 @@ impl Oracle {
         let Some((partition, identity)) = written(request) else {
             return Vec::new();
         };
-        let leader = |state: &State| state.partitions.get(usize::from(partition.0)).cloned();
+        let leader = |state: &Actors| state.partitions.get(usize::from(partition.0)).cloned();
         let mut open = self.clone();
         open.states = self.reachable();
         open.states.retain(|state| {
-            leader(state).is_some_and(|it| it.has_open(&self.world.rules, identity))
+            leader(state).is_some_and(|it| it.has_open_transaction(&self.world.rules, identity))
         });
         let mut closed = open.reachable();
         closed.retain(|state| {
@@ -56,7 +56,7 @@ fn written(request: &Message) -> Option<(PartitionIndex, Identity)> {
 #[cfg(test)]
 mod tests {
     use fencepost_spec::message::{EndTxn, InitProducerId, Produce};
-    use fencepost_spec::rules::Rules;
+    use fencepost_spec::rules::ProtocolRules;
 
     use super::*;
 
@@ -99,7 +99,7 @@ mod tests {
 
     #[test]
     fn produce_may_be_rejected_only_while_a_marker_of_its_epoch_is_in_flight() {
-        let mut oracle = Oracle::new(Rules::kafka(TransactionVersion::Tv2));
+        let mut oracle = Oracle::new(ProtocolRules::kafka(TransactionVersion::Tv2));
         let init = Message::InitProducerId(InitProducerId {
             correlation: oracle.correlation(),
             transactional_id: Some(ID),

@@ -19,10 +19,10 @@ use std::collections::{BTreeMap, HashSet};
 use fencepost_spec::coordinator::{Role, Stage};
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::message::{Correlation, Message};
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::Scenario;
+use fencepost_spec::system::{Actors, BaseAction, System};
 use fencepost_spec::types::*;
-use fencepost_spec::world::{Action, State, World};
 
 /// Data partitions of a case.
 pub(crate) const DATA_PARTITIONS: u8 = 2;
@@ -42,7 +42,7 @@ pub(crate) struct Allowed {
     pub answer: ModelResponse,
     /// The decision-table cell behind it.
     pub cell: Option<Cell>,
-    after: State,
+    after: Actors,
 }
 
 /// Internal steps that are blocked.
@@ -59,8 +59,8 @@ pub(crate) enum Held {
 /// The states that a broker may be in.
 #[derive(Clone, Debug)]
 pub(crate) struct Oracle {
-    world: World,
-    states: Vec<State>,
+    world: System,
+    states: Vec<Actors>,
     bound: BTreeMap<ProducerId, i64>,
     number: u8,
     held: Held,
@@ -72,15 +72,15 @@ pub(crate) struct Oracle {
 
 impl Oracle {
     /// A fresh broker under `rules`.
-    pub(crate) fn new(rules: Rules) -> Self {
+    pub(crate) fn new(rules: ProtocolRules) -> Self {
         let scenario = Scenario {
             ids: IDS,
             offsets: true,
             prune: false,
             ..Scenario::plain(Vec::new(), DATA_PARTITIONS)
         };
-        let world = World::new(scenario.answering().stale_routing(), rules);
-        let states = vec![world.initial()];
+        let world = System::new(scenario.answering().stale_routing(), rules);
+        let states = vec![world.initial_actors()];
         Self {
             world,
             states,
@@ -210,14 +210,14 @@ impl Oracle {
     }
 
     /// One of the states.
-    pub(crate) fn any_state(&self) -> Option<&State> {
+    pub(crate) fn any_state(&self) -> Option<&Actors> {
         self.states.first()
     }
 
     /// The states right after `request` has reached its actor.
-    fn delivered(&self, request: &Message) -> Vec<(State, Option<Cell>)> {
+    fn delivered(&self, request: &Message) -> Vec<(Actors, Option<Cell>)> {
         let to_coordinator = is_to_coordinator(request);
-        let deliver = Action::Deliver {
+        let deliver = BaseAction::Deliver {
             message: *request,
             broker: to_coordinator.then_some(BrokerId(0)),
         };
@@ -230,17 +230,17 @@ impl Oracle {
     }
 
     /// The state after `action`, and another if the broker may have a repair. Both count as Kafka's cell.
-    fn outcomes(&self, state: &State, action: &Action) -> Vec<(State, Option<Cell>)> {
+    fn outcomes(&self, state: &Actors, action: &BaseAction) -> Vec<(Actors, Option<Cell>)> {
         let Some((after, cell)) = self.world.take_with_cell(state, action) else {
             return Vec::new();
         };
         let with_repair = match action {
-            Action::Deliver { message, .. } if self.allows_repairs => {
+            BaseAction::Deliver { message, .. } if self.allows_repairs => {
                 repaired(&self.world, state, message)
             }
             _ => None,
         };
-        let other = with_repair.and_then(|world| world.take(state, action));
+        let other = with_repair.and_then(|world| world.take_base(state, action));
         let other = other.filter(|other| *other != after);
         let states = std::iter::once(after).chain(other);
         states.map(|state| (state, cell)).collect()
@@ -256,8 +256,8 @@ impl Oracle {
     }
 
     /// Every state reachable by internal steps.
-    pub(crate) fn reachable(&self) -> Vec<State> {
-        let mut seen: HashSet<State> = HashSet::new();
+    pub(crate) fn reachable(&self) -> Vec<Actors> {
+        let mut seen: HashSet<Actors> = HashSet::new();
         let mut open = self.states.clone();
         while let Some(state) = open.pop() {
             if seen.len() > MAX_STATES || !seen.insert(state.clone()) {
@@ -269,8 +269,8 @@ impl Oracle {
     }
 
     /// Keeps the states that satisfy `fits`. If none does, returns false and changes nothing.
-    pub(crate) fn keep(&mut self, fits: impl Fn(&State) -> bool) -> bool {
-        let kept: Vec<State> = self.reachable().into_iter().filter(fits).collect();
+    pub(crate) fn keep(&mut self, fits: impl Fn(&Actors) -> bool) -> bool {
+        let kept: Vec<Actors> = self.reachable().into_iter().filter(fits).collect();
         if kept.is_empty() {
             return false;
         }
@@ -288,17 +288,17 @@ impl Oracle {
     }
 
     /// The internal steps enabled in `state`.
-    fn background(&self, state: &State) -> Vec<(State, Option<Cell>)> {
-        let mut actions = vec![Action::Materialise];
+    fn background(&self, state: &Actors) -> Vec<(Actors, Option<Cell>)> {
+        let mut actions = vec![BaseAction::Materialise];
         if self.held != Held::Log {
-            actions.push(Action::CommitRecord);
+            actions.push(BaseAction::CommitRecord);
         }
         for message in &state.network {
             let own = !matches!(message, Message::WriteTxnMarkersAnswer(m) if m.round == OUR_ROUND);
             let held = self.held == Held::Markers && matches!(message, Message::WriteTxnMarkers(_));
             if own && !held && !message.is_answer_to_producer() {
                 let is_verification = matches!(message, Message::VerifyPartition(_));
-                actions.push(Action::Deliver {
+                actions.push(BaseAction::Deliver {
                     message: *message,
                     broker: is_verification.then_some(BrokerId(0)),
                 });
@@ -309,7 +309,7 @@ impl Oracle {
                 actions.extend(
                     queued
                         .iter()
-                        .map(|p| Action::SendMarker(BrokerId(0), TransactionalId(index), p)),
+                        .map(|p| BaseAction::SendMarker(BrokerId(0), TransactionalId(index), p)),
                 );
             }
         }

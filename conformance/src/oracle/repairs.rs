@@ -3,14 +3,14 @@
 use fencepost_lockstep::{enable_default_fixes, enable_protocol_fixes};
 use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
 use fencepost_spec::message::{Message, Produce};
-use fencepost_spec::rules::{Rules, Setting};
+use fencepost_spec::rules::{ProtocolRules, Setting};
+use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::{
     Identity, PartitionIndex, Sequence, TransactionResult, TransactionVersion, TransactionalId,
 };
-use fencepost_spec::world::{State, World};
 
 /// The model with a repair that Fencepost has by default, if that may change the response to `message`.
-pub(crate) fn repaired(world: &World, state: &State, message: &Message) -> Option<World> {
+pub(crate) fn repaired(world: &System, state: &Actors, message: &Message) -> Option<System> {
     let is_affected = match *message {
         Message::EndTxn(request) => {
             let metadata = stored(state, request.transactional_id)?;
@@ -27,8 +27,12 @@ pub(crate) fn repaired(world: &World, state: &State, message: &Message) -> Optio
                 return None;
             };
             let read = |text: &&str| Setting::read(text).expect("a rule of the model");
-            let repair =
-                |rules: &mut Rules| settings.iter().map(read).for_each(|it| it.apply(rules));
+            let repair = |rules: &mut ProtocolRules| {
+                settings
+                    .iter()
+                    .map(read)
+                    .for_each(|setting| rules.set(&setting))
+            };
             return Some(changed(world, repair));
         }
         Message::InitProducerId(request) => {
@@ -59,7 +63,7 @@ pub(crate) fn repaired(world: &World, state: &State, message: &Message) -> Optio
 
 /// Whether the producer has used this sequence number in a transaction that has ended.
 pub(super) fn is_reused(
-    state: &State,
+    state: &Actors,
     partition: PartitionIndex,
     identity: Identity,
     sequence: Sequence,
@@ -75,7 +79,7 @@ pub(super) fn is_reused(
 }
 
 /// The model with `transaction.protocol.fixes.enable`, if that may change the response. A recording does not show the setting.
-pub(crate) fn with_setting(world: &World, state: &State, message: &Message) -> Option<World> {
+pub(crate) fn with_setting(world: &System, state: &Actors, message: &Message) -> Option<System> {
     let is_affected = match *message {
         Message::EndTxn(request) => {
             request.result == TransactionResult::Commit
@@ -90,7 +94,7 @@ pub(crate) fn with_setting(world: &World, state: &State, message: &Message) -> O
 }
 
 /// The state if the transaction log has each cached last epoch (KAFKA-20357).
-pub(super) fn with_last_epochs_logged(mut state: State) -> State {
+pub(super) fn with_last_epochs_logged(mut state: Actors) -> Actors {
     let slots = state.coordinators[0].slots.iter();
     for (logged, slot) in state.log.committed.iter_mut().zip(slots) {
         if let Some((logged, cached)) = logged.as_mut().zip(slot.metadata) {
@@ -100,11 +104,11 @@ pub(super) fn with_last_epochs_logged(mut state: State) -> State {
     state
 }
 
-fn stored(state: &State, id: TransactionalId) -> Option<TransactionMetadata> {
+fn stored(state: &Actors, id: TransactionalId) -> Option<TransactionMetadata> {
     state.coordinators[0].slots.get(usize::from(id.0))?.metadata
 }
 
-fn changed(world: &World, change: impl Fn(&mut Rules)) -> World {
+fn changed(world: &System, change: impl Fn(&mut ProtocolRules)) -> System {
     let mut changed = world.clone();
     change(&mut changed.rules);
     // It applies to one step, and the original rules must recognize the result of an append that this step begins.

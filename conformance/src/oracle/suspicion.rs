@@ -1,8 +1,8 @@
 //! Tests whether a broker can have a defect, by following its responses with a model that has the defect.
 
 use fencepost_spec::message::Message;
-use fencepost_spec::rules::Rules;
-use fencepost_spec::world::State;
+use fencepost_spec::rules::ProtocolRules;
+use fencepost_spec::system::Actors;
 
 use super::{ModelResponse, Oracle};
 
@@ -21,7 +21,7 @@ pub(crate) enum Suspicion {
 
 impl Suspicion {
     /// Suspects that the broker follows exactly `rules` from the oracle's present states on.
-    pub(crate) fn of(oracle: &Oracle, rules: Rules) -> Self {
+    pub(crate) fn of(oracle: &Oracle, rules: ProtocolRules) -> Self {
         let mut suspect = oracle.clone();
         (suspect.world.rules, suspect.allows_repairs) = (rules, false);
         Self::Open(Box::new(suspect))
@@ -53,7 +53,7 @@ impl Suspicion {
     /// Follows a read, whose result a state `fits` and `text` describes.
     pub(crate) fn follow_read(
         &mut self,
-        fits: impl Fn(&State) -> bool,
+        fits: impl Fn(&Actors) -> bool,
         text: impl FnOnce() -> String,
     ) {
         if let Self::Open(suspect) = self

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_wire::{ApiVersionsResponse, Endpoint};
 
 use super::case::{Case, Level, Requirement};
@@ -43,7 +43,7 @@ pub struct Options {
     pub total_limit: Duration,
     /// The oracle's rules; none for those of Apache Kafka at the cluster's level, with the repairs of
     /// `transaction.protocol.fixes.enable` if the broker has that setting enabled.
-    pub rules: Option<Rules>,
+    pub rules: Option<fencepost_spec::rules::Rules>,
     /// Process control, if the suite started the broker.
     pub judge: Option<ManagedBroker>,
     /// Random walks, after the cases; none where their steps are 0.
@@ -144,13 +144,17 @@ pub(super) fn run_cases(
 ) -> Result<Report, SuiteError> {
     let bootstrap = bootstrap.into();
     let response = api_versions(&bootstrap, options.timeout)?;
-    let rules = options.rules.clone().unwrap_or_else(|| {
-        let mut rules = rules_of(response.transaction_version());
-        if protocol_fixes::are_enabled(&bootstrap, options.timeout) {
-            fencepost_lockstep::enable_protocol_fixes(&mut rules);
-        }
-        rules
-    });
+    let rules = options
+        .rules
+        .as_ref()
+        .map(ProtocolRules::from)
+        .unwrap_or_else(|| {
+            let mut rules = rules_of(response.transaction_version());
+            if protocol_fixes::are_enabled(&bootstrap, options.timeout) {
+                fencepost_lockstep::enable_protocol_fixes(&mut rules);
+            }
+            rules
+        });
     let setting = RunConfig {
         bootstrap,
         timeout: options.timeout,

@@ -3,15 +3,16 @@
 //!
 //! A client controls that order only by waiting, so a replay waits for the markers wherever the trace has written them.
 
+use fencepost_spec::system;
 use std::net::SocketAddr;
 use std::sync::OnceLock;
 
-use fencepost_spec::extended;
 use fencepost_spec::message::Message;
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
+use fencepost_spec::scenario::Seed;
+use fencepost_spec::system::{Actors, BaseAction};
 use fencepost_spec::trace::TraceFile;
 use fencepost_spec::types::{Identity, ProducerId, TransactionVersion, TransactionalId};
-use fencepost_spec::world::{Action, Seed, State};
 use fencepost_wire::Endpoint;
 
 use super::case::{Body, Case, Level, Need, Requirement, Script};
@@ -64,7 +65,7 @@ impl Timed {
 }
 
 /// Whether a decided transaction is not yet complete.
-fn is_ending(state: &State) -> bool {
+fn is_ending(state: &Actors) -> bool {
     let mut entries = state.log.committed.iter().flatten();
     entries.any(|entry| entry.state.prepared().is_some())
 }
@@ -74,7 +75,7 @@ fn timed_plan(file: &TraceFile) -> Result<Vec<Timed>, NotDrivable> {
         step,
         why: why.to_owned(),
     };
-    let world = file.world();
+    let world = file.system();
     match world.scenario.seed {
         Seed::Fresh => {}
         Seed::Logged { identity, .. } if identity.producer_epoch.0 <= setup::LAST_EPOCH => {}
@@ -95,10 +96,10 @@ fn timed_plan(file: &TraceFile) -> Result<Vec<Timed>, NotDrivable> {
         .map_err(|it| reject(it.step, "the model does not enable it"))?;
     let mut commands = Vec::new();
     let mut id = TransactionalId(0);
-    let mut state = world.initial();
+    let mut state = world.initial_actors();
     let mut has_new_marker = false;
     for (step, action) in (1..).zip(&actions) {
-        let extended::Action::Step(action) = action else {
+        let system::Action::Step(action) = action else {
             return Err(reject(step, "a fault inside a broker"));
         };
         let request = command(action).map_err(|why| reject(step, why))?;
@@ -107,7 +108,7 @@ fn timed_plan(file: &TraceFile) -> Result<Vec<Timed>, NotDrivable> {
             .take_with_cell(&state, action)
             .ok_or_else(|| reject(step, "the model does not enable it"))?;
         state = next;
-        if let Action::Deliver { message, .. } = action {
+        if let BaseAction::Deliver { message, .. } = action {
             has_new_marker |= matches!(message, Message::WriteTxnMarkers(_));
         }
         let Some((on, command)) = request else {
@@ -143,59 +144,62 @@ fn timed_plan(file: &TraceFile) -> Result<Vec<Timed>, NotDrivable> {
 type TraceRequest = (Option<TransactionalId>, Command);
 
 /// The request for an action; `None` for internal steps of a broker or client.
-fn command(action: &Action) -> Result<Option<TraceRequest>, &'static str> {
+fn command(action: &BaseAction) -> Result<Option<TraceRequest>, &'static str> {
     match action {
-        Action::Deliver { message, .. } => request(message),
-        Action::DeleteTopic(_) => Ok(Some((None, Command::DeleteTopic))),
-        Action::CommitRecord
-        | Action::SendMarker(..)
-        | Action::Replicate(_)
-        | Action::ApplyRecord(_)
-        | Action::Materialise
-        | Action::Start(_)
-        | Action::End(..)
-        | Action::Prepare(_)
-        | Action::ManagerDecides(_)
-        | Action::Decided(_)
-        | Action::ResendRequest(_)
-        | Action::ResendBatch(..)
-        | Action::GiveUp(..)
-        | Action::CrashProducer(_)
-        | Action::TakeBound(_)
-        | Action::TakeData(_)
-        | Action::TakeAborted(_) => Ok(None),
-        Action::Stranger { .. } => {
+        BaseAction::Deliver { message, .. } => request(message),
+        BaseAction::DeleteTopic(_) => Ok(Some((None, Command::DeleteTopic))),
+        BaseAction::CommitRecord
+        | BaseAction::SendMarker(..)
+        | BaseAction::Replicate(_)
+        | BaseAction::ApplyRecord(_)
+        | BaseAction::Materialise
+        | BaseAction::Start(_)
+        | BaseAction::End(..)
+        | BaseAction::Prepare(_)
+        | BaseAction::ManagerDecides(_)
+        | BaseAction::Decided(_)
+        | BaseAction::ResendRequest(_)
+        | BaseAction::ResendBatch(..)
+        | BaseAction::GiveUp(..)
+        | BaseAction::CrashProducer(_)
+        | BaseAction::TakeBound(_)
+        | BaseAction::TakeData(_)
+        | BaseAction::TakeAborted(_) => Ok(None),
+        BaseAction::Stranger { .. } => {
             Err("the model does not record the response to an arbitrary client's request")
         }
-        Action::FailAppend(_) => Err("an append to the transaction-state log fails"),
-        Action::FailVerification(_) => Err("a response between two brokers is lost"),
-        Action::LoseMarker(_) | Action::LoseMarkerAnswer(_) | Action::ResendMarker(..) => {
-            Err("a marker is lost or duplicated between brokers")
-        }
-        Action::FindNoLeader(_) => Err("a partition has no leader"),
-        Action::SkipTest(_) => Err("a fault inside the coordinator"),
-        Action::Timeout(..) => Err("a transaction timeout fires at that step"),
-        Action::ExpireId(..) => Err("a transactional ID expires, after a week"),
-        Action::Elect(_) | Action::LearnElected(_) | Action::Load(_) | Action::Resign(_) => {
-            Err("the coordinator fails over")
-        }
-        Action::CrashCoordinator(_) | Action::Restart(_) | Action::Recover(_) => {
+        BaseAction::FailAppend(_) => Err("an append to the transaction-state log fails"),
+        BaseAction::FailVerification(_) => Err("a response between two brokers is lost"),
+        BaseAction::LoseMarker(_)
+        | BaseAction::LoseMarkerAnswer(_)
+        | BaseAction::ResendMarker(..) => Err("a marker is lost or duplicated between brokers"),
+        BaseAction::FindNoLeader(_) => Err("a partition has no leader"),
+        BaseAction::SkipTest(_) => Err("a fault inside the coordinator"),
+        BaseAction::Timeout(..) => Err("a transaction timeout fires at that step"),
+        BaseAction::ExpireId(..) => Err("a transactional ID expires, after a week"),
+        BaseAction::Elect(_)
+        | BaseAction::LearnElected(_)
+        | BaseAction::Load(_)
+        | BaseAction::Resign(_) => Err("the coordinator fails over"),
+        BaseAction::CrashCoordinator(_) | BaseAction::Restart(_) | BaseAction::Recover(_) => {
             Err("a broker restarts")
         }
-        Action::StepClockBack(_) => Err("a broker's clock steps back"),
-        Action::FailOver(_) | Action::FollowerFetch(_) | Action::Promote(_) => {
+        BaseAction::StepClockBack(_) => Err("a broker's clock steps back"),
+        BaseAction::FailOver(_) | BaseAction::FollowerFetch(_) | BaseAction::Promote(_) => {
             Err("a partition's leader changes")
         }
-        Action::TakeSnapshot(_) | Action::Compact(_) | Action::Evict(..) => {
+        BaseAction::TakeSnapshot(_) | BaseAction::Compact(_) | BaseAction::Evict(..) => {
             Err("a broker's periodic task runs at that step")
         }
-        Action::PrepareRebalance
-        | Action::CompleteRebalance(_)
-        | Action::ExpireMember
-        | Action::ReplaceStaticMember(_)
-        | Action::ExpireOffsets => Err("the group rebalances at that step"),
-        Action::Upgrade => Err("the cluster is upgraded"),
-        Action::OperatorMarker(_) => Err("an operator writes a marker, bypassing the coordinator"),
+        BaseAction::PrepareRebalance
+        | BaseAction::CompleteRebalance(_)
+        | BaseAction::ExpireMember
+        | BaseAction::ReplaceStaticMember(_)
+        | BaseAction::ExpireOffsets => Err("the group rebalances at that step"),
+        BaseAction::Upgrade => Err("the cluster is upgraded"),
+        BaseAction::OperatorMarker(_) => {
+            Err("an operator writes a marker, bypassing the coordinator")
+        }
     }
 }
 
@@ -302,7 +306,7 @@ pub fn observe_replay(
     options: &Options,
     progress: impl FnMut(&CaseResult),
 ) -> Result<(Report, Option<Observation>), SuiteError> {
-    let world = file.world();
+    let world = file.system();
     let tv2 = world.rules.transaction_version == TransactionVersion::Tv2;
     // The caller may have edited the plan, and the trace then says nothing about its timing.
     let commands = timed_plan(file)
@@ -351,7 +355,7 @@ struct Start {
 struct Requests {
     start: Option<Start>,
     /// The trace's rules, with its mutant.
-    rules: Rules,
+    rules: ProtocolRules,
     commands: Vec<Timed>,
 }
 

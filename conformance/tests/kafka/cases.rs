@@ -8,7 +8,7 @@ use fencepost_conformance::suite::{
 };
 use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer};
 use fencepost_spec::coordinator::EndTxnGuard;
-use fencepost_spec::rules::{EpochRule, Rules};
+use fencepost_spec::rules::{EpochRule, ProtocolRules};
 use fencepost_spec::types::TransactionVersion;
 use fencepost_wire::{Connection, ErrorCode, InitProducerId};
 
@@ -172,7 +172,7 @@ fn a_known_failure_that_passes(bootstrap: SocketAddr) {
 }
 
 /// A mutation of the oracle's rules, and the case that must then fail on Kafka.
-type Fault = (&'static str, &'static str, fn(&mut Rules));
+type Fault = (&'static str, &'static str, fn(&mut ProtocolRules));
 
 const FAULTS: [Fault; 17] = [
     ("fence without a bump", "init/12", |r| {
@@ -234,7 +234,7 @@ const FAULTS: [Fault; 17] = [
 
 fn faults_of_the_oracle(bootstrap: SocketAddr) {
     for (fault, id, edit) in FAULTS {
-        let mut rules = Rules::kafka(TransactionVersion::Tv2);
+        let mut rules = ProtocolRules::kafka(TransactionVersion::Tv2);
         edit(&mut rules);
         let options = Options {
             globs: vec![id.to_owned()],

@@ -5,7 +5,7 @@ use std::process::Command;
 use fencepost_conformance::recording::{Event, Proxy, RecordedRequest, Validator};
 use fencepost_conformance::suite::{Configuration, ManagedBroker};
 use fencepost_harness::kafka_server::classpath;
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::types::TransactionVersion;
 use fencepost_wire::{Connection, ErrorCode, TopicSpec};
 
@@ -42,7 +42,7 @@ fn kafkas_own_clients(level: i16, version: TransactionVersion) {
     let complaint = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{said}{complaint}");
     let events = tape.events();
-    let mut validator = Validator::new(Rules::kafka(version));
+    let mut validator = Validator::with_rules(ProtocolRules::kafka(version));
     for event in &events {
         if let Err(refusal) = validator.event(event) {
             let before = events.iter().take(refusal.event as usize);

@@ -14,6 +14,8 @@ mod terminal;
 pub mod witness;
 
 pub use crate::protocol::property_id::{Id, Kind, NAMES, PROPERTIES, Row};
+#[doc(hidden)]
+pub use crate::system::exemptions::excused as is_excused;
 pub use evidence::{Place, evidence};
 pub(crate) use invariants::invariants;
 #[doc(hidden)]

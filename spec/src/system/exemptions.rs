@@ -49,7 +49,7 @@ fn is_late(world: &System, state: &Actors, producer: &Producer) -> bool {
 /// Whether there is a cause to fence or reject this producer in transaction `txn`: a newer instance, an expired
 /// transactional ID, a deleted topic, an operator's marker, a late duplicate of its first InitProducerId, or a timeout
 /// of this transaction.
-pub(crate) fn excused(world: &System, state: &Actors, producer: &Producer, txn: u8) -> bool {
+pub fn excused(world: &System, state: &Actors, producer: &Producer, txn: u8) -> bool {
     let blamed = [Fault::IdExpiry, Fault::TopicDeletion, Fault::OperatorMarker];
     was_replaced(world, state, producer)
         || blamed.into_iter().any(|f| spent(world, state, f))

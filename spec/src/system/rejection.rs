@@ -73,8 +73,8 @@ impl Rejection {
             OutOfOrderSequenceNumber => {
                 let is_transactional = world.workload(self.producer).transactional_id.is_some();
                 // An operator's marker has ended the transaction of a batch that is being retried.
-                let has_ended = world.rules.repair.reused_sequence_is_rejected
-                    && after(Fault::OperatorMarker);
+                let has_ended =
+                    world.rules.repair.reused_sequence_is_rejected && after(Fault::OperatorMarker);
                 after(Fault::Eviction) || (producer.ghost_gave_up || has_ended) && is_transactional
             }
             // An operator's marker, or the late append of an expired batch, has cleared the verification guard.

@@ -3,7 +3,6 @@
 use super::search::checks;
 use fencepost_search::{Options, run_bfs};
 use fencepost_spec::mutants;
-use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, find, named};
 use fencepost_spec::system::{Fault, System};
 

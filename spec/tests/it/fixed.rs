@@ -3,7 +3,6 @@
 use super::patched::broken_if;
 use super::search::{broken, search, world};
 use fencepost_spec::properties::Id;
-use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::RuleSet::Tv2;
 use fencepost_spec::scenario::{CATALOGUE, named};
 use fencepost_spec::system::{Actors, BaseAction};

@@ -5,7 +5,6 @@ use super::liveness;
 use super::search::search;
 use fencepost_spec::mutants::{self, Cannot, Expect, FAIR_PLANS, GUARDS, NO_GUARDS, Side};
 use fencepost_spec::properties::{Id, Kind, MUTANT_PLANS};
-use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::rules::Rule;
 use fencepost_spec::scenario::find;
 use std::collections::BTreeSet;

@@ -3,7 +3,6 @@
 use super::search::{broken, checks, search};
 use fencepost_search::{Observer, Options, run_bfs, run_bfs_observed};
 use fencepost_spec::mutants::MUTANTS;
-use fencepost_spec::properties;
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, RuleSet, find};
 use fencepost_spec::system::symmetry::{Renaming, canonical};
 use fencepost_spec::system::{Actors, State, System};

@@ -2,8 +2,8 @@
 
 use crate::support::{code, fencepost, json, stderr};
 use fencepost_model::model::SCENARIOS;
-use fencepost_spec::fault::AnyFault;
 use fencepost_spec::scenario::{Profile, RuleSet};
+use fencepost_spec::system::Fault;
 use fencepost_tests::cpu;
 use serde_json::Value;
 
@@ -19,8 +19,10 @@ fn check(arguments: &[&str]) -> (i32, Vec<Value>) {
 #[test]
 fn no_added_fault_hides_a_livelock() {
     let _cores = cpu::reserve(1);
-    for fault in AnyFault::all()
-        .map(AnyFault::name)
+    for fault in Fault::ALL
+        .iter()
+        .copied()
+        .map(Fault::name)
         .filter(|name| *name != "stranger")
     {
         let scenario =

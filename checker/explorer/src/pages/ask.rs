@@ -4,7 +4,7 @@ use super::page;
 use crate::ask::{Form, MAX_SECONDS, MAX_STATES};
 use fencepost_model::model::MUTANTS;
 use fencepost_spec::query::EXAMPLES;
-use fencepost_spec::rules::{Rule, Rules};
+use fencepost_spec::rules::Rule;
 use maud::{Markup, html};
 
 /// A rule with more values than this, such as a cell of a decision table, must be typed.
@@ -39,7 +39,7 @@ pub(crate) fn ask(form: &Form) -> String {
 }
 
 fn model(form: &Form) -> Markup {
-    let rules = Rules::all().chain(Rules::later());
+    let rules = Rule::all();
     // The rule set determines these two.
     let rules = rules.filter(|it| !matches!(it.key, "transaction_version" | "upgrade"));
     html! {

@@ -14,9 +14,9 @@ pub(crate) use start::start;
 
 use fencepost_model::address;
 use fencepost_model::model::Target;
-use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::CROWDS;
 use fencepost_spec::scenario::RuleSet;
+use fencepost_spec::system::Id;
 use maud::{DOCTYPE, Markup, html};
 
 /// A page with its head.

@@ -7,7 +7,7 @@ use fencepost_model::defects::Defect;
 use fencepost_model::model::Target;
 use fencepost_model::traces::{Trace, replay};
 use fencepost_model::{actor_model, address};
-use fencepost_spec::extended::Id;
+use fencepost_spec::system::Id;
 use maud::{Markup, html};
 
 /// Order matters: our script sets up what stateright's needs.

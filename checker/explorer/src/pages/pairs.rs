@@ -5,10 +5,9 @@ use fencepost_model::address;
 use fencepost_model::model::Target;
 use fencepost_model::program;
 use fencepost_model::select::Run;
-use fencepost_spec::extended::Id;
-use fencepost_spec::fault::AnyFault;
 use fencepost_spec::scenario::pairs::{APART, ClientSet, Faults, News, Square, reasons};
 use fencepost_spec::scenario::{RuleSet, find};
+use fencepost_spec::system::{Fault, Id};
 use maud::{Markup, html};
 
 /// The page.
@@ -25,12 +24,12 @@ pub(crate) fn pairs() -> String {
             main {
                 section {
                     table.pairs {
-                        thead { tr { th {} @for number in 1..=AnyFault::COUNT { th { (number) } } } }
-                        tbody { @for (number, fault) in (1..).zip(AnyFault::all()) {
+                        thead { tr { th {} @for number in 1..=Fault::ALL.len() { th { (number) } } } }
+                        tbody { @for (number, fault) in (1..).zip(Fault::ALL.iter().copied()) {
                             tr {
                                 th scope="row" { (number) " " (fault.name()) }
-                                @for other in AnyFault::all().take(number) {
-                                    (square(&squares, Faults::of_any([fault, other])))
+                                @for other in Fault::ALL.iter().copied().take(number) {
+                                    (square(&squares, Faults::from_iter([fault, other])))
                                 }
                             }
                         } }

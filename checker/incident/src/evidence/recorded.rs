@@ -10,7 +10,7 @@ use fencepost_conformance::recording::{
 };
 use fencepost_model::exit::Failure;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::fault::Fault;
+use fencepost_spec::system::Fault;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 

@@ -10,9 +10,9 @@ use crate::program;
 use crate::select::{self, Run};
 use crate::{grid, progress, run, tables, warnings};
 use fencepost_spec::coverage::Cell;
-use fencepost_spec::extended::ExtendedWorld;
 use fencepost_spec::scenario::CROWDS;
 use fencepost_spec::scenario::{self, Profile};
+use fencepost_spec::system::System;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -67,7 +67,7 @@ pub(super) fn run(args: &Coverage, json: bool, progress: bool) -> Result<Exit, F
     for run in selected {
         let name = run::name(run, None);
         let options = run::options(&name, &args.limits, args.limits.thread_count(), progress);
-        let model = ExtendedWorld::new(run.0, run.1);
+        let model = System::of(run.0, run.1);
         let (found, seen) = fencepost_runs::protocol::cells(&model, &options);
         for (cell, count) in seen {
             *cells.entry(cell).or_default() += count;

@@ -16,7 +16,7 @@ use crate::wrap;
 use crate::{idle, program, warnings};
 use fencepost_spec::query::{EXAMPLES, ParseError, Query};
 use fencepost_spec::scenario::{self, Profile};
-use fencepost_spec::world::Idle;
+use fencepost_spec::system::Idle;
 use serde::Serialize;
 use std::fmt::Write;
 

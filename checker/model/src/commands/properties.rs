@@ -8,10 +8,11 @@ use crate::plan::properties::violations;
 use crate::traces::Trace;
 use crate::{run, select, wrap};
 use fencepost_search::{Checks, Options};
-use fencepost_spec::extended::{self, Action, ExtendedWorld, Id, PROPERTIES, Row};
 use fencepost_spec::properties::witness::{self, WITNESSES, Witness};
 use fencepost_spec::properties::{self, Kind};
-use fencepost_spec::world::{State, World};
+use fencepost_spec::system::State;
+use fencepost_spec::system::{Id, PROPERTIES, Row, System};
+use fencepost_spec::trace::Expectation;
 use serde::Serialize;
 use std::path::Path;
 
@@ -110,7 +111,9 @@ fn reached(witness: &Witness, save: Option<&Path>) -> Result<Reached, Failure> {
     let bit = u64::from(witness.id.bit());
     let checks = Checks::new(
         properties::NAMES.iter().copied(),
-        move |world: &World, state: &State| u64::from(witness::reached(world, state)) & bit,
+        move |system: &System, state: &State| {
+            u64::from(witness::witnessed(system, &state.world)) & bit
+        },
         |_, _| 0,
     )
     .map_err(|error| Failure::Internal(error.to_string()))?;
@@ -120,13 +123,12 @@ fn reached(witness: &Witness, save: Option<&Path>) -> Result<Reached, Failure> {
         ..Options::default()
     };
     let run = (select::scenario(witness.scenario)?, witness.rules);
-    let found = fencepost_runs::search(&run::world(run, None), &checks, &options);
+    let found = fencepost_runs::protocol::search_with(&run::world(run, None), &checks, &options);
     let hit = found.violation(witness.id.name());
     let saved = match hit {
         Some(hit) => {
-            let claim = extended::Expect::Witness(witness.id.into());
-            let actions = Vec::from_iter(hit.trace.actions.iter().copied().map(Action::Step));
-            let mut trace = Trace::new::<ExtendedWorld>(run.into(), claim, &actions);
+            let claim = Expectation::Witness(witness.id.into());
+            let mut trace = Trace::new::<System>(run.into(), claim, &hit.trace.actions);
             witness.says.clone_into(&mut trace.description);
             trace.save(save)?
         }
@@ -143,7 +145,7 @@ fn reached(witness: &Witness, save: Option<&Path>) -> Result<Reached, Failure> {
 
 /// The witness of a property that Kafka's own rules violate.
 fn violated_by_kafka(id: Id, save: Option<&Path>) -> Result<Option<Reached>, Failure> {
-    let Some(witness) = extended::witness(id) else {
+    let Some(witness) = properties::witness(id) else {
         return Ok(None);
     };
     let target = Target::from((select::scenario(witness.scenario)?, witness.rules));

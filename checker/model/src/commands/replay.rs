@@ -8,7 +8,7 @@ use crate::reports::{self, Destination};
 use crate::traces::{Cause, NotEnabled, Replay, Trace, replay, text};
 use crate::wrap;
 use fencepost_junit::{Case, Outcome, Verdict};
-use fencepost_spec::extended::Expect;
+use fencepost_spec::trace::Expectation as Expect;
 use serde::Serialize;
 use std::path::Path;
 

@@ -6,7 +6,7 @@ use crate::exit::{Exit, Failure};
 use crate::output::{bold, print_json, print_text};
 use crate::tables::{Request, Row, rows};
 use crate::wrap;
-use fencepost_spec::rules::{Rules, Setting};
+use fencepost_spec::rules::{ProtocolRules, Setting};
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::types::TransactionVersion;
 use serde::Serialize;
@@ -78,10 +78,10 @@ pub(super) fn run(args: &Table, json: bool) -> Result<Exit, Failure> {
         let variant = args
             .rules
             .applied_to(crate::select::scenario("smoke")?)
-            .rules(RuleSet::Tv2);
+            .protocol_rules(RuleSet::Tv2);
         settings.splice(
             ..0,
-            Setting::between(&Rules::kafka(TransactionVersion::Tv2), &variant),
+            ProtocolRules::kafka(TransactionVersion::Tv2).settings_to(&variant),
         );
     }
     let tables = versions(args.rules)
@@ -115,11 +115,9 @@ pub(super) fn run(args: &Table, json: bool) -> Result<Exit, Failure> {
 }
 
 /// Kafka's rules at a version, with those that are changed.
-fn changed(version: TransactionVersion, settings: &[Setting]) -> Rules {
-    let mut rules = Rules::with_kip_939(version);
-    settings
-        .iter()
-        .for_each(|setting| setting.apply(&mut rules));
+fn changed(version: TransactionVersion, settings: &[Setting]) -> ProtocolRules {
+    let mut rules = ProtocolRules::with_kip_939(version);
+    settings.iter().for_each(|setting| rules.set(setting));
     rules
 }
 
@@ -226,7 +224,7 @@ mod tests {
                 .into_iter()
                 .map(|version| OneTable {
                     rules: version.to_string(),
-                    rows: rows(request, &Rules::with_kip_939(version)),
+                    rows: rows(request, &ProtocolRules::with_kip_939(version)),
                 })
                 .collect();
             let report = Report {

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 /// S9.
 pub(super) fn memory_differs(run: &Evidence<'_>) -> Option<Harm> {
     for (old, new) in run.before.partitions.iter().zip(&run.after.partitions) {
-        let replayed = Partition::replayed(&run.world.rules, new);
+        let replayed = Partition::from_log(&run.world.rules, new);
         if old.recovering
             && !new.recovering
             && let Some(difference) = producer_state_difference(new, &replayed)
@@ -80,14 +80,14 @@ pub(super) fn retracted_records(run: &Evidence<'_>) -> Option<Harm> {
     for (old, new) in run.before.partitions.iter().zip(&run.after.partitions) {
         let name = run.world.partition(new.index);
         let mut recovered = Partition::clone(new);
-        recovered.recover(rules);
+        recovered.recover_state(rules);
         for consumer in run
             .after
             .readers
             .iter()
             .filter(|consumer| consumer.partition == new.index)
         {
-            let bound = recovered.fetch_bound(&rules.fetch, consumer.isolation);
+            let bound = recovered.upper_bound(&rules.fetch, consumer.isolation);
             if bound.is_some_and(|bound| bound.upper < consumer.position) {
                 return Some(Harm::new(format!(
                     "A consumer has read {name} up to offset {}, but the partition has now lost that record or its outcome. What the consumer delivered or dropped may now be wrong, and it can miss new records at those offsets.",
@@ -96,7 +96,7 @@ pub(super) fn retracted_records(run: &Evidence<'_>) -> Option<Harm> {
             }
         }
         let ends = |partition: &Partition| {
-            let bound = partition.fetch_bound(&rules.fetch, IsolationLevel::ReadCommitted);
+            let bound = partition.upper_bound(&rules.fetch, IsolationLevel::ReadCommitted);
             [
                 bound.map(|_| partition.last_stable_offset()),
                 bound.map(|bound| bound.upper),

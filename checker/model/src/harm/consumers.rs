@@ -2,12 +2,12 @@
 
 use super::history::{Evidence, Harm, Write};
 use crate::notation::{Meaning, Names};
-use fencepost_spec::client::{Item, Outcome, Producer};
+use fencepost_spec::actors::producer::{Item, Outcome, Producer};
 use fencepost_spec::partition::{Partition, Record, read_committed_view};
 use fencepost_spec::properties::commit_requested;
+use fencepost_spec::scenario::Seed;
 use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use fencepost_spec::types::{Ghost, IsolationLevel, Offset};
-use fencepost_spec::world::Seed;
 
 /// S1.
 pub(super) fn lost_commit(run: &Evidence<'_>) -> Option<Harm> {
@@ -229,7 +229,7 @@ fn missing_marker(run: &Evidence<'_>) -> Option<Harm> {
 
 /// Where a read_committed fetch would stop.
 fn readable_end(run: &Evidence<'_>, partition: &Partition) -> Offset {
-    match partition.fetch_bound(&run.world.rules.fetch, IsolationLevel::ReadCommitted) {
+    match partition.upper_bound(&run.world.rules.fetch, IsolationLevel::ReadCommitted) {
         Some(bound) if partition.recovering => bound.upper,
         None if partition.recovering => Offset(0),
         Some(bound) => bound.upper.max(partition.last_stable_offset()),

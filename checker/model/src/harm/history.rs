@@ -1,11 +1,11 @@
 //! The input and the result of an explanation.
 
 use crate::notation::{Actor, Event, Meaning, Names};
-use fencepost_spec::client::{Outcome, Workload};
+use fencepost_spec::actors::producer::{Outcome, Workload};
 use fencepost_spec::partition::{Partition, Record, RecordKind, decided};
 use fencepost_spec::properties::known_outcome;
+use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::{Ghost, ProducerIndex, TransactionResult};
-use fencepost_spec::world::{State, World};
 
 pub struct Harm {
     /// Whole sentences.
@@ -57,8 +57,8 @@ impl<S> History<'_, S> {
     /// The same run, as its protocol actors see it.
     pub(crate) fn evidence<'a>(
         &'a self,
-        world: &'a World,
-        actors: fn(&S) -> &State,
+        world: &'a System,
+        actors: fn(&S) -> &Actors,
     ) -> Evidence<'a> {
         let [before, after] = self.violating_step().map(actors);
         Evidence {
@@ -72,11 +72,11 @@ impl<S> History<'_, S> {
 }
 
 pub(crate) struct Evidence<'a> {
-    pub(super) world: &'a World,
+    pub(super) world: &'a System,
     /// The states around the violating step.
-    pub(super) before: &'a State,
-    pub(super) after: &'a State,
-    pub(super) last: &'a State,
+    pub(super) before: &'a Actors,
+    pub(super) after: &'a Actors,
+    pub(super) last: &'a Actors,
     /// Up to and including the violating step.
     pub(super) events: &'a [&'a Event],
 }

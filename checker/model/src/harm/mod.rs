@@ -12,7 +12,7 @@ mod progress;
 pub(crate) use history::Evidence;
 pub use history::{Harm, History};
 
-use fencepost_spec::extended::Id;
+use fencepost_spec::system::Id;
 
 /// The harm in the protocol model, or in one that wraps it.
 pub(crate) fn of_protocol(property: Id, run: &Evidence<'_>) -> Option<Harm> {

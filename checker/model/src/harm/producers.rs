@@ -2,12 +2,12 @@
 
 use super::history::{Evidence, Harm};
 use crate::notation::{Actor, Meaning, Names, Response};
-use fencepost_spec::client::{Held, Outcome, Phase, Producer};
+use fencepost_spec::actors::producer::{Held, Outcome, Phase, Producer};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::fault::Fault;
 use fencepost_spec::message::{Message, RequestKind};
 use fencepost_spec::partition::RecordKind;
-use fencepost_spec::properties::excused;
+use fencepost_spec::properties::is_excused;
+use fencepost_spec::system::Fault;
 use fencepost_spec::types::{Identity, ProducerEpoch, ProducerIndex, TransactionResult};
 
 /// S5.
@@ -86,7 +86,7 @@ pub(super) fn wrong_error(run: &Evidence<'_>) -> Option<Harm> {
     let is_transactional = run.workload(name).transactional_id.is_some();
     let objection = if !is_transactional {
         "although the application did nothing wrong"
-    } else if excused(run.world, run.after, producer, producer.txn) {
+    } else if is_excused(run.world, run.after, producer, producer.txn) {
         "which is the wrong error for what has happened"
     } else if run.after.budgets.left(Fault::Timer) < run.world.scenario.budgets.left(Fault::Timer) {
         // The timeout was that of another transaction, or a crash has undone it.

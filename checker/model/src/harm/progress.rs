@@ -3,7 +3,7 @@
 use super::history::{Evidence, Harm, Write};
 use super::producers::request_name;
 use crate::notation::Names;
-use fencepost_spec::client::Phase;
+use fencepost_spec::actors::producer::Phase;
 use fencepost_spec::coordinator::TransactionState;
 use fencepost_spec::message::RequestKind;
 

@@ -11,11 +11,10 @@ use fencepost_runs::any_model::{AnyAction, AnyModel, AnyState, Variant};
 use fencepost_runs::dispatch;
 use fencepost_search::Fingerprint;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::extended::{Expect, Id};
 use fencepost_spec::properties::Place;
 use fencepost_spec::query::Query;
-use fencepost_spec::trace::{Fact, Line, Wording};
-use fencepost_spec::world;
+use fencepost_spec::system::{Actors, Id};
+use fencepost_spec::trace::{Expectation as Expect, Fact, Line, Wording};
 
 impl Model for AnyModel {
     fn setting(&self) -> Option<String> {
@@ -83,7 +82,7 @@ impl Model for AnyModel {
         })
     }
 
-    fn actors(state: &AnyState) -> Option<&world::State> {
+    fn actors(state: &AnyState) -> Option<&Actors> {
         dispatch!(AnyState, state, |state, M| M::actors(state))
     }
 

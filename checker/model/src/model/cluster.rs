@@ -8,15 +8,16 @@ use crate::bounds::Bounds;
 use crate::harm::{self, Harm, History};
 use crate::modes::Codec;
 use crate::notation::{self, Actor, Event, Meaning, Row};
-use fencepost_spec::cluster::{self, Action, CATALOGUE, Cluster, Election, Entry, MUTANTS, State};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::extended::Id;
-use fencepost_spec::journal::Node;
+use fencepost_spec::models::cluster::{
+    self, Action, CATALOGUE, Cluster, Election, Entry, MUTANTS, State,
+};
+use fencepost_spec::models::journal::Node;
 use fencepost_spec::properties::Place;
 use fencepost_spec::query::Query;
 use fencepost_spec::scenario::RuleSet;
+use fencepost_spec::system::{Actors, Id};
 use fencepost_spec::trace::{Fact, Line, Wording};
-use fencepost_spec::world;
 
 impl Catalogued for Cluster {
     type Entry = Entry;
@@ -41,8 +42,7 @@ impl Catalogued for Cluster {
     fn build(entry: &Entry, target: Target) -> Self {
         let mutant = MUTANTS.iter().find(|it| Some(it.id) == target.mutant_id());
         let mut model = Self::new(entry, target.rules, mutant);
-        target.apply_our_rules(&mut model.leader.rules.protocol);
-        target.apply_our_rules(&mut model.leader.world.rules);
+        target.apply_our_rules(&mut model.leader.system.rules);
         model
     }
 }
@@ -90,7 +90,7 @@ impl Model for Cluster {
         match action {
             Action::Leader(step) => self.leader.headline(step),
             Action::Deposed(step) => {
-                notation::headline(&self.leader.world, step).qualified("on the deposed leader")
+                notation::headline(&self.leader.system, step).qualified("on the deposed leader")
             }
             Action::Commit(records) => Row::at(
                 Actor::named("Raft"),
@@ -134,7 +134,7 @@ impl Model for Cluster {
 
     fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
         journal_event(
-            &self.leader.world,
+            &self.leader.system,
             self.headline(action),
             [&before.leader, &after.leader],
             "replicated",
@@ -144,11 +144,11 @@ impl Model for Cluster {
     fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
         harm::of_protocol(
             property,
-            &run.evidence(&self.leader.world, |state| &state.leader.world),
+            &run.evidence(&self.leader.system, |state| &state.leader.world),
         )
     }
 
-    fn actors(state: &State) -> Option<&world::State> {
+    fn actors(state: &State) -> Option<&Actors> {
         Some(&state.leader.world)
     }
 

@@ -6,11 +6,11 @@ use super::target::Target;
 use crate::bounds::Bounds;
 use crate::harm::{Harm, History};
 use crate::notation::{Actor, Event, Meaning, Row, nth_transaction};
-use fencepost_spec::connections::{
+use fencepost_spec::models::connections::{
     self, Action, Api, CATALOGUE, Connections, Entry, Log, MUTANTS, Request, State,
 };
-use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::RuleSet;
+use fencepost_spec::system::Id;
 use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::types::ProducerIndex;
 

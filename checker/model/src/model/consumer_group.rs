@@ -6,11 +6,11 @@ use super::target::Target;
 use crate::bounds::Bounds;
 use crate::harm::{Harm, History};
 use crate::notation::{self, Actor, Meaning, Row};
-use fencepost_spec::consumer_group::{
+use fencepost_spec::models::consumer_group::{
     self, Action, CATALOGUE, ConsumerGroup, Entry, Event, MUTANTS, Partitions, State,
 };
-use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::RuleSet;
+use fencepost_spec::system::Id;
 use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::types::ProducerIndex;
 

@@ -8,11 +8,10 @@ use crate::modes::Codec;
 use crate::notation::{Event, Row};
 use fencepost_search::{Fingerprint, SearchModel};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::extended::{Expect, Id};
 use fencepost_spec::properties::{NAMES, Place};
 use fencepost_spec::query::{Observable, Query};
-use fencepost_spec::trace::{Fact, Line, Wording};
-use fencepost_spec::world;
+use fencepost_spec::system::{Actors, Id};
+use fencepost_spec::trace::{Expectation as Expect, Fact, Line, Wording};
 use std::fmt::Debug;
 
 /// A model with a catalogue of scenarios and mutants.
@@ -105,7 +104,7 @@ pub trait Model:
     fn harm(&self, property: Id, run: &History<'_, Self::State>) -> Option<Harm>;
 
     /// The state of the protocol's actors, if the model has them.
-    fn actors(_: &Self::State) -> Option<&world::State> {
+    fn actors(_: &Self::State) -> Option<&Actors> {
         None
     }
 

@@ -1,23 +1,22 @@
 //! The journal model: one broker with a write-ahead journal, under power failures and kills.
 
+use super::actors;
 use super::catalogue::{Expected, Kind, Mutant, MutantPlan, Source};
 use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
-use super::world::Inner;
 use crate::bounds::Bounds;
 use crate::harm::{self, Harm, History};
 use crate::modes::Codec;
 use crate::notation::{self, Actor, Event, Meaning, Names, Row};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::extended::Id;
-use fencepost_spec::journal::catalogue::{CATALOGUE, Entry};
-use fencepost_spec::journal::mutants::{self, Expect, MUTANTS};
-use fencepost_spec::journal::{Action, Node, Record, State, facts_in};
 use fencepost_spec::message::Message;
+use fencepost_spec::models::journal::catalogue::{CATALOGUE, Entry};
+use fencepost_spec::models::journal::mutants::{self, Expect, MUTANTS};
+use fencepost_spec::models::journal::{Action, Node, Record, State, facts_in};
 use fencepost_spec::properties::Place;
 use fencepost_spec::query::Query;
+use fencepost_spec::system::{Actors, BaseAction, Id, System};
 use fencepost_spec::trace::{Fact, Line, Wording};
-use fencepost_spec::world::{self, World};
 
 impl Catalogued for Node {
     type Entry = Entry;
@@ -50,7 +49,7 @@ impl Catalogued for Node {
 
     fn build(entry: &Entry, target: Target) -> Self {
         let mutant = target.mutant_id().and_then(mutants::find);
-        let mut node = entry.node(target.rules, mutant);
+        let mut node = entry.model(target.rules, mutant);
         for plan in mutant.iter().flat_map(|it| it.plans) {
             if let Expect::Equivalent {
                 masked_by,
@@ -62,8 +61,9 @@ impl Catalogued for Node {
                 guard_off(&mut node.rules);
             }
         }
-        target.apply_our_rules(&mut node.rules.protocol);
-        Self::new(node.scenario, node.rules)
+        let mut node = Self::new(node.scenario, node.rules);
+        target.apply_our_rules(&mut node.system.rules);
+        node
     }
 }
 
@@ -78,7 +78,7 @@ impl Model for Node {
     }
 
     fn assumptions(&self) -> Vec<&'static str> {
-        let mut all = self.world.fixed_assumptions();
+        let mut all = self.system.fixed_assumptions();
         all.push(match self.scenario.stepwise {
             true => {
                 "A transaction log append completes in the step that starts it, as in Fencepost's \
@@ -106,7 +106,9 @@ impl Model for Node {
         let hidden = condition
             .names_protocol_step()
             .then_some("a node takes several protocol steps as one");
-        merged.or(hidden).or(self.world.blind_spot(condition))
+        merged
+            .or(hidden)
+            .or(actors::blind_spot(&self.system, condition))
     }
 
     fn is_known_cause(&self, from: &State, action: &Action, _: &State) -> bool {
@@ -135,9 +137,9 @@ impl Model for Node {
 
     fn headline(&self, action: &Action) -> Row {
         match action {
-            Action::Step(step) => notation::headline(&self.world, step),
+            Action::Step(step) => notation::headline(&self.system, step),
             Action::Fetch(consumer) => {
-                notation::headline(&self.world, &world::Action::TakeBound(*consumer))
+                notation::headline(&self.system, &BaseAction::TakeBound(*consumer))
             }
             Action::ReserveProducerIds | Action::Write(_) => Row::at(
                 Actor::named("broker"),
@@ -161,19 +163,19 @@ impl Model for Node {
                 .iter()
                 .take(count.into())
                 .map(|record| match record {
-                    Record::Transaction(_, entry) => self.world.entry(entry.as_ref()),
+                    Record::Transaction(_, entry) => self.system.entry(entry.as_ref()),
                     other => other.to_string(),
                 });
             headline.text = format!("fsyncs {}", Vec::from_iter(flushed).join("; "));
         }
-        journal_event(&self.world, headline, [before, after], "fsynced")
+        journal_event(&self.system, headline, [before, after], "fsynced")
     }
 
     fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
-        harm::of_protocol(property, &run.evidence(&self.world, |state| &state.world))
+        harm::of_protocol(property, &run.evidence(&self.system, |state| &state.world))
     }
 
-    fn actors(state: &State) -> Option<&world::State> {
+    fn actors(state: &State) -> Option<&Actors> {
         Some(&state.world)
     }
 
@@ -182,24 +184,24 @@ impl Model for Node {
     }
 
     fn faults_left(state: &State) -> u32 {
-        World::faults_left(&state.world) + u32::from(state.power_cuts + state.kills)
+        state.world.budgets.total() + u32::from(state.power_cuts + state.kills)
     }
 
     fn result(&self, state: &State, action: &Action) -> Option<ErrorCode> {
         match action {
-            Action::Step(step) => self.world.result(&state.world, step),
+            Action::Step(step) => actors::result(&self.system, &state.world, step),
             _ => None,
         }
     }
 
     fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
-        self.world.blamed(&state.world, id)
+        actors::blamed(&self.system, &state.world, id)
     }
 }
 
 /// A step of a broker whose journal records become durable once they are `durable`, such as "fsynced".
 pub(super) fn journal_event(
-    world: &World,
+    world: &System,
     headline: Row,
     [before, after]: [&State; 2],
     durable: &str,

@@ -3,6 +3,7 @@
 //! To add a model, implement [`Model`] and [`Catalogued`], add a variant to `Source`, [`Kind`] and [`AnyModel`], and list it in
 //! `registry`.
 
+mod actors;
 mod any;
 mod catalogue;
 mod cluster;
@@ -17,7 +18,6 @@ mod replicas;
 pub mod scenario_files;
 mod shards;
 mod target;
-mod world;
 
 pub use catalogue::{Expected, Kind, Mutant, MutantPlan, Scenario, Source};
 pub use fencepost_runs::any_model::{AnyAction, AnyModel, AnyState};

@@ -6,10 +6,10 @@ use super::target::Target;
 use crate::bounds::Bounds;
 use crate::harm::{Harm, History};
 use crate::notation::{Actor, Event, Meaning, Row};
-use fencepost_spec::extended::Id;
-use fencepost_spec::offsets::catalogue::{CATALOGUE, Entry};
-use fencepost_spec::offsets::mutants::{self, MUTANTS};
-use fencepost_spec::offsets::{Action, Group, Phase, State, violated};
+use fencepost_spec::models::offsets::catalogue::{CATALOGUE, Entry};
+use fencepost_spec::models::offsets::mutants::{self, MUTANTS};
+use fencepost_spec::models::offsets::{Action, Group, Phase, State, violated};
+use fencepost_spec::system::Id;
 use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::types::ProducerIndex;
 

@@ -1,25 +1,22 @@
 //! The protocol model: producers, coordinators, partitions and the network.
 
+use super::actors;
 use super::catalogue::{Expected, Kind, Mutant, MutantPlan, Source};
 use super::interface::{Catalogued, Model};
 use super::target::Target;
-use super::world::Inner;
 use crate::bounds::Bounds;
 use crate::harm::{self, Harm, History};
 use crate::modes;
 use crate::notation::{self, Event, Meaning, Names, Row};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::extended::{
-    Action, Expect, ExtendedWorld, Id, MUTANT_PLANS, NAMES, State, Variation,
-};
 use fencepost_spec::mutants::{self, FAIR_PLANS, MUTANTS};
-use fencepost_spec::properties::{Place, witness};
+use fencepost_spec::properties::{MUTANT_PLANS, Place, witness};
 use fencepost_spec::query::Query;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
-use fencepost_spec::trace::{Fact, Line, Wording};
-use fencepost_spec::world;
+use fencepost_spec::system::{Action, Actors, Id, NAMES, State, System, Variation};
+use fencepost_spec::trace::{Expectation as Expect, Fact, Line, Wording};
 
-impl Catalogued for ExtendedWorld {
+impl Catalogued for System {
     type Entry = Entry;
 
     const PROPERTIES: &[&str] = NAMES;
@@ -42,9 +39,9 @@ impl Catalogued for ExtendedWorld {
 
     fn build(entry: &'static Entry, target: Target) -> Self {
         let mutant = target.mutant_id().and_then(mutants::find);
-        let mut model = Self::new(entry, target.rules);
+        let mut model = Self::of(entry, target.rules);
         if let Some(mutant) = mutant {
-            (mutant.edit)(&mut model.world.rules);
+            mutant.apply(&mut model.rules);
         }
         for plan in mutant.iter().flat_map(|it| it.plans) {
             if let mutants::Expect::Equivalent {
@@ -54,11 +51,11 @@ impl Catalogued for ExtendedWorld {
             } = plan.expect
                 && target.disables(masked_by, plan.scenario, plan.rules)
             {
-                guard_off(&mut model.world.rules);
+                model.rules.edit_released(guard_off);
             }
         }
         if target.fair {
-            model.world.scenario = model.world.scenario.answering();
+            model.scenario = model.scenario.answering();
         }
         model
     }
@@ -89,9 +86,9 @@ impl Catalogued for ExtendedWorld {
     }
 }
 
-impl Model for ExtendedWorld {
+impl Model for System {
     fn setting(&self) -> Option<String> {
-        if self.world.rules.verification {
+        if self.rules.verification {
             return None;
         }
         Some("Verification is off: under TV1, a leader appends a batch without asking the coordinator.".to_owned())
@@ -102,13 +99,11 @@ impl Model for ExtendedWorld {
     }
 
     fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
-        self.world.blind_spot(condition)
+        actors::blind_spot(self, condition)
     }
 
     fn bounds(&self) -> Bounds {
-        let faults = self.faults();
-        Bounds::of(&self.world.scenario)
-            .with_faults(faults.iter().map(|(fault, count)| (fault.name(), count)))
+        Bounds::of(&self.scenario)
     }
 
     fn violations(&self, state: &State) -> u32 {
@@ -131,12 +126,12 @@ impl Model for ExtendedWorld {
         match action {
             // The event names the entries that the new leader keeps.
             Action::Step(base) | Action::Varied(base, Variation::KeepsTail(_)) => {
-                notation::headline(&self.world, base)
+                notation::headline(self, base)
             }
-            Action::Varied(base, variation) => notation::headline(&self.world, base)
+            Action::Varied(base, variation) => notation::headline(self, base)
                 .qualified(&format!("but {}", variation.description())),
             Action::Resume(broker, _) => Row::at(
-                self.world.coordinator(*broker),
+                self.coordinator(*broker),
                 "its paused thread resumes",
                 Meaning::Landmark,
             ),
@@ -147,7 +142,7 @@ impl Model for ExtendedWorld {
     fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
         let sent = self.output(before, action).messages;
         notation::event(
-            &self.world,
+            self,
             self.headline(action),
             [&before.world, &after.world],
             &sent,
@@ -155,10 +150,10 @@ impl Model for ExtendedWorld {
     }
 
     fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
-        harm::of_protocol(property, &run.evidence(&self.world, |state| &state.world))
+        harm::of_protocol(property, &run.evidence(self, |state| &state.world))
     }
 
-    fn actors(state: &State) -> Option<&world::State> {
+    fn actors(state: &State) -> Option<&Actors> {
         Some(&state.world)
     }
 
@@ -167,7 +162,7 @@ impl Model for ExtendedWorld {
     }
 
     fn faults_left(state: &State) -> u32 {
-        state.faults_left().total()
+        state.world.budgets.total()
     }
 
     fn action_name(action: &Action) -> Option<String> {
@@ -179,14 +174,14 @@ impl Model for ExtendedWorld {
     }
 
     fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
-        self.world.blamed(&state.world, id)
+        actors::blamed(self, &state.world, id)
     }
 
     fn confirms(&self, claim: &Expect, actions: &[Action], states: &[State]) -> bool {
         match claim {
             Expect::Witness(id) => states
                 .last()
-                .is_some_and(|last| witness::reached(&self.world, &last.world) & id.bit() != 0),
+                .is_some_and(|last| witness::witnessed(self, &last.world) & id.bit() != 0),
             Expect::Lasso(id, from) => self.is_lasso((states, actions), *id, *from),
             Expect::Holds | Expect::Violates(_) => false,
         }

@@ -6,15 +6,15 @@ use super::target::Target;
 use crate::args::RulesArg;
 use crate::exit::Failure;
 use crate::select;
-use fencepost_spec::cluster::Cluster;
-use fencepost_spec::connections::Connections;
-use fencepost_spec::consumer_group::ConsumerGroup;
-use fencepost_spec::extended::ExtendedWorld;
-use fencepost_spec::journal::Node;
-use fencepost_spec::offsets::Group;
-use fencepost_spec::replicas::Replicas;
+use fencepost_spec::models::cluster::Cluster;
+use fencepost_spec::models::connections::Connections;
+use fencepost_spec::models::consumer_group::ConsumerGroup;
+use fencepost_spec::models::journal::Node;
+use fencepost_spec::models::offsets::Group;
+use fencepost_spec::models::replicas::Replicas;
+use fencepost_spec::models::shards::Shards;
 use fencepost_spec::scenario::Entry;
-use fencepost_spec::shards::Shards;
+use fencepost_spec::system::System;
 use std::sync::LazyLock;
 
 /// How to list one model's scenarios and mutants.
@@ -31,7 +31,7 @@ const fn catalogue<M: Catalogued>() -> Catalogue {
 }
 
 const MODELS: [Catalogue; 8] = [
-    catalogue::<ExtendedWorld>(),
+    catalogue::<System>(),
     catalogue::<Node>(),
     catalogue::<Group>(),
     catalogue::<Cluster>(),

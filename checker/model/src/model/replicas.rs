@@ -1,23 +1,22 @@
 //! The replicas model: Kafka's ISR, leader elections and log cleaner.
 
+use super::actors;
 use super::catalogue::{Kind, Mutant, MutantPlan, Source};
 use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
-use super::world::Inner;
 use crate::bounds::Bounds;
 use crate::harm::{self, Harm, History};
 use crate::notation::{self, Actor, Meaning, Names, Row};
 use fencepost_search::Fingerprint;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::extended::Id;
-use fencepost_spec::properties::Place;
-use fencepost_spec::query::Query;
-use fencepost_spec::replicas::{
+use fencepost_spec::models::replicas::{
     self, Action, CATALOGUE, Entry, Event, MUTANTS, Replicas, State, Topic,
 };
+use fencepost_spec::properties::Place;
+use fencepost_spec::query::Query;
 use fencepost_spec::scenario::RuleSet;
+use fencepost_spec::system::{Actors, Id, System};
 use fencepost_spec::trace::{Fact, Line, Wording};
-use fencepost_spec::world::{self, World};
 
 impl Catalogued for Replicas {
     type Entry = Entry;
@@ -37,7 +36,7 @@ impl Catalogued for Replicas {
     fn build(entry: &Entry, target: Target) -> Self {
         let mutant = MUTANTS.iter().find(|it| Some(it.id) == target.mutant_id());
         let mut model = Self::new(entry, target.rules, mutant);
-        target.apply_our_rules(&mut model.world.rules);
+        target.apply_our_rules(&mut model.system.rules);
         if target.has_our_rules {
             model.scenario.faults.make_elections_clean();
         }
@@ -51,7 +50,7 @@ impl Model for Replicas {
     }
 
     fn assumptions(&self) -> Vec<&'static str> {
-        let mut all = self.world.fixed_assumptions();
+        let mut all = self.system.fixed_assumptions();
         all.push(
             "A former leader stops serving at once, and conditions on a log refer to its leader. The scenario `stale-coordinator` lifts this for the transaction log; a former leader of a data partition cannot advance its high watermark (KIP-101).",
         );
@@ -59,7 +58,7 @@ impl Model for Replicas {
     }
 
     fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
-        self.world.blind_spot(condition)
+        actors::blind_spot(&self.system, condition)
     }
 
     /// An unclean election that loses a record, or a cleaner that does not wait for a replica.
@@ -99,7 +98,7 @@ impl Model for Replicas {
 
     fn headline(&self, action: &Action) -> Row {
         match *action {
-            Action::Step(step) => notation::headline(&self.world, &step),
+            Action::Step(step) => notation::headline(&self.system, &step),
             Action::Replica(topic, number, event) => Row::at(
                 replica(topic, number),
                 event.description(),
@@ -111,17 +110,17 @@ impl Model for Replicas {
 
     fn event(&self, action: &Action, [before, after]: [&State; 2]) -> notation::Event {
         let sent = match action {
-            Action::Step(step) => self.world.sent(&before.world, step),
+            Action::Step(step) => self.system.sent(&before.world, step),
             _ => Vec::new(),
         };
         let mut event = notation::event(
-            &self.world,
+            &self.system,
             self.headline(action),
             [&before.world, &after.world],
             &sent,
         );
         if let Action::Replica(_, number, Event::LeaveIsr | Event::Fetch | Event::Clean) = *action
-            && let Some(records) = replica_log(&self.world, after, number)
+            && let Some(records) = replica_log(&self.system, after, number)
         {
             let text = if records.is_empty() {
                 "has no records".to_owned()
@@ -163,10 +162,10 @@ impl Model for Replicas {
     }
 
     fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
-        harm::of_protocol(property, &run.evidence(&self.world, |state| &state.world))
+        harm::of_protocol(property, &run.evidence(&self.system, |state| &state.world))
     }
 
-    fn actors(state: &State) -> Option<&world::State> {
+    fn actors(state: &State) -> Option<&Actors> {
         Some(&state.world)
     }
 
@@ -176,7 +175,7 @@ impl Model for Replicas {
 
     fn faults_left(state: &State) -> u32 {
         let budgets = state.faults.iter().map(|(_, budget)| u32::from(budget));
-        World::faults_left(&state.world) + budgets.sum::<u32>()
+        state.world.budgets.total() + budgets.sum::<u32>()
     }
 
     fn budgets_digest(state: &State) -> Fingerprint {
@@ -185,13 +184,13 @@ impl Model for Replicas {
 
     fn result(&self, state: &State, action: &Action) -> Option<ErrorCode> {
         match action {
-            Action::Step(step) => self.world.result(&state.world, step),
+            Action::Step(step) => actors::result(&self.system, &state.world, step),
             _ => None,
         }
     }
 
     fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
-        self.world.blamed(&state.world, id)
+        actors::blamed(&self.system, &state.world, id)
     }
 }
 
@@ -201,7 +200,7 @@ fn replica(topic: Topic, number: u8) -> Actor {
 }
 
 /// The records of a replica, unless it leads the data partition, whose changes every event shows.
-fn replica_log(world: &World, state: &State, number: u8) -> Option<Vec<String>> {
+fn replica_log(world: &System, state: &State, number: u8) -> Option<Vec<String>> {
     if let Some(follower) = state
         .data_followers()
         .iter()

@@ -1,19 +1,18 @@
 //! The shards model: transactions across two Raft groups.
 
+use super::actors;
 use super::catalogue::{Kind, Mutant, MutantPlan, Source};
 use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
-use super::world::Inner;
 use crate::bounds::Bounds;
 use crate::harm::{self, Evidence, Harm, History};
 use crate::notation::{self, Actor, Event, Meaning, Names, Row};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::extended::Id;
+use fencepost_spec::models::shards::{self, Action, CATALOGUE, Entry, MUTANTS, Shards, State};
 use fencepost_spec::properties::Place;
 use fencepost_spec::query::Query;
-use fencepost_spec::shards::{self, Action, CATALOGUE, Entry, MUTANTS, Shards, State};
+use fencepost_spec::system::{Actors, BaseAction, Id, System};
 use fencepost_spec::trace::{Fact, Line, Wording};
-use fencepost_spec::world::{self, World};
 
 impl Catalogued for Shards {
     type Entry = Entry;
@@ -33,7 +32,7 @@ impl Catalogued for Shards {
     fn build(entry: &Entry, target: Target) -> Self {
         let mutant = MUTANTS.iter().find(|it| Some(it.id) == target.mutant_id());
         let mut model = Self::new(entry, target.rules, mutant);
-        target.apply_our_rules(&mut model.world.rules);
+        target.apply_our_rules(&mut model.system.rules);
         model
     }
 }
@@ -87,7 +86,7 @@ impl Model for Shards {
         let in_flight = condition.may_need_response_in_flight();
         let merged =
             in_flight.then_some("a producer receives a response in the step that commits it");
-        self.world.blind_spot(condition).or(merged)
+        actors::blind_spot(&self.system, condition).or(merged)
     }
 
     fn bounds(&self) -> Bounds {
@@ -111,10 +110,10 @@ impl Model for Shards {
     }
 
     fn headline(&self, action: &Action) -> Row {
-        let delivery = |message| notation::delivery(&self.world, message);
+        let delivery = |message| notation::delivery(&self.system, message);
         let controller = |text| Row::at(Actor::named("controller"), text, Meaning::Landmark);
         match *action {
-            Action::Step(step) => notation::headline(&self.world, &step),
+            Action::Step(step) => notation::headline(&self.system, &step),
             Action::ProduceToDeleted(message) => {
                 delivery(message).qualified("for the deleted topic")
             }
@@ -157,14 +156,14 @@ impl Model for Shards {
     fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
         let mut responses = Vec::new();
         self.take(before, action, &mut |_, step, _| {
-            if let world::Action::Deliver { message, .. } = step
+            if let BaseAction::Deliver { message, .. } = step
                 && message.is_answer_to_producer()
             {
                 responses.push(*message);
             }
         });
         let mut event = notation::event(
-            &self.world,
+            &self.system,
             self.headline(action),
             [&before.world, &after.world],
             &responses,
@@ -172,7 +171,7 @@ impl Model for Shards {
         for number in 0..2 {
             event
                 .effects
-                .extend(traffic(&self.world, number, action, [before, after]));
+                .extend(traffic(&self.system, number, action, [before, after]));
         }
         if before.consumer_offsets() != after.consumer_offsets() {
             let (committed, position) = after.consumer_offsets();
@@ -188,7 +187,7 @@ impl Model for Shards {
     }
 
     fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
-        let evidence = run.evidence(&self.world, |state| &state.world);
+        let evidence = run.evidence(&self.system, |state| &state.world);
         let last = run.last();
         if property == Id::S6
             && let Some(record) = last.skipped_record()
@@ -207,12 +206,12 @@ impl Model for Shards {
         }
         let harm = harm::of_protocol(property, &evidence);
         if harm.is_none() && last.is_restored() {
-            return partly_restored(&self.world, &evidence);
+            return partly_restored(&self.system, &evidence);
         }
         harm
     }
 
-    fn actors(state: &State) -> Option<&world::State> {
+    fn actors(state: &State) -> Option<&Actors> {
         Some(&state.world)
     }
 
@@ -222,19 +221,19 @@ impl Model for Shards {
 
     fn faults_left(state: &State) -> u32 {
         let budgets = state.faults.iter().map(|(_, budget)| u32::from(budget));
-        World::faults_left(&state.world) + budgets.sum::<u32>() + u32::from(state.procedures_left())
+        state.world.budgets.total() + budgets.sum::<u32>() + u32::from(state.procedures_left())
     }
 
     fn result(&self, state: &State, action: &Action) -> Option<ErrorCode> {
         let mut first = None;
         self.take(state, action, &mut |before, step, _| {
-            first.get_or_insert_with(|| self.world.result(before, step));
+            first.get_or_insert_with(|| actors::result(&self.system, before, step));
         });
         first?.filter(|_| !matches!(action, Action::Shard(..)))
     }
 
     fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
-        self.world.blamed(&state.world, id)
+        actors::blamed(&self.system, &state.world, id)
     }
 }
 
@@ -243,7 +242,7 @@ fn shard(number: u8) -> Actor {
 }
 
 /// The messages to a shard that a step sends or loses.
-fn traffic(world: &World, to: u8, action: &Action, states: [&State; 2]) -> Vec<Row> {
+fn traffic(world: &System, to: u8, action: &Action, states: [&State; 2]) -> Vec<Row> {
     let [mut lost, queued] =
         states.map(|state| Vec::from_iter(state.in_flight(to.into()).map(|(message, _)| message)));
     if let Action::Receive(received, _) = action
@@ -275,7 +274,7 @@ fn traffic(world: &World, to: u8, action: &Action, states: [&State; 2]) -> Vec<R
 }
 
 /// In the scenarios with a backup, each transaction writes to every partition.
-fn partly_restored(world: &World, run: &Evidence<'_>) -> Option<Harm> {
+fn partly_restored(world: &System, run: &Evidence<'_>) -> Option<Harm> {
     let committed = || run.writes().filter(|write| write.is_committed());
     let write = committed().min_by_key(|write| {
         committed()

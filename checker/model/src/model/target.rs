@@ -6,10 +6,10 @@ use crate::args::user_inputs;
 use crate::exit::Failure;
 use crate::run;
 use crate::select::Run;
-use fencepost_spec::extended::{Id, WITH_LASSOS};
-use fencepost_spec::fault::AllBudgets;
-use fencepost_spec::rules::{Rules, Setting};
+use fencepost_spec::properties::WITH_LASSOS;
+use fencepost_spec::rules::{ProtocolRules, Setting};
 use fencepost_spec::scenario::{Entry, Granularity, RuleSet, fencepost};
+use fencepost_spec::system::{Budgets, Id};
 
 /// A scenario under a rule set, optionally with a mutant.
 #[derive(Clone, Copy, Debug)]
@@ -85,7 +85,7 @@ impl Target {
     }
 
     /// Changes the rules of the actors in a model other than the protocol model, if this target has our broker's.
-    pub(super) fn apply_our_rules(self, rules: &mut Rules) {
+    pub(super) fn apply_our_rules(self, rules: &mut ProtocolRules) {
         if self.has_our_rules {
             fencepost::apply_to_actors(rules);
         }
@@ -117,7 +117,7 @@ impl Target {
         Ok(self.edited(|entry| entry.with_settings(settings)))
     }
 
-    pub fn with_faults(self, budgets: AllBudgets) -> Self {
+    pub fn with_faults(self, budgets: Budgets) -> Self {
         self.edited(|entry| entry.with_budgets(budgets))
     }
 

@@ -17,11 +17,9 @@ use crate::select::Run;
 use fencepost_runs::FaultCoverage;
 use fencepost_runs::protocol::{self, FaultInteraction, Found, Instrumented, Search};
 use fencepost_search::{Options, Storage, StorageError};
-use fencepost_spec::extended::{ExtendedFault, ExtendedWorld, Id, State};
-use fencepost_spec::fault::{AllBudgets, Fault};
-use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::scenario::pairs::reasons;
-use fencepost_spec::world::{Idle, Seed};
+use fencepost_spec::scenario::{RuleSet, Seed};
+use fencepost_spec::system::{Budgets, Fault, Id, Idle, State, System};
 use symmetry::Orbits;
 
 /// The data that a search records besides its verdict. Only the protocol model is instrumented.
@@ -36,7 +34,7 @@ pub struct Observed {
     /// The faults and actors that never acted.
     pub idle: Option<Vec<Idle>>,
     /// With fault sampling, the fault budgets of each counterexample.
-    pub sampled_faults: Vec<AllBudgets>,
+    pub sampled_faults: Vec<Budgets>,
     /// The effect of symmetry reduction, if enabled.
     pub symmetry: Option<Symmetry>,
     /// The interaction of a fault pair. `None` for other runs, and unless the search was a simulation or a complete in-memory
@@ -56,10 +54,10 @@ pub(crate) fn search(
     method: &Method,
     run: Run,
     name: &str,
-    model: ExtendedWorld,
+    model: System,
     options: &Options,
 ) -> Result<(Found, Observed), Failure> {
-    let orbits = method.symmetry.then(|| Orbits::of(&model.world));
+    let orbits = method.symmetry.then(|| Orbits::of(&model));
     let mut checks = protocol::checks()?;
     if let Some(orbits) = &orbits {
         checks = orbits.reduce(checks)?;
@@ -146,11 +144,11 @@ pub(crate) fn search(
         resumed,
         never: seen
             .as_ref()
-            .map(|seen| uncovered::never(&watched.world.world.scenario, seen)),
+            .map(|seen| uncovered::never(&watched.world.scenario, seen)),
         seen,
-        idle: (!resumed).then(|| watched.world.idle(watched.activity())),
+        idle: (!resumed).then(|| watched.activity().idle(&watched.world)),
         sampled_faults: sampled_hits
-            .map(|hit| hit.trace.states[0].faults_left())
+            .map(|hit| hit.trace.states[0].world.budgets)
             .collect(),
         met: met.filter(|_| sampled || found.incomplete.is_none()),
         together: coverage,
@@ -178,12 +176,12 @@ fn label(method: &Method, run: Run, name: &str) -> String {
 }
 
 /// Whether the run has steps that an earlier release lacked. Resuming re-derives only the saved steps, so it would miss their states.
-fn has_gained_steps(model: &ExtendedWorld, rules: RuleSet) -> bool {
-    let scenario = &model.world.scenario;
+fn has_gained_steps(model: &System, rules: RuleSet) -> bool {
+    let scenario = &model.scenario;
     let abort_overtakes_batch =
-        !model.world.rules.client.end_waits_for_registration && rules != RuleSet::Tv1;
+        !model.rules.client.end_waits_for_registration && rules != RuleSet::Tv1;
     let load_restores_epoch =
-        model.faults().has(ExtendedFault::UnexpectedError) && scenario.workloads.len() > 1;
+        scenario.budgets.has(Fault::UnexpectedError) && scenario.workloads.len() > 1;
     let sends_rotated_id =
         scenario.budgets.left(Fault::Stranger) > 0 && scenario.seed != Seed::Fresh;
     abort_overtakes_batch || load_restores_epoch || sends_rotated_id

@@ -3,9 +3,8 @@
 use crate::exit::Failure;
 use fencepost_runs::protocol::Instrumented;
 use fencepost_search::Checks;
-use fencepost_spec::extended::State;
-use fencepost_spec::world::World;
-use fencepost_spec::world::symmetry::Renaming;
+use fencepost_spec::system::symmetry::Renaming;
+use fencepost_spec::system::{State, System};
 use serde::Serialize;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -28,7 +27,7 @@ pub struct Symmetry {
 
 impl Orbits {
     /// The symmetries of a world.
-    pub(super) fn of(world: &World) -> Self {
+    pub(super) fn of(world: &System) -> Self {
         Self {
             symmetries: Arc::new(world.symmetries()),
             stood_for: Arc::default(),

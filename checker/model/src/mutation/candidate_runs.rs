@@ -6,12 +6,12 @@ use crate::exit::Failure;
 use crate::run;
 use crate::select::Run;
 use fencepost_search::Digest;
-use fencepost_spec::coordinator::{EndTxnCell, EndTxnRow};
+use fencepost_spec::coordinator::EndTxnRow;
 use fencepost_spec::coverage::{Cell, CellRequest, CellState};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::mutants::{MUTANTS, Mutant};
 use fencepost_spec::precedence::Precedence;
-use fencepost_spec::rules::{Rules, Setting};
+use fencepost_spec::rules::{ProtocolRules, Setting};
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, find};
 use fencepost_spec::types::{TransactionResult, TransactionVersion};
 use std::collections::{BTreeSet, HashSet};
@@ -70,13 +70,14 @@ impl CandidateRuns {
                 contested: HashSet::new(),
             };
             if has_rules && at < searched {
-                let (found, cells) = fencepost_runs::cells(&world, &options);
+                let (found, cells) = fencepost_runs::protocol::cells(&world, &options);
                 candidate.digest = Some(found.digest);
                 candidate.complete &= found.incomplete.is_none();
                 candidate.cells = cells.into_keys().collect();
             }
             if !orders.is_empty() {
-                let (found, contested) = fencepost_runs::contested(&world, &orders, &options);
+                let (found, contested) =
+                    fencepost_runs::protocol::contested(&world, &orders, &options);
                 candidate.digest = Some(found.digest).filter(|_| at < searched);
                 candidate.complete &= found.incomplete.is_none();
                 candidate.contested = contested;
@@ -138,11 +139,12 @@ fn of_mutants() -> impl Iterator<Item = Run> {
 
 /// The scenarios in which the mutant catalogue checks mutants of the same rule.
 fn near(value: &Setting) -> BTreeSet<&'static str> {
-    let right = Rules::kafka(TransactionVersion::Tv2);
+    let right = ProtocolRules::kafka(TransactionVersion::Tv2);
     let edits = |mutant: &&Mutant| {
         let mut edited = right.clone();
-        (mutant.edit)(&mut edited);
-        Setting::between(&right, &edited)
+        mutant.apply(&mut edited);
+        right
+            .settings_to(&edited)
             .iter()
             .any(|it| it.rule.key == value.rule.key)
     };
@@ -152,13 +154,9 @@ fn near(value: &Setting) -> BTreeSet<&'static str> {
 
 /// The cell that a value changes: its prefix in reports, the state, and Kafka's response.
 fn cell(value: &Setting) -> Option<Cell> {
-    // An overflow rule sets the field too, but to a key instead of a cell.
-    if value.rule.key != "end_txn.cell" {
-        return None;
-    }
-    let mut rules = Rules::kafka(TransactionVersion::Tv2);
-    value.apply(&mut rules);
-    let (cell, _): (EndTxnCell, EndTxnRow) = rules.end_txn.cell?;
+    let mut rules = ProtocolRules::kafka(TransactionVersion::Tv2);
+    rules.set(value);
+    let (cell, _) = rules.end_txn.cell.pop_first()?;
     let response = match cell.row() {
         EndTxnRow::Begin | EndTxnRow::BeginEmpty | EndTxnRow::AlreadyDone => ErrorCode::None,
         EndTxnRow::Refuse(error) => error,

@@ -5,9 +5,9 @@ use crate::exit::Failure;
 use crate::model::{self, Target};
 use crate::run;
 use crate::search::search;
-use fencepost_spec::extended::Id;
 use fencepost_spec::mutants::{Cannot, GUARDS, Guard, Side};
 use fencepost_spec::properties::Kind;
+use fencepost_spec::system::Id;
 use serde::Serialize;
 
 /// A guard in the report.

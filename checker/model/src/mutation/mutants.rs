@@ -6,8 +6,8 @@ use crate::model::{Expected, Mutant, MutantPlan, Target};
 use crate::plan::properties::violations;
 use crate::run;
 use crate::search::Searched;
-use fencepost_spec::extended::Id;
 use fencepost_spec::properties::Kind;
+use fencepost_spec::system::Id;
 use serde::Serialize;
 use std::path::Path;
 

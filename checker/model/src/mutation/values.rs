@@ -4,16 +4,17 @@ use super::candidate_runs::CandidateRuns;
 use super::value::Value;
 use crate::args::Limits;
 use crate::exit::Failure;
-use crate::run::{self, Found};
+use crate::run;
 use crate::select::{self, Run};
-use fencepost_runs::instrumented::Instrumented;
+use fencepost_runs::protocol::Found;
 use fencepost_search::Options;
 use fencepost_spec::mutants::{SURVIVORS, Survivor};
 use fencepost_spec::precedence::Precedence;
 use fencepost_spec::properties::Id;
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
+use fencepost_spec::rules::Rule;
+use fencepost_spec::system;
 use fencepost_spec::types::TransactionVersion;
-use fencepost_spec::world::World;
 use serde::Serialize;
 
 /// The state limit per run in the first pass. Most values cause a violation within it.
@@ -77,22 +78,28 @@ impl Trial {
 
 /// The values with one of these prefixes, such as `end_txn` or `end_txn.cell=tv1:empty`; all values if there are no prefixes.
 pub(crate) fn all(keys: &[String]) -> Result<Vec<Value>, Failure> {
-    let right = Rules::with_kip_939(TransactionVersion::Tv2);
+    let right = ProtocolRules::with_kip_939(TransactionVersion::Tv2);
     // These rules apply to the whole run, and each scenario already runs under both versions.
     let own = ["transaction_version", "upgrade"];
     let wanted = |value: &Value| {
         let text = value.to_string();
         keys.is_empty() || keys.iter().any(|it| text.starts_with(it.as_str()))
     };
-    let rules = Rules::all().filter(|rule| !own.contains(&rule.key));
-    let settings = rules.flat_map(|rule| rule.others(&right)).map(Value::Rule);
+    let rules = Rule::all()
+        .filter(|rule| rule.is_in_kafka())
+        .filter(|rule| !own.contains(&rule.key));
+    let settings = rules
+        .flat_map(|rule| right.mutations(rule))
+        .map(Value::Rule);
     let orders = Precedence::swaps().into_iter().map(Value::Order);
     let values: Vec<_> = settings.chain(orders).filter(wanted).collect();
     match values.is_empty() {
         true => Err(Failure::unlisted(
             "rule",
             &keys.join(" "),
-            Rules::all().map(|rule| rule.key),
+            Rule::all()
+                .filter(|rule| rule.is_in_kafka())
+                .map(|rule| rule.key),
             "rules",
         )),
         false => Ok(values),
@@ -158,19 +165,21 @@ pub(crate) fn try_at(at: Run, value: &Value, limits: &Limits) -> Result<Option<T
 
 /// Searches for violations other than the run's known ones.
 fn search(at: Run, value: &Value, options: &Options) -> Result<Found, Failure> {
-    let mut world: World = run::world(at, None);
-    let known = select::known_violations(at)
-        .iter()
-        .fold(0, |mask, id| mask | id.bit());
-    Ok(match value {
-        Value::Rule(setting) => {
-            setting.apply(&mut world.rules);
-            fencepost_runs::search_news(&world, known, options)?
-        }
-        Value::Order(swap) => {
-            Instrumented::in_order(world, swap.precedence).search_news(known, options)?
-        }
-    })
+    let mut system = run::world(at, None);
+    match value {
+        Value::Rule(setting) => system.rules.set(setting),
+        Value::Order(swap) => system.rules.precedence = swap.precedence,
+    }
+    // The list of survivors is about what clients observe, so an exception alone (S15) kills no value.
+    let known = select::known_violations(at).iter();
+    let ignored = known.fold(system::Id::S15.bit(), |mask, id| mask | id.bit());
+    let options = Options {
+        stop_at_first: true,
+        ..options.clone()
+    };
+    Ok(fencepost_runs::protocol::search_except(
+        &system, ignored, &options,
+    )?)
 }
 
 fn killed((entry, rules): Run, found: &Found) -> Option<Killed> {

@@ -6,11 +6,11 @@ use super::names::{Actor, Names};
 use super::row::Meaning::{self, Internal, Landmark, Routine};
 use super::row::{Event, Row};
 use fencepost_spec::message::{Message, WriteTxnMarkers};
+use fencepost_spec::system::{Actors, BaseAction, System};
 use fencepost_spec::types::{Ghost, IsolationLevel};
-use fencepost_spec::world::{Action, State, World};
 
 /// What an action is, as far as that does not depend on the state.
-pub(crate) fn headline(world: &World, action: &Action) -> Row {
+pub(crate) fn headline(world: &System, action: &BaseAction) -> Row {
     let producer = Actor::Producer;
     let coordinator = |broker| world.coordinator(broker);
     let partition = |index| world.partition(index);
@@ -25,77 +25,79 @@ pub(crate) fn headline(world: &World, action: &Action) -> Row {
     let fetched = |consumer: u8| world.scenario.readers[usize::from(consumer)];
     let verb = action.verb().says;
     match *action {
-        Action::Deliver { message, broker } | Action::Stranger { message, broker } => {
+        BaseAction::Deliver { message, broker } | BaseAction::Stranger { message, broker } => {
             messages::row(
                 world,
                 message,
                 broker.map_or(Actor::Coordinator(None), coordinator),
             )
         }
-        Action::Start(index) => Row::at(producer(index), "starts", Internal),
-        Action::End(index, result) => Row::at(
+        BaseAction::Start(index) => Row::at(producer(index), "starts", Internal),
+        BaseAction::End(index, result) => Row::at(
             producer(index),
             format!("calls {result}Transaction()"),
             Internal,
         ),
-        Action::ResendRequest(index) => Row::at(
+        BaseAction::ResendRequest(index) => Row::at(
             producer(index),
             "times out and resends its request",
             Landmark,
         ),
-        Action::ResendBatch(index, _) => {
+        BaseAction::ResendBatch(index, _) => {
             Row::at(producer(index), "times out and resends a batch", Landmark)
         }
-        Action::Prepare(index) | Action::GiveUp(index, _) | Action::CrashProducer(index) => {
-            Row::at(producer(index), verb, Landmark)
-        }
-        Action::Decided(index) => {
+        BaseAction::Prepare(index)
+        | BaseAction::GiveUp(index, _)
+        | BaseAction::CrashProducer(index) => Row::at(producer(index), verb, Landmark),
+        BaseAction::Decided(index) => {
             Row::at(producer(index), "learns the database's decision", Internal)
         }
-        Action::ManagerDecides(result) => Row::at(
+        BaseAction::ManagerDecides(result) => Row::at(
             Actor::named("database"),
             format!("decides to {result}"),
             Routine,
         ),
 
-        Action::CommitRecord => Row::at(
+        BaseAction::CommitRecord => Row::at(
             Actor::Coordinator(None),
             "replicates its next log entry",
             Internal,
         ),
-        Action::FailAppend(append) => {
+        BaseAction::FailAppend(append) => {
             let text = format!("fails to log {}", world.entry(append.value.as_ref()));
             Row::at(coordinator(append.broker), text, Landmark)
         }
-        Action::SendMarker(broker, _, to) => Row::at(
+        BaseAction::SendMarker(broker, _, to) => Row::at(
             coordinator(broker),
             format!("sends the marker for {}", partition(to)),
             Internal,
         ),
-        Action::ResendMarker(broker, _, to) => Row::at(
+        BaseAction::ResendMarker(broker, _, to) => Row::at(
             coordinator(broker),
             format!("times out and resends the marker for {}", partition(to)),
             Landmark,
         ),
-        Action::LoseMarker(marker) => of_marker(marker, "is lost"),
-        Action::LoseMarkerAnswer(marker) => of_marker(marker, "arrives, but the response is lost"),
-        Action::FindNoLeader(marker) => of_marker(marker, "finds no leader"),
-        Action::SkipTest(response) => Row::at(coordinator(response.broker), verb, Landmark),
-        Action::Elect(broker) => Row::at(coordinator(broker), "is elected", Landmark),
-        Action::LearnElected(broker) | Action::Resign(broker) | Action::Load(broker) => {
-            Row::at(coordinator(broker), verb, Internal)
+        BaseAction::LoseMarker(marker) => of_marker(marker, "is lost"),
+        BaseAction::LoseMarkerAnswer(marker) => {
+            of_marker(marker, "arrives, but the response is lost")
         }
-        Action::Timeout(broker, _)
-        | Action::ExpireId(broker, _)
-        | Action::CrashCoordinator(broker)
-        | Action::StepClockBack(broker) => Row::at(coordinator(broker), verb, Landmark),
-        Action::Upgrade => Row::at(
+        BaseAction::FindNoLeader(marker) => of_marker(marker, "finds no leader"),
+        BaseAction::SkipTest(response) => Row::at(coordinator(response.broker), verb, Landmark),
+        BaseAction::Elect(broker) => Row::at(coordinator(broker), "is elected", Landmark),
+        BaseAction::LearnElected(broker)
+        | BaseAction::Resign(broker)
+        | BaseAction::Load(broker) => Row::at(coordinator(broker), verb, Internal),
+        BaseAction::Timeout(broker, _)
+        | BaseAction::ExpireId(broker, _)
+        | BaseAction::CrashCoordinator(broker)
+        | BaseAction::StepClockBack(broker) => Row::at(coordinator(broker), verb, Landmark),
+        BaseAction::Upgrade => Row::at(
             Actor::named("cluster"),
             "upgrades from TV1 to TV2",
             Landmark,
         ),
 
-        Action::FailVerification(response) => {
+        BaseAction::FailVerification(response) => {
             let leader = messages::row(world, response, Actor::Coordinator(None)).actor;
             Row::at(
                 leader,
@@ -103,48 +105,48 @@ pub(crate) fn headline(world: &World, action: &Action) -> Row {
                 Landmark,
             )
         }
-        Action::Replicate(index) | Action::ApplyRecord(index) => {
+        BaseAction::Replicate(index) | BaseAction::ApplyRecord(index) => {
             Row::at(partition(index), verb, Internal)
         }
-        Action::FollowerFetch(index) => Row::at(
+        BaseAction::FollowerFetch(index) => Row::at(
             partition(index),
             "a lagging replica fetches from it",
             Landmark,
         ),
-        Action::Promote(index) => Row::at(
+        BaseAction::Promote(index) => Row::at(
             partition(index),
             "the replica that lagged becomes its leader",
             Landmark,
         ),
-        Action::Evict(index, id) => Row::at(
+        BaseAction::Evict(index, id) => Row::at(
             partition(index),
             format!("expires its state for producer ID {}", id.0),
             Landmark,
         ),
-        Action::FailOver(index)
-        | Action::Restart(index)
-        | Action::Recover(index)
-        | Action::TakeSnapshot(index)
-        | Action::Compact(index)
-        | Action::DeleteTopic(index)
-        | Action::OperatorMarker(index) => Row::at(partition(index), verb, Landmark),
+        BaseAction::FailOver(index)
+        | BaseAction::Restart(index)
+        | BaseAction::Recover(index)
+        | BaseAction::TakeSnapshot(index)
+        | BaseAction::Compact(index)
+        | BaseAction::DeleteTopic(index)
+        | BaseAction::OperatorMarker(index) => Row::at(partition(index), verb, Landmark),
 
-        Action::Materialise => Row::at(Actor::Group, verb, Internal),
-        Action::CompleteRebalance(owner) => Row::at(
+        BaseAction::Materialise => Row::at(Actor::Group, verb, Internal),
+        BaseAction::CompleteRebalance(owner) => Row::at(
             Actor::Group,
             format!("assigns the input to {owner}"),
             Landmark,
         ),
-        Action::ReplaceStaticMember(owner) => Row::at(
+        BaseAction::ReplaceStaticMember(owner) => Row::at(
             Actor::Group,
             format!("{owner} replaces the static member that owns the input"),
             Landmark,
         ),
-        Action::PrepareRebalance | Action::ExpireMember | Action::ExpireOffsets => {
+        BaseAction::PrepareRebalance | BaseAction::ExpireMember | BaseAction::ExpireOffsets => {
             Row::at(Actor::Group, verb, Landmark)
         }
 
-        Action::TakeBound(consumer) => {
+        BaseAction::TakeBound(consumer) => {
             let (index, isolation) = fetched(consumer);
             let text = match isolation {
                 IsolationLevel::ReadCommitted => "Fetch read_committed",
@@ -152,12 +154,12 @@ pub(crate) fn headline(world: &World, action: &Action) -> Row {
             };
             Row::message(world.consumer(consumer), partition(index), text, Landmark)
         }
-        Action::TakeData(consumer) => Row::at(
+        BaseAction::TakeData(consumer) => Row::at(
             partition(fetched(consumer).0),
             "reads the records for the Fetch",
             Internal,
         ),
-        Action::TakeAborted(consumer) => Row::at(
+        BaseAction::TakeAborted(consumer) => Row::at(
             partition(fetched(consumer).0),
             "completes the Fetch",
             Internal,
@@ -166,15 +168,15 @@ pub(crate) fn headline(world: &World, action: &Action) -> Row {
 }
 
 /// The headline of a message's arrival.
-pub(crate) fn delivery(world: &World, message: Message) -> Row {
+pub(crate) fn delivery(world: &System, message: Message) -> Row {
     messages::row(world, message, Actor::Coordinator(None))
 }
 
 /// Completes a headline with what the states before and after its step show. `sent` are the messages that leave in the step.
 pub(crate) fn event(
-    world: &World,
+    world: &System,
     mut headline: Row,
-    [before, after]: [&State; 2],
+    [before, after]: [&Actors; 2],
     sent: &[Message],
 ) -> Event {
     let leader = world.coordinator(before.log.leader);
@@ -219,7 +221,7 @@ pub(crate) fn event(
 }
 
 /// Says so if the producer no longer waits for a response.
-fn with_reception(mut row: Row, state: &State) -> Row {
+fn with_reception(mut row: Row, state: &Actors) -> Row {
     if let (Meaning::Response(response), Actor::Producer(index)) = (&mut row.meaning, &row.actor)
         && let Some(producer) = state.producers.get(usize::from(index.0))
         && !producer.awaits(&response.message)
@@ -231,7 +233,7 @@ fn with_reception(mut row: Row, state: &State) -> Row {
 }
 
 /// A note for a request whose sender has moved on.
-fn delay(world: &World, state: &State, request: Message) -> Option<String> {
+fn delay(world: &System, state: &Actors, request: Message) -> Option<String> {
     let (correlation, ghost) = match request {
         Message::InitProducerId(request) => (request.correlation, Ghost::NONE),
         Message::AddPartitionsToTxn(request) | Message::AddOffsetsToTxn(request) => {

@@ -3,17 +3,18 @@
 use super::names::{Actor, Names};
 use super::row::Meaning::{self, Internal, Landmark, Routine};
 use super::row::Row;
-use fencepost_spec::client::{Outcome, Phase, Producer, Reader, ReaderStage};
+use fencepost_spec::actors::consumer::{Reader, ReaderStage};
+use fencepost_spec::actors::producer::{Outcome, Phase, Producer};
 use fencepost_spec::coordinator::{Coordinator, Role, Stage, TransactionLog};
 use fencepost_spec::group::Group;
 use fencepost_spec::partition::{
     Partition, ProducerEntry, Record, RecordKind, decided, read_committed_view,
 };
+use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::{Ghost, IsolationLevel};
-use fencepost_spec::world::{State, World};
 
 /// What the brokers store, then the messages in `sent`, then what the applications learn.
-pub(super) fn effects(world: &World, [before, after]: [&State; 2], sent: Vec<Row>) -> Vec<Row> {
+pub(super) fn effects(world: &System, [before, after]: [&Actors; 2], sent: Vec<Row>) -> Vec<Row> {
     let mut effects = Effects {
         world,
         rows: Vec::new(),
@@ -50,7 +51,7 @@ pub(super) fn effects(world: &World, [before, after]: [&State; 2], sent: Vec<Row
 }
 
 struct Effects<'a> {
-    world: &'a World,
+    world: &'a System,
     rows: Vec<Row>,
 }
 
@@ -380,7 +381,7 @@ impl Effects<'_> {
         // In the journal model, the consumer has no fetch in progress: the broker has held a complete response.
         let delivered = old
             .clone()
-            .take_aborted(partition, &self.world.rules.fetch)
+            .read_aborted(partition, &self.world.rules.fetch)
             .unwrap_or_else(|| {
                 let records = partition.log.iter();
                 read_committed_view(

@@ -4,10 +4,10 @@ use super::names::{Actor, Names};
 use super::row::{Meaning, Response, Row};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Correlation, InitProducerId, Message, RequestKind};
-use fencepost_spec::world::World;
+use fencepost_spec::system::System;
 
 /// `coordinator` sends or receives the message, unless the message names its broker.
-pub(super) fn row(world: &World, message: Message, coordinator: Actor) -> Row {
+pub(super) fn row(world: &System, message: Message, coordinator: Actor) -> Row {
     let request = |from: Correlation, to, text: String| {
         Row::message(
             Actor::Producer(from.producer),

@@ -2,8 +2,8 @@
 
 use fencepost_spec::coordinator::TransactionMetadata;
 use fencepost_spec::partition::{Record, RecordKind};
+use fencepost_spec::system::System;
 use fencepost_spec::types::{BrokerId, Ghost, PartitionIndex, PartitionSet, ProducerIndex};
-use fencepost_spec::world::World;
 use std::fmt;
 
 /// In the order of a chart's lanes. An actor that is the only one of its kind has no number.
@@ -70,7 +70,7 @@ pub(crate) trait Names {
     fn entry(&self, entry: Option<&TransactionMetadata>) -> String;
 }
 
-impl Names for World {
+impl Names for System {
     fn coordinator(&self, broker: BrokerId) -> Actor {
         Actor::Coordinator((self.scenario.brokers > 1).then_some(broker))
     }

@@ -5,8 +5,8 @@
 use super::{has_cycle_search, is_small, may_retry_for_ever};
 use crate::exit::Failure;
 use crate::model::{Catalogued, Kind, Model, Target};
-use fencepost_spec::extended::ExtendedWorld;
 use fencepost_spec::query::{Query, QueryModel};
+use fencepost_spec::system::System;
 
 /// The default state limit of a search without the scenario's reductions, where nobody has asked for that scenario.
 const UNNAMED_LIMIT: u64 = 20_000;
@@ -235,10 +235,7 @@ fn inapplicable(condition: &Query, targets: &[Target]) -> Failure {
     }
     let mut reasons: Vec<(String, &str)> = Vec::new();
     for target in targets {
-        let actors = target
-            .scenario
-            .entry()
-            .map(|it| ExtendedWorld::build(it, *target).world);
+        let actors = target.scenario.entry().map(|it| System::build(it, *target));
         let reason = condition.obstacle(&target.model(), actors.as_ref());
         if let Some(reason) = reason.filter(|it| reasons.iter().all(|(known, _)| known != it)) {
             reasons.push((reason, target.scenario.name));

@@ -8,15 +8,15 @@ use fencepost_spec::coordinator::{
 use fencepost_spec::message::{
     AddPartitionsToTxn, EndTxn, InitProducerId, Message, VerifyPartition,
 };
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
+use fencepost_spec::system::Actors;
 use fencepost_spec::types::*;
-use fencepost_spec::world::State;
 
 /// A request with a description of its parameters.
 type Given = (&'static str, Message);
 
 /// InitProducerId: without and with an expected producer ID and epoch, and keeping a prepared transaction.
-pub(super) fn init_producer_id(rules: &Rules) -> Vec<Row> {
+pub(super) fn init_producer_id(rules: &ProtocolRules) -> Vec<Row> {
     let plain = InitProducerId {
         correlation: SENDER,
         transactional_id: Some(ID),
@@ -79,7 +79,7 @@ const ADD_CASES: [(&str, Identity, PartitionIndex); 4] = [
 ];
 
 /// AddPartitionsToTxn from clients, then from brokers.
-pub(super) fn add_partitions_to_txn(rules: &Rules) -> Vec<Row> {
+pub(super) fn add_partitions_to_txn(rules: &ProtocolRules) -> Vec<Row> {
     let version = rules.transaction_version;
     let verify_only = version == TransactionVersion::Tv1;
     let from_broker = |(name, identity, partition)| {
@@ -102,14 +102,14 @@ pub(super) fn add_partitions_to_txn(rules: &Rules) -> Vec<Row> {
 }
 
 /// AddOffsetsToTxn.
-pub(super) fn add_offsets_to_txn(rules: &Rules) -> Vec<Row> {
+pub(super) fn add_offsets_to_txn(rules: &ProtocolRules) -> Vec<Row> {
     let given =
         |(name, identity, partition)| (name, Message::AddOffsetsToTxn(add(identity, partition)));
     table(rules, &ADD_CASES.map(given))
 }
 
 /// EndTxn: commit, then abort.
-pub(super) fn end_txn(rules: &Rules) -> Vec<Row> {
+pub(super) fn end_txn(rules: &ProtocolRules) -> Vec<Row> {
     let version = rules.transaction_version;
     let results = [TransactionResult::Commit, TransactionResult::Abort];
     let given = |name, identity, result| {
@@ -149,12 +149,12 @@ fn add(identity: Identity, partition: PartitionIndex) -> AddPartitionsToTxn {
 }
 
 /// Sends every request to every prepared coordinator state. A request's parameters are irrelevant if no state is stored.
-fn table(rules: &Rules, given: &[Given]) -> Vec<Row> {
+fn table(rules: &ProtocolRules, given: &[Given]) -> Vec<Row> {
     let version = rules.transaction_version;
     let world = world(rules);
     let mut rows = Vec::new();
     for (name, message) in given {
-        for state in prepared(&world.initial(), version) {
+        for state in prepared(&world.initial_actors(), version) {
             let Some((Some(cell), next)) = deliver(&world, &state, *message, Some(BrokerId(0)))
             else {
                 continue;
@@ -172,7 +172,7 @@ fn table(rules: &Rules, given: &[Given]) -> Vec<Row> {
 }
 
 /// Following, loading, without the id, and the id in each state, settled and pending.
-fn prepared(initial: &State, version: TransactionVersion) -> Vec<State> {
+fn prepared(initial: &Actors, version: TransactionVersion) -> Vec<Actors> {
     let role = |role| {
         let mut state = initial.clone();
         state.coordinators[0].role = role;
@@ -238,7 +238,7 @@ fn stored(state: TransactionState, version: TransactionVersion) -> TransactionMe
 }
 
 /// The transition that a decision begins.
-fn effect(before: &State, after: &State) -> String {
+fn effect(before: &Actors, after: &Actors) -> String {
     let (before, after) = (
         &before.coordinators[0].slots[0],
         &after.coordinators[0].slots[0],

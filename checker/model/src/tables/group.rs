@@ -7,9 +7,9 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::group::{GroupState, Staged};
 use fencepost_spec::message::{GroupMember, Message, TxnOffsetCommit};
 use fencepost_spec::partition::ProducerEntry;
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
+use fencepost_spec::system::Actors;
 use fencepost_spec::types::*;
-use fencepost_spec::world::State;
 
 /// The index of the offsets partition.
 const AT: usize = OFFSETS.0 as usize;
@@ -25,7 +25,7 @@ fn member(id: u8, generation: u8) -> Option<GroupMember> {
 }
 
 /// The initial states: stable or rebalancing, each with and without an open transaction, and the matching offsets partition.
-fn prepared(initial: &State) -> Vec<(&'static str, State)> {
+fn prepared(initial: &Actors) -> Vec<(&'static str, Actors)> {
     let mut states = Vec::new();
     for group_state in [GroupState::Stable, GroupState::PreparingRebalance] {
         for open in [None, Some(Offset(0))] {
@@ -54,7 +54,7 @@ fn prepared(initial: &State) -> Vec<(&'static str, State)> {
 }
 
 /// TxnOffsetCommit: first with successful verification, then with each verification error.
-pub(super) fn txn_offset_commit(rules: &Rules) -> Vec<Row> {
+pub(super) fn txn_offset_commit(rules: &ProtocolRules) -> Vec<Row> {
     let version = rules.transaction_version;
     let request = |identity, member: Option<GroupMember>| TxnOffsetCommit {
         correlation: SENDER,
@@ -111,7 +111,7 @@ pub(super) fn txn_offset_commit(rules: &Rules) -> Vec<Row> {
     let world = world(rules);
     let mut rows = Vec::new();
     for (name, request, error) in given {
-        for (has, state) in prepared(&world.initial()) {
+        for (has, state) in prepared(&world.initial_actors()) {
             let message = Message::TxnOffsetCommit(request);
             let Some((cell, next)) = deliver(&world, &state, message, None) else {
                 continue;
@@ -143,11 +143,11 @@ pub(super) fn txn_offset_commit(rules: &Rules) -> Vec<Row> {
 }
 
 /// OffsetFetch: with and without a pending transactional offset.
-pub(super) fn offset_fetch(rules: &Rules) -> Vec<Row> {
+pub(super) fn offset_fetch(rules: &ProtocolRules) -> Vec<Row> {
     let world = world(rules);
     let mut rows = Vec::new();
     for staged in [false, true] {
-        let mut state = world.initial();
+        let mut state = world.initial_actors();
         if let Some(group) = state.group.as_mut().filter(|_| staged) {
             group.staged.push(Staged {
                 identity: CURRENT,

@@ -7,7 +7,7 @@ mod partition;
 mod prepared;
 
 use fencepost_spec::coverage::{Cell, CellRequest};
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::types::TransactionVersion;
 use serde::Serialize;
 
@@ -89,7 +89,7 @@ pub struct Row {
 }
 
 /// The table of a request under these rules.
-pub fn rows(request: Request, rules: &Rules) -> Vec<Row> {
+pub fn rows(request: Request, rules: &ProtocolRules) -> Vec<Row> {
     let mut rows = match request {
         Request::InitProducerId => coordinator::init_producer_id(rules),
         Request::AddPartitionsToTxn => coordinator::add_partitions_to_txn(rules),
@@ -110,7 +110,7 @@ pub fn printed() -> Vec<Cell> {
     let versions = [TransactionVersion::Tv1, TransactionVersion::Tv2];
     let mut cells: Vec<_> = versions
         .into_iter()
-        .map(Rules::with_kip_939)
+        .map(ProtocolRules::with_kip_939)
         .flat_map(|rules| Request::ALL.into_iter().flat_map(move |r| rows(r, &rules)))
         .map(|row| row.cell)
         .collect();
@@ -166,7 +166,7 @@ mod tests {
     fn each_request_and_state_has_exactly_one_row() {
         for version in [TransactionVersion::Tv1, TransactionVersion::Tv2] {
             for request in Request::ALL {
-                let rows = rows(request, &Rules::with_kip_939(version));
+                let rows = rows(request, &ProtocolRules::with_kip_939(version));
                 let mut met = BTreeSet::new();
                 for row in &rows {
                     let key = (&row.request, &row.state, &row.given, row.partition);

@@ -1,13 +1,13 @@
 //! Worlds and states prepared for a table, with one transactional ID, partition and group. The stored producer ID and
 //! epoch are 5/3; before the last bump they were 5/2.
 
-use fencepost_spec::client::Workload;
+use fencepost_spec::actors::producer::Workload;
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::message::{Correlation, Message};
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::Scenario;
+use fencepost_spec::system::{Actors, BaseAction, System};
 use fencepost_spec::types::*;
-use fencepost_spec::world::{Action, State, World};
 
 /// The stored producer ID and epoch.
 pub(super) const CURRENT: Identity = identity(5, 3);
@@ -41,26 +41,26 @@ const fn identity(id: u8, epoch: i16) -> Identity {
 }
 
 /// A world under these rules in which every response is actually sent.
-pub(super) fn world(rules: &Rules) -> World {
+pub(super) fn world(rules: &ProtocolRules) -> System {
     let workload = Workload::sending(&[0], 1).with_offset();
     let scenario = Scenario {
         prune: false,
         ..Scenario::plain(vec![workload], 1).answering()
     };
-    World::new(scenario, rules.clone())
+    System::new(scenario, rules.clone())
 }
 
 /// Delivers a message in a state: the cell that it takes, and the state after it. `None` where the
 /// actor leaves the message waiting without a decision.
 pub(super) fn deliver(
-    world: &World,
-    state: &State,
+    world: &System,
+    state: &Actors,
     message: Message,
     broker: Option<BrokerId>,
-) -> Option<(Option<Cell>, State)> {
+) -> Option<(Option<Cell>, Actors)> {
     let mut state = state.clone();
     state.network.push(message);
-    let action = Action::Deliver { message, broker };
+    let action = BaseAction::Deliver { message, broker };
     world
         .take_with_cell(&state, &action)
         .map(|(next, cell)| (cell, next))

@@ -2,9 +2,9 @@
 
 use super::execution::Execution;
 use crate::model::{Mutant, Target};
-use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::pairs::reasons;
 use fencepost_spec::scenario::{fencepost, overflow};
+use fencepost_spec::system::Id;
 use std::fmt;
 
 pub struct Cause {

@@ -4,10 +4,9 @@ use crate::harm::{Harm, History};
 use crate::model::Model;
 use crate::notation::{Event, Meaning, Row};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::extended::Id;
 use fencepost_spec::message::Message;
+use fencepost_spec::system::{Actors, Id};
 use fencepost_spec::trace::{Change, Fact, Line, Wording, changes};
-use fencepost_spec::world;
 
 pub struct Execution {
     /// [`Model::setting`].
@@ -18,7 +17,7 @@ pub struct Execution {
     /// The same states as people read them.
     pub displayed: Vec<Vec<Fact>>,
     /// The same states of the protocol's actors. Empty if the model has none.
-    pub actors: Vec<world::State>,
+    pub actors: Vec<Actors>,
     /// The properties that the last state violates.
     pub violated: Vec<Id>,
     /// The records for which those properties fail: property, partition name, offset.

@@ -4,9 +4,9 @@ use crate::exit::Failure;
 use crate::file_kind::{begins_recording, is_scenario, scenario_hint};
 use crate::model::{self, MUTANTS, Model, Source, Target};
 use crate::{builtin_traces, input};
-use fencepost_spec::extended::{Expect, Id};
 use fencepost_spec::scenario::{self, Entry, RuleSet, TV2_FIXED};
-use fencepost_spec::trace::{Parts, TraceFile, Unreadable};
+use fencepost_spec::system::Id;
+use fencepost_spec::trace::{Expectation as Expect, Parts, TraceFile, Unreadable};
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 

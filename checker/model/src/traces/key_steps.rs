@@ -5,10 +5,10 @@ use super::execution::{Execution, Step};
 use crate::notation::{Meaning, Row};
 use fencepost_spec::coordinator::TransactionMetadata;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::extended::Id;
 use fencepost_spec::message::{Message, RequestKind};
 use fencepost_spec::partition::RecordKind;
 use fencepost_spec::properties::Kind;
+use fencepost_spec::system::Id;
 use fencepost_spec::types::{Ghost, PartitionIndex};
 use std::collections::{BTreeMap, BTreeSet};
 

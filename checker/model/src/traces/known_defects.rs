@@ -6,11 +6,11 @@ use super::file::Trace;
 use super::replay::replay;
 use crate::notation::Meaning;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::extended::Id;
 use fencepost_spec::message::Message;
 use fencepost_spec::partition::RecordKind;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::RuleSet;
+use fencepost_spec::system::Id;
 
 /// The fixes of `tv2-fixed` that are rules, under their names in docs/results/kafka-violations.md.
 const FIXES: [(&str, &str); 4] = [

@@ -4,13 +4,13 @@ use super::state::*;
 use super::theorems;
 use super::version::Version::Tv2;
 use crate::logic::{Action, FALSE, Sort, TRUE, Term, all, ite};
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 
 pub(super) const FENCE: &str = "InitProducerId aborts the ongoing transaction";
 pub(super) const TIME_OUT: &str = "the ongoing transaction times out";
 
 /// Those of both transaction versions.
-pub(super) fn actions(rules: &Rules) -> Vec<Action> {
+pub(super) fn actions(rules: &ProtocolRules) -> Vec<Action> {
     vec![
         init_new(),
         init_bump(rules),
@@ -22,7 +22,7 @@ pub(super) fn actions(rules: &Rules) -> Vec<Action> {
     ]
 }
 
-pub(super) fn tv2_actions(rules: &Rules) -> Vec<Action> {
+pub(super) fn tv2_actions(rules: &ProtocolRules) -> Vec<Action> {
     vec![
         init_keep(),
         add_partition("a partition leader adds its partition to the transaction"),
@@ -44,14 +44,14 @@ fn init_new() -> Action {
         .set(prev_pid(), X.pid())
 }
 
-fn init_bump(rules: &Rules) -> Action {
+fn init_bump(rules: &ProtocolRules) -> Action {
     let description = "InitProducerId bumps the epoch or rotates the producer ID";
     let action = grant(Action::new("init_bump", &[I, X], description));
     next_epoch(without_last_epoch(action), rules)
 }
 
 /// KIP-360. If a transaction is ongoing, `fence` comes first.
-fn bump_epoch(rules: &Rules) -> Action {
+fn bump_epoch(rules: &ProtocolRules) -> Action {
     let description = "InitProducerId with a producer's own epoch bumps it, or rotates the ID";
     let is_own = is_known(held(T)) & held(T).epoch().is(stored().epoch());
     // A TV1 abort has used up the epochs, so the retry cannot have the record's.
@@ -89,7 +89,7 @@ fn without_last_epoch(action: Action) -> Action {
 }
 
 /// The Empty record with `x`.
-fn next_epoch(action: Action, rules: &Rules) -> Action {
+fn next_epoch(action: Action, rules: &ProtocolRules) -> Action {
     action
         .require(is_idle())
         .require(succeeds_latest(X, rules.init.init_rotates))
@@ -120,7 +120,7 @@ pub(super) fn add_partition(description: &'static str) -> Action {
 }
 
 /// An empty transaction may commit, as on Kafka's trunk (KAFKA-21181). Kafka 4.4.0 takes a subset of these steps.
-fn end_txn(rules: &Rules) -> Action {
+fn end_txn(rules: &ProtocolRules) -> Action {
     let description = "EndTxn prepares a commit or an abort";
     let ended = ite(is_idle(), T, txn());
     let bumps = usize::from(rules.end_txn.bump_epoch_at_prepare);
@@ -139,12 +139,12 @@ fn end_txn(rules: &Rules) -> Action {
     prepare(action, C, bumps, true)
 }
 
-fn fence(rules: &Rules) -> Action {
+fn fence(rules: &ProtocolRules) -> Action {
     let action = Action::new("fence", &[M, X], FENCE);
     abort(action, rules, rules.init.fence_bumps_epoch)
 }
 
-fn time_out(rules: &Rules) -> Action {
+fn time_out(rules: &ProtocolRules) -> Action {
     let action = Action::new("time_out", &[M, X], TIME_OUT);
     abort(action, rules, rules.log.timer_bumps_epoch)
 }
@@ -165,7 +165,7 @@ pub(super) fn complete() -> Action {
         .set(txn(), unused(Sort::Txn))
 }
 
-fn retry_end_txn(rules: &Rules) -> Action {
+fn retry_end_txn(rules: &ProtocolRules) -> Action {
     let description = "a coordinator, possibly deposed, takes an EndTxn for a retry";
     let is_cached = if rules.end_txn.retry_needs_same_verb {
         cached_complete(X, PID, C)
@@ -195,7 +195,7 @@ fn allocate_elsewhere() -> Action {
 }
 
 /// An abort on the coordinator's own initiative.
-fn abort(action: Action, rules: &Rules, bumps: bool) -> Action {
+fn abort(action: Action, rules: &ProtocolRules, bumps: bool) -> Action {
     let bumps = usize::from(bumps) + usize::from(!rules.init.fence_single_bump);
     let action = action.require(phase().is(ONGOING));
     prepare(action, FALSE, bumps, rules.init.fence_rotates)

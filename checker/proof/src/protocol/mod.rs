@@ -20,7 +20,7 @@ mod version;
 pub use version::Version;
 
 use crate::logic::{Action, FALSE, Formula, Kind, Sort, Symbol, Term};
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 use serde::Serialize;
 use state::*;
 use std::collections::BTreeMap;
@@ -59,7 +59,7 @@ impl From<&Formula> for Statement {
 
 impl Protocol {
     /// The protocol under `rules`. It reads only some of them; a change to another can only affect refinement.
-    pub fn new(rules: &Rules) -> Self {
+    pub fn new(rules: &ProtocolRules) -> Self {
         let version = Version::of(rules);
         let own = match version {
             Version::Tv1 => tv1::actions(rules),

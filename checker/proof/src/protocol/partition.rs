@@ -7,9 +7,9 @@ use super::state::*;
 use super::theorems;
 use super::version::Version;
 use crate::logic::{Action, FALSE, TRUE, Term, all, ite};
-use fencepost_spec::rules::{OpenRule, Rules};
+use fencepost_spec::rules::{OpenRule, ProtocolRules};
 
-pub(super) fn tv2_actions(rules: &Rules) -> Vec<Action> {
+pub(super) fn tv2_actions(rules: &ProtocolRules) -> Vec<Action> {
     let is_awaited = phase().is(PREPARE) & M.is(stored());
     vec![
         append(rules, TRUE),
@@ -32,7 +32,7 @@ pub(super) fn actions() -> Vec<Action> {
 
 /// Verification is skipped if some record `q` with the same producer ID and epoch is open and `is_unmarked`. An offset commit
 /// covers the input from `o` to `end`, and its member must still own the input partition (KIP-447).
-pub(super) fn append(rules: &Rules, is_unmarked: Term) -> Action {
+pub(super) fn append(rules: &ProtocolRules, is_unmarked: Term) -> Action {
     let description = "a partition appends a record or a transactional offset commit";
     let (t, p) = (|| txn_of(R), || partition_of(R));
     let is_same_txn = match rules.produce.open_rule {

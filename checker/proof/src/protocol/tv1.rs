@@ -9,9 +9,9 @@ use super::state::*;
 use super::version::Version::Tv1;
 use super::{coordinator, partition, theorems};
 use crate::logic::{Action, FALSE, TRUE, Term, all, ite};
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 
-pub(super) fn actions(rules: &Rules) -> Vec<Action> {
+pub(super) fn actions(rules: &ProtocolRules) -> Vec<Action> {
     vec![
         add_partition(),
         end_txn(),
@@ -142,7 +142,7 @@ fn request_commit() -> Action {
 }
 
 /// The transaction of `q` is no longer open to the leader once a marker follows it, even if that is not replicated.
-fn append(rules: &Rules) -> Action {
+fn append(rules: &ProtocolRules) -> Action {
     let (t, p) = (|| txn_of(R), || partition_of(R));
     let is_copy = open(R) | durable(R);
     let is_offset_copy = stores_offsets(p()) & acknowledged(t());
@@ -155,7 +155,7 @@ fn append(rules: &Rules) -> Action {
 
 /// The verification guard: the marker voids every verification of its producer ID that is under way. No new one succeeds, because
 /// the coordinator has left Ongoing.
-fn write_marker(rules: &Rules) -> Action {
+fn write_marker(rules: &ProtocolRules) -> Action {
     let is_voided = if rules.produce.compare_guard {
         same_pid(ANY_X, M)
     } else {

@@ -2,7 +2,7 @@
 
 use super::state::*;
 use crate::logic::{FALSE, TRUE, Term, all};
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::types::TransactionVersion;
 
@@ -16,7 +16,7 @@ pub enum Version {
 }
 
 impl Version {
-    pub(crate) fn of(rules: &Rules) -> Self {
+    pub(crate) fn of(rules: &ProtocolRules) -> Self {
         match rules.transaction_version {
             TransactionVersion::Tv1 => Self::Tv1,
             TransactionVersion::Tv2 => Self::Tv2,

@@ -18,10 +18,10 @@ pub use production::{Production, StepFailure};
 use crate::assumptions;
 use crate::protocol::Protocol;
 use fencepost_search::Fingerprint;
-use fencepost_spec::properties::{self, Id};
+use fencepost_spec::properties::Id;
+use fencepost_spec::system::{BaseAction, System};
 use fencepost_spec::trace::Line;
 use fencepost_spec::types::TransactionalId;
-use fencepost_spec::world::{Action, World};
 use mapping::Mapping;
 use serde::Serialize;
 use simulation::{ImageId, Simulation};
@@ -64,7 +64,7 @@ pub struct Failure {
 }
 
 /// Searches every reachable transition of `world`, once for each transactional ID.
-pub fn check(protocol: &Protocol, world: &World) -> Refinement {
+pub fn check(protocol: &Protocol, world: &System) -> Refinement {
     let mut total = Refinement::default();
     for id in (0..world.scenario.ids as u8).map(TransactionalId) {
         let (mut result, _) = search(protocol, world, id, MAX_STATES);
@@ -80,7 +80,7 @@ pub fn check(protocol: &Protocol, world: &World) -> Refinement {
 
 fn search<'a>(
     protocol: &'a Protocol,
-    world: &'a World,
+    world: &'a System,
     id: TransactionalId,
     max_states: usize,
 ) -> (Refinement, Option<Simulation<'a>>) {
@@ -88,15 +88,15 @@ fn search<'a>(
         scenario: world.scenario.name,
         ..Refinement::default()
     };
-    let mut simulation = match Simulation::new(protocol, Mapping::new(world, id), &world.initial())
-    {
-        Ok(simulation) => simulation,
-        Err(mismatch) => {
-            let trace = Vec::new();
-            result.failure = Some(Failure { trace, mismatch });
-            return (result, None);
-        }
-    };
+    let mut simulation =
+        match Simulation::new(protocol, Mapping::new(world, id), &world.initial_actors()) {
+            Ok(simulation) => simulation,
+            Err(mismatch) => {
+                let trace = Vec::new();
+                result.failure = Some(Failure { trace, mismatch });
+                return (result, None);
+            }
+        };
     result.failure = breadth_first(world, max_states, &mut simulation, &mut result).err();
     result.abstract_states = simulation.states().len() as u64;
     let actions = simulation.taken.iter().map(|it| &protocol.actions[*it]);
@@ -112,12 +112,12 @@ struct Edge {
 }
 
 fn breadth_first(
-    world: &World,
+    world: &System,
     max_states: usize,
     simulation: &mut Simulation<'_>,
     counts: &mut Refinement,
 ) -> Result<(), Failure> {
-    let mut next = world.initial();
+    let mut next = world.initial_actors();
     let mut images = HashMap::<_, ImageId>::from([(Fingerprint::of(&next), 0)]);
     let mut queue = VecDeque::from([(Box::new(next.clone()), 0)]);
     // State `n` was reached by `edges[n - 1]`.
@@ -130,10 +130,10 @@ fn breadth_first(
         }
         counts.states += 1;
         candidates.clear();
-        world.candidates(&state, &mut candidates);
+        world.base_candidates(&state, &mut candidates);
         let mut is_terminal = true;
         for (candidate, action) in candidates.iter().enumerate() {
-            if !world.take_into(&state, action, &mut next, |_| ()) {
+            if !world.take_base_into(&state, action, &mut next, |_| ()) {
                 continue;
             }
             is_terminal = false;
@@ -159,7 +159,7 @@ fn breadth_first(
             counts.transitions += 1;
             let next_image = followed.map_err(failure)?;
             if known.is_none() {
-                agrees_with_the_theorems(properties::violated(world, &next)).map_err(failure)?;
+                agrees_with_the_theorems(world.violated_by_actors(&next)).map_err(failure)?;
                 images.insert(fingerprint, next_image);
                 edges.push(edge);
                 queue.push_back((Box::new(next.clone()), next_image));
@@ -167,7 +167,7 @@ fn breadth_first(
         }
         // The theorems allow a marker to be owed, but an execution must not end without it.
         if is_terminal && let Some(&edge) = parent.checked_sub(1).map(|at| &edges[at]) {
-            let violated = properties::violated_terminally(world, &state);
+            let violated = world.violated_terminally_by_actors(&state);
             agrees_with_the_theorems(violated).map_err(|mismatch| Failure {
                 trace: trace(world, &edges, edge),
                 mismatch,
@@ -187,16 +187,18 @@ fn agrees_with_the_theorems(violated: u32) -> Result<(), Mismatch> {
     })
 }
 
-fn trace(world: &World, edges: &[Edge], last: Edge) -> Vec<String> {
+fn trace(world: &System, edges: &[Edge], last: Edge) -> Vec<String> {
     let earlier = |edge: &Edge| edge.parent.checked_sub(1).map(|at| edges[at]);
     let path = Vec::from_iter(std::iter::successors(Some(last), earlier));
-    let mut state = world.initial();
+    let mut state = world.initial_actors();
     let step = |edge: &Edge| {
-        let mut candidates = Vec::<Action>::new();
-        world.candidates(&state, &mut candidates);
+        let mut candidates = Vec::<BaseAction>::new();
+        world.base_candidates(&state, &mut candidates);
         let action = candidates[edge.candidate];
         let line = Line::from(&action).to_string();
-        state = world.take(&state, &action).expect("the search took it");
+        state = world
+            .take_base(&state, &action)
+            .expect("the search took it");
         line
     };
     path.iter().rev().map(step).collect()

@@ -10,7 +10,7 @@ use crate::assumptions;
 use crate::logic::{Fact, Structure};
 use crate::protocol::Protocol;
 use fencepost_search::Fingerprint;
-use fencepost_spec::world::State;
+use fencepost_spec::system::Actors;
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 /// The index of an abstract state.
@@ -34,7 +34,7 @@ impl<'a> Simulation<'a> {
     pub(super) fn new(
         protocol: &'a Protocol,
         mapping: Mapping<'a>,
-        initial: &State,
+        initial: &Actors,
     ) -> Result<Self, Mismatch> {
         let mut facts = Vec::new();
         mapping.map(initial, &mut facts);
@@ -69,8 +69,8 @@ impl<'a> Simulation<'a> {
     /// `known` if it has seen that state.
     pub(super) fn follow(
         &mut self,
-        (before, from): (&State, ImageId),
-        (after, known): (&State, Option<ImageId>),
+        (before, from): (&Actors, ImageId),
+        (after, known): (&Actors, Option<ImageId>),
     ) -> Result<ImageId, Mismatch> {
         witness::appends(&self.mapping, before, after, &mut self.steps);
         let known = known.or_else(|| {

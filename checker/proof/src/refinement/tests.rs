@@ -3,13 +3,13 @@
 use super::*;
 use crate::Version::{self, Tv1, Tv2};
 use fencepost_search::Random;
-use fencepost_spec::extended::{self, ExtendedWorld};
-use fencepost_spec::fault::Fault;
 use fencepost_spec::mutants::{self, Expect, MUTANTS, Mutant};
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::{self, RuleSet};
+use fencepost_spec::system;
+use fencepost_spec::system::{Fault, System};
 
-fn world(scenario: &str, version: Version, mutant: Option<&str>) -> World {
+fn world(scenario: &str, version: Version, mutant: Option<&str>) -> System {
     let mutant = mutant.map(|it| mutants::find(it).expect(it));
     assumptions::world(scenario::find(scenario).expect(scenario), version, mutant)
 }
@@ -18,7 +18,7 @@ fn correct(version: Version) -> Protocol {
     Protocol::new(&assumptions::rules(version, None))
 }
 
-fn mismatch(protocol: &Protocol, world: &World) -> Option<Mismatch> {
+fn mismatch(protocol: &Protocol, world: &System) -> Option<Mismatch> {
     check(protocol, world).failure.map(|it| it.mismatch)
 }
 
@@ -143,19 +143,19 @@ fn nothing_is_excluded_when_the_model_drops_late_messages() {
     let rules = "rules: fencepost-tv1;rule: assume.no_late_coordinator_request=on;rule: assume.no_late_write=on;rule: assume.no_late_marker=on";
     for entry in assumptions::scenarios(Tv1).filter(|it| it.name != "operator") {
         let ordered = scenario::named(&format!("like: {};{rules}", entry.name)).expect(entry.name);
-        let model = ExtendedWorld::new(ordered, RuleSet::Tv1);
+        let model = System::of(ordered, RuleSet::Tv1);
         for _ in 0..10 {
             let (mut state, mut image) = (model.initial(), 0);
-            let mapping = Mapping::new(&model.world, TransactionalId(0));
+            let mapping = Mapping::new(&model, TransactionalId(0));
             let mut simulation =
                 Simulation::new(&protocol, mapping, &state.world).expect(entry.name);
             for _ in 0..200 {
                 let mut actions = Vec::new();
-                model.world.candidates(&state.world, &mut actions);
+                model.base_candidates(&state.world, &mut actions);
                 let mut successors = Vec::from_iter(
                     actions
                         .iter()
-                        .filter_map(|it| model.take(&state, &extended::Action::Step(*it))),
+                        .filter_map(|it| model.take(&state, &system::Action::Step(*it))),
                 );
                 let Some(choice) = random.below(successors.len()) else {
                     break;
@@ -172,10 +172,10 @@ fn nothing_is_excluded_when_the_model_drops_late_messages() {
 
 #[test]
 fn refinement_needs_the_assumed_fixes() {
-    let without_f1 = |it: &mut Rules| it.markers.drop_leaderless = true;
-    let without_f5 = |it: &mut Rules| it.storage.compact_after_replicas = false;
+    let without_f1 = |it: &mut ProtocolRules| it.markers.drop_leaderless = true;
+    let without_f5 = |it: &mut ProtocolRules| it.storage.compact_after_replicas = false;
     for (scenario, edit) in [
-        ("leaderless", without_f1 as fn(&mut Rules)),
+        ("leaderless", without_f1 as fn(&mut ProtocolRules)),
         ("compaction-replica", without_f5),
     ] {
         let mut world = world(scenario, Tv2, None);
@@ -204,15 +204,19 @@ fn a_search_that_reaches_its_limit_is_incomplete() {
 }
 
 /// One random path to a terminal state. Faults are drawn rarely, so that they also occur late.
-fn walk(protocol: &Protocol, world: &World, random: &mut Random) -> Result<(), (Mismatch, String)> {
-    let mut state = world.initial();
+fn walk(
+    protocol: &Protocol,
+    world: &System,
+    random: &mut Random,
+) -> Result<(), (Mismatch, String)> {
+    let mut state = world.initial_actors();
     let mapping = Mapping::new(world, TransactionalId(0));
     let mut simulation = Simulation::new(protocol, mapping, &state)
         .map_err(|mismatch| (mismatch, format!("the start of {}", world.scenario.name)))?;
     let (mut image, mut trace) = (0, Vec::new());
     let rarity = 2 << (random.number() % 5);
     while trace.len() < 200 {
-        let mut enabled = world.enabled(&state);
+        let mut enabled = world.enabled_base(&state);
         enabled.retain(|(action, _)| !assumptions::excludes(&state, action));
         if random.below(rarity) != Some(0) && enabled.iter().any(|it| it.1.budgets == state.budgets)
         {
@@ -230,9 +234,10 @@ fn walk(protocol: &Protocol, world: &World, random: &mut Random) -> Result<(), (
             break;
         }
         trace.push(action);
-        let violated = properties::violated(world, &next);
+        let violated = world.violated_by_actors(&next);
         // If a mutant's cleaner removes an abort marker, the next one may stand in for it. No outcome changes, and so no image.
-        if followed.is_ok() && violated == Id::S4.bit() && matches!(action, Action::Compact(_)) {
+        if followed.is_ok() && violated == Id::S4.bit() && matches!(action, BaseAction::Compact(_))
+        {
             break;
         }
         let checked = followed.and_then(|it| agrees_with_the_theorems(violated).map(|()| it));

@@ -1,10 +1,11 @@
 //! The model's instances, transactions, records and producer IDs as values of the abstract sorts.
 
 use crate::logic::{PHASES, Sort, Value, pair};
-use fencepost_spec::client::{Item, Outcome, Phase, Producer};
+use fencepost_spec::actors::producer::{Item, Outcome, Phase, Producer};
 use fencepost_spec::partition::Record;
+use fencepost_spec::scenario::Seed;
+use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::*;
-use fencepost_spec::world::{Seed, State, World};
 
 /// An instance's transactions are numbered below this. No script has as many.
 const TXNS: Value = 16;
@@ -27,7 +28,7 @@ pub(super) fn nth_txn(index: ProducerIndex, nth: usize) -> Value {
 
 /// The transaction that a record or request truly belongs to. An instance that takes over a transaction spends its first
 /// producer ID and epoch on ending it.
-pub(super) fn of_ghost(world: &World, state: &State, ghost: Ghost) -> Value {
+pub(super) fn of_ghost(world: &System, state: &Actors, ghost: Ghost) -> Value {
     let Some((index, txn)) = ghost.ghost_reveal(world.scenario.ghost_key) else {
         return 0;
     };
@@ -47,7 +48,7 @@ pub(super) fn nth_record(txn: Value, item: usize) -> Value {
 /// The items of an instance's script that send a record or an offset, each with its partition. Offset commits after the first
 /// repeat it.
 pub(super) fn sends(
-    world: &World,
+    world: &System,
     index: ProducerIndex,
 ) -> impl Iterator<Item = (usize, PartitionIndex)> {
     let items = match world.scenario.seed {
@@ -69,8 +70,8 @@ pub(super) fn sends(
 
 /// The send that a record of the log stems from, or 0 for a record that its script does not explain.
 pub(super) fn of_record(
-    world: &World,
-    state: &State,
+    world: &System,
+    state: &Actors,
     partition: PartitionIndex,
     record: &Record,
 ) -> Value {
@@ -93,12 +94,12 @@ pub(super) fn of_record(
     })
 }
 
-pub(super) fn is_tv1(world: &World) -> bool {
+pub(super) fn is_tv1(world: &System) -> bool {
     world.rules.transaction_version == TransactionVersion::Tv1
 }
 
 /// The producer ID and epoch of each transaction that an instance has begun, oldest first.
-pub(super) fn held_by(world: &World, state: &State, producer: &Producer) -> List<Identity, 6> {
+pub(super) fn held_by(world: &System, state: &Actors, producer: &Producer) -> List<Identity, 6> {
     if is_tv1(world) {
         return held_under_tv1(world, state, producer);
     }
@@ -115,7 +116,7 @@ pub(super) fn held_by(world: &World, state: &State, producer: &Producer) -> List
 }
 
 /// The instance knows only its first and its latest. The logs show those in between.
-fn held_under_tv1(world: &World, state: &State, producer: &Producer) -> List<Identity, 6> {
+fn held_under_tv1(world: &System, state: &Actors, producer: &Producer) -> List<Identity, 6> {
     let (Some(first), Some(latest)) = (producer.first_identity, producer.identity) else {
         return List::new();
     };
@@ -139,7 +140,7 @@ fn held_under_tv1(world: &World, state: &State, producer: &Producer) -> List<Ide
     (0..=last).map(held).collect()
 }
 
-pub(super) fn current_txn(world: &World, state: &State, producer: &Producer) -> Value {
+pub(super) fn current_txn(world: &System, state: &Actors, producer: &Producer) -> Value {
     let count = held_by(world, state, producer).len();
     nth_txn(producer.index, count.saturating_sub(1))
 }

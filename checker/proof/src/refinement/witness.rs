@@ -8,11 +8,11 @@ use super::values::{
     current_txn, held_by, is_tv1, nth_txn, of_ghost, of_identity, of_instance, of_record,
 };
 use crate::logic::Value;
-use fencepost_spec::client::{Outcome, Producer};
+use fencepost_spec::actors::producer::{Outcome, Producer};
 use fencepost_spec::coordinator::{Stage, Then, TransactionMetadata, TransactionState};
 use fencepost_spec::partition::{Partition, Record, RecordKind};
+use fencepost_spec::system::Actors;
 use fencepost_spec::types::{Identity, TransactionResult};
-use fencepost_spec::world::State;
 use std::borrow::Cow;
 
 /// An abstract action with its arguments.
@@ -32,7 +32,7 @@ impl Step {
 }
 
 /// Replaces `steps` with those of the transition from `before` to `after`.
-pub(super) fn appends(of: &Mapping<'_>, before: &State, after: &State, steps: &mut Vec<Step>) {
+pub(super) fn appends(of: &Mapping<'_>, before: &Actors, after: &Actors, steps: &mut Vec<Step>) {
     steps.clear();
     if is_tv1(of.world) && after.log.epoch != before.log.epoch {
         steps.push(Step::new("elect", &[after.log.epoch.0.into()]));
@@ -66,7 +66,7 @@ pub(super) fn appends(of: &Mapping<'_>, before: &State, after: &State, steps: &m
     }
 }
 
-fn log_step(of: &Mapping<'_>, before: &State, new: Option<&TransactionMetadata>) -> Option<Step> {
+fn log_step(of: &Mapping<'_>, before: &Actors, new: Option<&TransactionMetadata>) -> Option<Step> {
     let Some(new) = new else {
         return Some(Step::new("expire", &[]));
     };
@@ -138,7 +138,7 @@ fn log_step(of: &Mapping<'_>, before: &State, new: Option<&TransactionMetadata>)
 /// The last transaction of `sender` whose number, producer ID and epoch fit, or else its current one.
 fn last_txn(
     of: &Mapping<'_>,
-    state: &State,
+    state: &Actors,
     sender: &Producer,
     fits: impl Fn(usize, Identity) -> bool,
 ) -> Value {
@@ -149,7 +149,7 @@ fn last_txn(
     })
 }
 
-fn append_step(of: &Mapping<'_>, state: &State, old: &Partition, record: &Record) -> Step {
+fn append_step(of: &Mapping<'_>, state: &Actors, old: &Partition, record: &Record) -> Step {
     if is_marker(record) {
         return marker_step("write_marker", of, state, old, record);
     }
@@ -169,7 +169,7 @@ fn append_step(of: &Mapping<'_>, state: &State, old: &Partition, record: &Record
 fn marker_step(
     action: &'static str,
     of: &Mapping<'_>,
-    state: &State,
+    state: &Actors,
     partition: &Partition,
     marker: &Record,
 ) -> Step {

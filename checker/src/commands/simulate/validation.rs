@@ -8,7 +8,7 @@ use fencepost::types::TransactionVersion;
 use fencepost_broker::node::{Position, Watch};
 use fencepost_conformance::recording::{Event, Events, Rejection, Validator, watch};
 use fencepost_simulation::Observer;
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::types::TransactionVersion as ModelVersion;
 use serde::Serialize;
 
@@ -99,7 +99,8 @@ impl ModelValidation {
             false => ModelVersion::Tv1,
         };
         Self {
-            validator: Validator::new(Rules::kafka(version)).with_most_states(MOST_STATES),
+            validator: Validator::with_rules(ProtocolRules::kafka(version))
+                .with_most_states(MOST_STATES),
             rejection: None,
             shown: Shown::default(),
             waiting: VecDeque::new(),

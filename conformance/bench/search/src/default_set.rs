@@ -1,14 +1,14 @@
 //! Benchmarks all violation-free default scenarios as one workload: this engine on one thread, this engine with two concurrent
 //! runs as in `fencepost check`, and stateright's `spawn_bfs`.
 
+use crate::combined::{self, Combined};
 use fencepost_model::args::RulesArg;
 use fencepost_model::exit::Failure;
 use fencepost_model::parallel::in_order;
 use fencepost_model::{run, select};
-use fencepost_runs::combined::{self, Combined};
-use fencepost_search::{BenchReport, BenchRow, Checks, Effort};
+use fencepost_search::{BenchReport, BenchRow, Checks, Effort, bench_bfs, bench_spawn_bfs};
 use fencepost_spec::scenario::{CATALOGUE, Profile};
-use fencepost_spec::world::State;
+use fencepost_spec::system::State;
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
@@ -26,8 +26,9 @@ pub(crate) fn measure(measured: &mut BenchReport) -> Result<(), Failure> {
     let models = models();
     let (mut own, mut spawn) = (Vec::new(), Vec::new());
     for model in &models {
-        let [row, other] =
-            twice.fastest([&|| model.bench(NAME, &checks), &|| model.bench_spawn(NAME)]);
+        let [row, other] = twice.fastest([&|| bench_bfs(NAME, model, &checks, 1), &|| {
+            bench_spawn_bfs(NAME, model.clone(), 1)
+        }]);
         own.push(row);
         spawn.push(other);
     }
@@ -52,7 +53,7 @@ fn models() -> Vec<Combined> {
 /// Searches all of them, two at a time.
 fn side_by_side(models: &[Combined], checks: &Checks<Combined>) -> BenchRow {
     let started = Instant::now();
-    let search = |at: usize| Ok(models[at].bench(NAME, checks));
+    let search = |at: usize| Ok(bench_bfs(NAME, &models[at], checks, 1));
     let Ok::<_, Infallible>(rows) = in_order(2, models.len(), search, |_| Ok(()));
     sum(&rows, 2, started.elapsed().as_secs_f64())
 }

@@ -5,16 +5,19 @@
 
 #![doc(hidden)]
 
+mod combined;
 mod default_set;
 
+use crate::combined::Combined;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{bold, print_json, print_verbatim};
 use fencepost_model::run;
-use fencepost_runs::combined::{self, Combined};
-use fencepost_search::{BenchReport, BenchRow, Checks, Effort, bench_known_models};
+use fencepost_search::{
+    BenchReport, BenchRow, Checks, Effort, bench_bfs, bench_known_models, bench_spawn_bfs,
+};
 use fencepost_spec::actor_model::actor_model;
 use fencepost_spec::scenario::{CATALOGUE, Profile, RuleSet, Scenario};
-use fencepost_spec::world::World;
+use fencepost_spec::system::System;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -60,9 +63,9 @@ pub fn run(repeats: usize, large: bool, json: bool) -> Result<Exit, Failure> {
         bench_known_models(effort, large).map_err(|error| Failure::Internal(error.to_string()))?;
     let checks = combined::checks()?;
     for (name, rules) in MEASURED {
-        let world = world(name, rules, |scenario| scenario)?;
+        let model = Combined(system(name, rules)?);
         let name = format!("{name}_{}", rules.name());
-        Combined(world).compare(&mut measured, &name, &checks, effort);
+        measured.compare(&name, &model, &checks, effort);
     }
     against_actors(&mut measured, &checks, effort)?;
     default_set::measure(&mut measured)?;
@@ -78,12 +81,8 @@ pub fn run(repeats: usize, large: bool, json: bool) -> Result<Exit, Failure> {
     Ok(Exit::AsExpected)
 }
 
-/// The world of a scenario of the default set, with a change to it.
-fn world(
-    name: &str,
-    rules: RuleSet,
-    change: impl Fn(Scenario) -> Scenario,
-) -> Result<World, Failure> {
+/// The model of a scenario of the default set.
+fn system(name: &str, rules: RuleSet) -> Result<System, Failure> {
     let entry = CATALOGUE
         .iter()
         .find(|entry| entry.name == name && entry.profile != Profile::Nightly);
@@ -92,30 +91,30 @@ fn world(
             "the benchmark scenario {name} is not in the catalogue"
         ))
     };
-    let world = run::world((entry.ok_or_else(gone)?, rules), None);
-    Ok(World::new(change(world.scenario), world.rules))
+    Ok(run::world((entry.ok_or_else(gone)?, rules), None))
 }
 
-/// The world against stateright's search of the actor model: the same step functions, and the same counts.
+/// This engine against stateright's search of the actor model: the same step functions, and the same counts.
 fn against_actors(
     measured: &mut BenchReport,
     checks: &Checks<Combined>,
     effort: Effort,
 ) -> Result<(), Failure> {
     // The actor model prunes no messages and actually sends retriable error responses.
-    let world = world("retry", RuleSet::Tv2, |scenario| Scenario {
+    let mut model = system("retry", RuleSet::Tv2)?;
+    model.scenario = Scenario {
         prune: false,
-        ..scenario.answering()
-    })?;
-    let Some(actors) = actor_model(&world) else {
+        ..model.scenario.answering()
+    };
+    let Some(actors) = actor_model(&(&model).into()) else {
         return Err(Failure::Internal(
             "the actor model does not support scenario `retry`".to_owned(),
         ));
     };
-    let combined = Combined(world);
+    let combined = Combined(model);
     let name = "retry_unpruned_tv2";
-    let [own, spawn] = effort.fastest([&|| combined.bench(name, checks), &|| {
-        combined::bench_actors(name, &actors)
+    let [own, spawn] = effort.fastest([&|| bench_bfs(name, &combined, checks, 1), &|| {
+        bench_spawn_bfs(name, actors.clone(), 1)
     }]);
     measured.add_ratio("world_vs_actor_model".to_owned(), &own, &spawn);
     measured.rows.extend([own, spawn]);

@@ -6,7 +6,7 @@ use crate::Exclusion;
 use crate::actors::{Excluded, StepFrame};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
-use fencepost_spec::system::{Fault, BaseAction, Actors};
+use fencepost_spec::system::{Actors, BaseAction, Fault};
 
 const STALE_MEMBER: Excluded = Excluded {
     what: "error code for a static member that expired during verification",
@@ -25,7 +25,8 @@ pub(crate) fn known_difference(
     model: &[Message],
     production: &[Message],
 ) -> Option<Exclusion> {
-    let (BaseAction::Deliver { message, .. } | BaseAction::Stranger { message, .. }) = action else {
+    let (BaseAction::Deliver { message, .. } | BaseAction::Stranger { message, .. }) = action
+    else {
         return None;
     };
     let waits = matches!(message, Message::OffsetFetch(_))

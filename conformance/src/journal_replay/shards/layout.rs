@@ -5,7 +5,7 @@ use fencepost::types::TopicPartition;
 use fencepost_broker::node::NodeConfig;
 use fencepost_broker::protocol::producer::topic_name;
 use fencepost_lockstep::map::{self, GROUP};
-use fencepost_spec::shards::{Shards, State};
+use fencepost_spec::models::shards::{Shards, State};
 use fencepost_spec::types::{PartitionIndex, TransactionalId};
 use kafka_protocol::messages::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
 use kafka_protocol::messages::{BrokerId, CreateTopicsRequest, DeleteTopicsRequest};
@@ -20,7 +20,7 @@ pub(super) const COORDINATOR: usize = 0;
 pub(super) const GROUP_COORDINATOR: usize = 1;
 
 pub(super) fn config(model: &Shards, seed: u64) -> NodeConfig {
-    let version = map::cluster_version(model.world.rules.transaction_version);
+    let version = map::cluster_version(model.system.rules.transaction_version);
     let mut config = NodeConfig::new(("broker".to_owned(), 9092), version);
     config.coordinator.transaction_log_partitions =
         partition_count(&name(TransactionalId(0)), COORDINATOR);

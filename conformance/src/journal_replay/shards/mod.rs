@@ -7,6 +7,7 @@ mod layout;
 mod network;
 mod shard;
 
+use fencepost_spec::system::{Actors, BaseAction};
 use std::mem::take;
 
 use fencepost::partition::WriteTxnMarker;
@@ -19,9 +20,8 @@ use fencepost_lockstep::map;
 use fencepost_spec::coordinator::TransactionState::{PrepareAbort, PrepareCommit};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{CoordinatorAnswer, Correlation, Message, RequestKind};
-use fencepost_spec::shards::{Action, Event, Shards, State};
+use fencepost_spec::models::shards::{Action, Event, Shards, State};
 use fencepost_spec::types::{PartitionIndex, Sequence};
-use fencepost_spec::world;
 use kafka_protocol::protocol::Request;
 use stateright::Model;
 
@@ -95,9 +95,9 @@ impl<'a> ShardsPath<'a> {
         step: &Step<'_, State>,
     ) -> Result<(), String> {
         match action {
-            Action::Step(world::Action::Deliver { message, .. })
+            Action::Step(BaseAction::Deliver { message, .. })
             | Action::ProduceToDeleted(message) => self.request(shard, &message),
-            Action::Step(world::Action::Timeout(..)) => {
+            Action::Step(BaseAction::Timeout(..)) => {
                 self.fire(shard, Timer::Transactions, DEADLINES)
             }
             // A client's own step.
@@ -290,7 +290,7 @@ impl Replayer for ShardsPath<'_> {
         let (mut responses, mut is_held) = (Vec::new(), false);
         self.model
             .take(step.before, &action, &mut |before, step, _| {
-                if let world::Action::Deliver { message, .. } = step {
+                if let BaseAction::Deliver { message, .. } = step {
                     responses.extend(message.is_answer_to_producer().then_some(*message));
                     is_held |= meets_markers(before, message);
                 }
@@ -326,7 +326,7 @@ impl Replayer for ShardsPath<'_> {
 
 /// An InitProducerId that aborts a transaction stays in the model's network, which stands for this response and a retry.
 fn implied_response(action: Action, after: &State) -> Option<Message> {
-    let Action::Step(world::Action::Deliver {
+    let Action::Step(BaseAction::Deliver {
         message: message @ Message::InitProducerId(request),
         ..
     }) = action
@@ -345,7 +345,7 @@ fn implied_response(action: Action, after: &State) -> Option<Message> {
 }
 
 /// Whether this is a request to the coordinator while it awaits markers.
-fn meets_markers(state: &world::State, message: &Message) -> bool {
+fn meets_markers(state: &Actors, message: &Message) -> bool {
     use Message::{AddOffsetsToTxn, AddPartitionsToTxn, EndTxn, InitProducerId, VerifyPartition};
     matches!(
         message,

@@ -3,8 +3,8 @@
 use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::partition::{Record, RecordKind};
+use fencepost_spec::system::Actors;
 use fencepost_spec::types::*;
-use fencepost_spec::world::State;
 
 use super::search::{Did, Goal, Step};
 use crate::recording::event::{Logged, LoggedState, Pair};
@@ -93,7 +93,7 @@ impl LogGoal<'_> {
 }
 
 impl Goal for LogGoal<'_> {
-    fn step(&mut self, did: Did, _before: &State, after: &State) -> Step {
+    fn step(&mut self, did: Did, _before: &Actors, after: &Actors) -> Step {
         if did != Did::Log {
             return Step::Unseen;
         }
@@ -132,7 +132,7 @@ impl AppendGoal {
 }
 
 impl Goal for AppendGoal {
-    fn step(&mut self, did: Did, _before: &State, after: &State) -> Step {
+    fn step(&mut self, did: Did, _before: &Actors, after: &Actors) -> Step {
         if did != Did::Append(self.at) {
             return Step::Unseen;
         }
@@ -210,7 +210,7 @@ pub(super) fn is_of_membership(error: i16) -> bool {
 }
 
 /// Whether a successor has kept the transaction. KIP-939 does not specify the error for the wrong one of their two epochs.
-pub(super) fn is_taken_over(state: &State) -> bool {
+pub(super) fn is_taken_over(state: &Actors) -> bool {
     let metadata = state.coordinators[0].slots[0].metadata;
     metadata.is_some_and(|it| {
         it.next.is_some() && (it.two_phase || it.state == TransactionState::Ongoing)

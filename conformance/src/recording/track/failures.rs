@@ -4,8 +4,8 @@ use std::slice;
 
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
+use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::{Identity, ProducerId};
-use fencepost_spec::world::{State, World};
 
 use super::moves::{uncorrelated, without};
 use super::search::Reached;
@@ -19,7 +19,7 @@ impl Track {
     /// A request failed with an error that describes the broker, not the transaction.
     pub(super) fn failed(
         &mut self,
-        world: &World,
+        world: &System,
         request: &Message,
         error: i16,
     ) -> Result<(), Mismatch> {
@@ -45,7 +45,7 @@ impl Track {
     ///
     /// # Errors
     /// If too many requests are unresolved.
-    pub(super) fn forget(&mut self, world: &World, request: &Message) -> Result<(), Mismatch> {
+    pub(super) fn forget(&mut self, world: &System, request: &Message) -> Result<(), Mismatch> {
         if self.states.len() > MOST_OPEN {
             return Err(Mismatch::Abandoned(Cause::Unanswered));
         }
@@ -96,7 +96,7 @@ impl Track {
     }
 
     /// Removes the abandoned copies of an idempotent request, which can do nothing that it has not done or cannot do.
-    pub(super) fn drop_copies(&self, states: &mut [State], request: &Message) {
+    pub(super) fn drop_copies(&self, states: &mut [Actors], request: &Message) {
         for (_, copy) in self.in_flight.iter().filter(|it| is_copy(&it.1, request)) {
             for state in states.iter_mut() {
                 state.network.retain(|it| it != copy);
@@ -107,10 +107,10 @@ impl Track {
     /// An operation on another partition has succeeded. Returns whether this addition of it can have.
     pub(super) fn others_added(
         &mut self,
-        world: &World,
+        world: &System,
         request: &Message,
     ) -> Result<bool, Mismatch> {
-        let mut goal = Reached(|state: &mut State| {
+        let mut goal = Reached(|state: &mut Actors| {
             Some(take_response(state, request)?.error == ErrorCode::None)
         });
         let mut found = self.advance_routinely(world, request, &mut goal)?;
@@ -123,7 +123,7 @@ impl Track {
     }
 
     /// Settles the requests that have been in flight for too long.
-    pub(super) fn settle_overdue(&mut self, world: &World) -> Result<(), Mismatch> {
+    pub(super) fn settle_overdue(&mut self, world: &System) -> Result<(), Mismatch> {
         while let Some(&(since, request)) = self.in_flight.first()
             && self.number.wrapping_sub(since) >= MAX_DELAY
         {
@@ -144,12 +144,13 @@ impl Track {
         let has_copy = self.in_flight[1..]
             .iter()
             .any(|(_, it)| uncorrelated(*it) == uncorrelated(*request));
-        let is_live = |state: &State| state.network.contains(request) && !is_fenced(state, request);
+        let is_live =
+            |state: &Actors| state.network.contains(request) && !is_fenced(state, request);
         self.last_failed != Some(*request) && !has_copy && self.states.iter().any(is_live)
     }
 
     /// Whether no decision is being logged, and the other requests in flight are awaited writes, or abandoned and fenced.
-    pub(super) fn is_undisturbed(&self, state: &State, request: &Message) -> bool {
+    pub(super) fn is_undisturbed(&self, state: &Actors, request: &Message) -> bool {
         let pending = state.coordinators[0].slots[0].pending.and_then(|it| it.to);
         let mut others = state.network.iter().filter(|it| *it != request);
         pending.is_none_or(|it| it.state.prepared().is_none())
@@ -177,17 +178,17 @@ impl Track {
     /// The request is no longer in flight: it never arrived, was rejected, or, if `may_succeed`, took effect.
     pub(super) fn settle(
         &mut self,
-        world: &World,
+        world: &System,
         request: &Message,
         may_succeed: bool,
     ) -> Result<(), Mismatch> {
         self.in_flight.retain(|(_, it)| it != request);
         self.last_failed.take_if(|it| it == request);
         let mut states = Vec::new();
-        let resolve = |from: &[State], faults: &[_], states: &mut Vec<State>| {
+        let resolve = |from: &[Actors], faults: &[_], states: &mut Vec<Actors>| {
             let mut responds = false;
             for verification_fails in [false, true] {
-                let mut goal = Reached(|state: &mut State| {
+                let mut goal = Reached(|state: &mut Actors| {
                     if verification_fails {
                         fail_verifications(state);
                     }
@@ -244,7 +245,7 @@ fn header(request: &Message) -> (u8, Option<Identity>) {
     }
 }
 
-fn is_fenced(state: &State, request: &Message) -> bool {
+fn is_fenced(state: &Actors, request: &Message) -> bool {
     let logged = state.log.committed[0].map(|it| it.identity());
     header(request).1.is_some_and(|sent| Some(sent) < logged)
 }
@@ -259,7 +260,7 @@ fn is_copy(a: &Message, b: &Message) -> bool {
 }
 
 /// The coordinator may have added the partition (KIP-890) although its response never reached the leader.
-fn fail_verifications(state: &mut State) {
+fn fail_verifications(state: &mut Actors) {
     for message in &mut state.network {
         if let Message::VerifyAnswer { error, .. } = message {
             *error = ErrorCode::CoordinatorNotAvailable;

@@ -4,8 +4,8 @@ use std::collections::HashSet;
 
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
+use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::Payload;
-use fencepost_spec::world::{State, World};
 
 use super::search::Reached;
 use super::{Mismatch, Track, unique};
@@ -43,7 +43,7 @@ impl Track {
     /// offsets from before the recording.
     pub(super) fn on_offsets_response(
         &mut self,
-        world: &World,
+        world: &System,
         query: &OffsetQuery,
         group: &str,
         responses: &[(PartitionId, i64, i16)],
@@ -75,7 +75,7 @@ impl Track {
             })
         };
         let mut allowed = HashSet::new();
-        let mut goal = Reached(|state: &mut State| {
+        let mut goal = Reached(|state: &mut Actors| {
             let (error, published) = take_response(state, &query.message)?;
             allowed.insert((error, published));
             let fits = match error {
@@ -126,7 +126,7 @@ impl Track {
     }
 }
 
-fn take_response(state: &mut State, request: &Message) -> Option<(ErrorCode, Payload)> {
+fn take_response(state: &mut Actors, request: &Message) -> Option<(ErrorCode, Payload)> {
     let Message::OffsetFetch(query) = request else {
         return None;
     };

@@ -5,7 +5,7 @@
 
 use std::collections::HashMap;
 
-use fencepost_spec::world::World;
+use fencepost_spec::system::System;
 
 use super::projection::Projection;
 use super::{Cause, Mismatch, ObservedResponse, Operation, OperationId, Track};
@@ -36,7 +36,11 @@ pub(crate) enum Entry {
 }
 
 impl Entry {
-    pub(super) fn apply(&self, world: &World, projection: &mut Projection) -> Result<(), Mismatch> {
+    pub(super) fn apply(
+        &self,
+        world: &System,
+        projection: &mut Projection,
+    ) -> Result<(), Mismatch> {
         let Projection { track, queries, .. } = projection;
         match self {
             Self::Request(id, operation) => projection.submit(*id, operation),
@@ -85,7 +89,7 @@ impl History {
     /// Builds a projection again. It fails only if no combination of unobserved faults explains the entries.
     pub(super) fn replay(
         &mut self,
-        world: &World,
+        world: &System,
         refused: &Projection,
     ) -> Result<Projection, Mismatch> {
         self.replayed += self.entries.len();

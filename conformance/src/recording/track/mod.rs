@@ -22,8 +22,8 @@ use fencepost_spec::coordinator::TransactionMetadata;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{GroupMember, Message};
 use fencepost_spec::partition::{ParkedRequest, Partition, RecordKind};
+use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::*;
-use fencepost_spec::world::{State, World};
 
 use super::event::{InternalEventKind, Logged, Pair, PartitionId, RecordedRequest, Stored};
 use crate::oracle::{ModelResponse, take_response};
@@ -84,7 +84,7 @@ impl ObservedResponse {
 /// A transactional ID.
 #[derive(Clone, Debug)]
 pub(super) struct Track {
-    states: Vec<State>,
+    states: Vec<Actors>,
     /// The broker's producer IDs, in the order of the model's, from 1.
     producer_ids: Vec<i64>,
     places: Vec<PartitionId>,
@@ -114,8 +114,8 @@ pub(super) struct Track {
 
 impl Track {
     /// A transactional ID that has never been used.
-    pub(super) fn fresh(world: &World, shown: &[InternalEventKind], options: Options) -> Self {
-        let mut state = world.initial();
+    pub(super) fn fresh(world: &System, shown: &[InternalEventKind], options: Options) -> Self {
+        let mut state = world.initial_actors();
         if let Some(group) = state.group.as_mut() {
             group.member = CLIENT;
         }
@@ -142,7 +142,7 @@ impl Track {
 
     /// A transactional ID just after InitProducerId.
     pub(super) fn adopted(
-        world: &World,
+        world: &System,
         shown: &[InternalEventKind],
         options: Options,
         identity: Pair,
@@ -226,7 +226,7 @@ impl Track {
     /// The response to one message has come.
     fn on_response(
         &mut self,
-        world: &World,
+        world: &System,
         message: &Message,
         observed: ObservedResponse,
     ) -> Result<(), Mismatch> {
@@ -277,7 +277,7 @@ impl Track {
                 && known.is_maybe(response.ongoing, observed.ongoing)
         };
         let mut allowed = HashSet::new();
-        let mut goal = Reached(|state: &mut State| {
+        let mut goal = Reached(|state: &mut Actors| {
             let response = take_response(state, &message)?;
             allowed.insert(response);
             let is_unspecified = is_taken_over(state) && are_of_identity(response.error, error);
@@ -337,7 +337,7 @@ impl Track {
     /// A record of the ID is durable in the transaction log.
     pub(super) fn logged(
         &mut self,
-        world: &World,
+        world: &System,
         record: Option<&Logged>,
     ) -> Result<(), Mismatch> {
         let mut partitions = PartitionSet::EMPTY;
@@ -357,7 +357,7 @@ impl Track {
         };
         if found.is_empty() && crowded {
             // Adding a merged partition changes nothing in the model.
-            let same = |it: &&State| goal.is(it.log.committed.first().and_then(Option::as_ref));
+            let same = |it: &&Actors| goal.is(it.log.committed.first().and_then(Option::as_ref));
             found = self.states.iter().filter(same).cloned().collect();
         }
         if found.is_empty() {
@@ -378,7 +378,7 @@ impl Track {
     /// A partition has appended a batch of the ID.
     pub(super) fn appended(
         &mut self,
-        world: &World,
+        world: &System,
         place: &PartitionId,
         batch: &Stored,
     ) -> Result<(), Mismatch> {
@@ -432,7 +432,7 @@ impl Track {
     /// Checks a fetched marker against the coordinator's decision.
     pub(super) fn marker(
         &mut self,
-        world: &World,
+        world: &System,
         place: &PartitionId,
         marker: &Stored,
     ) -> Result<(), Mismatch> {
@@ -457,7 +457,7 @@ impl Track {
             None => {}
         }
         let mut other = None;
-        let mut goal = Reached(|state: &mut State| {
+        let mut goal = Reached(|state: &mut Actors| {
             let (model, _) = deciding_markers(&state.partitions[at].log).nth(self.markers[at])?;
             let same = model == seen;
             if !same {
@@ -538,7 +538,7 @@ impl Track {
     }
 }
 
-fn unique(states: Vec<State>) -> Vec<State> {
+fn unique(states: Vec<Actors>) -> Vec<Actors> {
     if states.len() < 2 {
         return states;
     }

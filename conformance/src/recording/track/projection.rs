@@ -4,8 +4,8 @@ use std::collections::{HashMap, HashSet, VecDeque};
 
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
+use fencepost_spec::system::System;
 use fencepost_spec::types::{Identity, Sequence};
-use fencepost_spec::world::World;
 
 use super::compare::{is_of_storage, is_transient};
 use super::fetches::OffsetQuery;
@@ -90,7 +90,7 @@ impl Projection {
 
     pub(super) fn on_response(
         &mut self,
-        world: &World,
+        world: &System,
         id: OperationId,
         observed: ObservedResponse,
     ) -> Result<(), Mismatch> {
@@ -113,7 +113,7 @@ impl Projection {
         self.end_addition(world, id, Some(observed.error))
     }
 
-    pub(super) fn lost(&mut self, world: &World, id: OperationId) -> Result<(), Mismatch> {
+    pub(super) fn lost(&mut self, world: &System, id: OperationId) -> Result<(), Mismatch> {
         for message in self.awaited.remove(&id).into_iter().flatten() {
             self.track.forget(world, &message)?;
         }
@@ -136,7 +136,7 @@ impl Projection {
     /// `error` is `None` if the response is lost. The other partition's own track checks it.
     fn end_addition(
         &mut self,
-        world: &World,
+        world: &System,
         id: OperationId,
         error: Option<i16>,
     ) -> Result<(), Mismatch> {

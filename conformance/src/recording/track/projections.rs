@@ -9,7 +9,7 @@
 
 use std::collections::BTreeMap;
 
-use fencepost_spec::world::World;
+use fencepost_spec::system::System;
 
 use super::compare::is_of_outage;
 use super::history::{Entry, History};
@@ -71,7 +71,7 @@ impl Projections {
     }
 
     /// Passes an entry to every projection. A refusal is final only once a replay of the history confirms it.
-    pub(crate) fn apply(&mut self, world: &World, entry: Entry) -> Result<(), Mismatch> {
+    pub(crate) fn apply(&mut self, world: &System, entry: Entry) -> Result<(), Mismatch> {
         if !self.base.track.is_external() {
             if matches!(&entry, Entry::Response(_, it) if is_of_outage(it.error)) {
                 let limit = &mut self.base.track.options.max_states;

@@ -4,8 +4,8 @@ use std::collections::HashSet;
 
 use fencepost_spec::message::Message;
 use fencepost_spec::partition::{Record, RecordKind};
+use fencepost_spec::system::System;
 use fencepost_spec::types::{Identity, Offset};
-use fencepost_spec::world::World;
 
 use super::moves::rebase;
 use super::{Cause, DATA_PARTITIONS, InternalEventKind, Known, Mismatch, Track, result, unique};
@@ -39,7 +39,7 @@ pub(super) fn deciding_markers(log: &[Record]) -> impl Iterator<Item = (Marker, 
 }
 
 impl Track {
-    pub(super) fn trim(&mut self, world: &World) -> Result<(), Mismatch> {
+    pub(super) fn trim(&mut self, world: &System) -> Result<(), Mismatch> {
         if self.is_exhaustive {
             self.merge_pasts()?;
         }

@@ -10,9 +10,9 @@ mod transactions;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::Scenario;
-use fencepost_spec::world::World;
+use fencepost_spec::system::System;
 
 use super::decisions::Decisions;
 use super::event::{
@@ -33,7 +33,7 @@ use transactions::Transactions;
 /// Validates the events of one recording against the model.
 #[derive(Debug)]
 pub struct Validator {
-    world: World,
+    world: System,
     shown: Vec<InternalEventKind>,
     ids: HashMap<String, Projections>,
     lost: HashSet<String>,
@@ -87,7 +87,7 @@ struct Part {
 impl Validator {
     /// A validator for a cluster with these rules.
     #[must_use]
-    pub fn new(rules: Rules) -> Self {
+    pub fn with_rules(mut rules: ProtocolRules) -> Self {
         let scenario = Scenario {
             ids: 1,
             offsets: true,
@@ -95,12 +95,9 @@ impl Validator {
             ..Scenario::plain(Vec::new(), DATA_PARTITIONS)
         };
         // A recording does not show the broker's settings, so a producer may use two-phase commit.
-        let rules = Rules {
-            two_phase: true,
-            ..rules
-        };
+        rules.two_phase = true;
         Self {
-            world: World::new(scenario.answering().stale_routing(), rules),
+            world: System::new(scenario.answering().stale_routing(), rules),
             shown: Vec::new(),
             ids: HashMap::new(),
             lost: HashSet::new(),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::types::TransactionVersion;
 use fencepost_wire::{Endpoint, VersionRange};
 
@@ -29,7 +29,7 @@ pub(crate) struct RunConfig {
     /// The cluster's finalized level.
     pub transaction_version: i16,
     /// The model's rules.
-    pub rules: Rules,
+    pub rules: ProtocolRules,
     /// Process control, if the suite started the broker.
     pub judge: Option<ManagedBroker>,
     /// Concurrent walks hold it during requests that a leader may verify.
@@ -46,8 +46,8 @@ impl RunConfig {
 }
 
 /// Kafka's rules at a finalized `transaction.version`.
-pub(crate) fn rules_of(transaction_version: i16) -> Rules {
-    Rules::with_kip_939(if transaction_version >= 2 {
+pub(crate) fn rules_of(transaction_version: i16) -> ProtocolRules {
+    ProtocolRules::with_kip_939(if transaction_version >= 2 {
         TransactionVersion::Tv2
     } else {
         TransactionVersion::Tv1

@@ -21,8 +21,8 @@ use std::time::{Duration, Instant};
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::error_code::ErrorCode as ModelError;
 use fencepost_spec::message::Message;
+use fencepost_spec::system::Actors;
 use fencepost_spec::types::{Identity, ProducerEpoch};
-use fencepost_spec::world::State;
 use fencepost_wire::{ErrorCode, Producer, Router, WireError, timed_out};
 
 use crate::oracle::{Allowed, ModelResponse, Oracle, Suspicion};
@@ -447,12 +447,12 @@ impl TestContext {
         &mut self,
         request: &str,
         response: &str,
-        shows: impl Fn(&State) -> String,
+        shows: impl Fn(&Actors) -> String,
         rule: &str,
     ) -> Outcome {
         self.comparing(|s| {
             let allowed: BTreeSet<String> = s.oracle.reachable().iter().map(&shows).collect();
-            let fits = |state: &State| shows(state) == response;
+            let fits = |state: &Actors| shows(state) == response;
             s.oracle.keep(fits);
             s.suspicion
                 .follow_read(fits, || format!("{request} -> {response}"));

@@ -5,8 +5,8 @@ use std::ops::Range;
 use std::time::Duration;
 
 use fencepost_spec::partition::{RecordKind, read_committed_view};
+use fencepost_spec::system::Actors;
 use fencepost_spec::types::{Offset, TransactionResult};
-use fencepost_spec::world::State;
 use fencepost_wire::{BatchView, Connection, CoordinatorKey, IsolationLevel, TopicPartition};
 
 use super::observe::{self, MAX_FETCHES, delivered};
@@ -90,7 +90,7 @@ pub(crate) fn read_log(s: &mut TestContext) -> Result<PartitionLog, Stop> {
     let at = usize::from(s.topics.index());
     let request = format!("Fetch and ListOffsets, both levels, partition {at}");
     let rule = "KIP-98: last stable offset, aborted list, read_committed";
-    let shows = |state: &State| partition_text(state, at, Offset(start as u8));
+    let shows = |state: &Actors| partition_text(state, at, Offset(start as u8));
     s.compare(&request, &response, shows, rule)?;
     Ok(PartitionLog {
         start,
@@ -128,7 +128,7 @@ fn describe_transaction(s: &mut TestContext) -> Outcome {
         s.router.any()?.leaders("__consumer_offsets")?.0.0 == TOPIC_AUTHORIZATION_FAILED;
     let is_listed = |partition: &_| !(hides_offsets && *partition == OFFSETS);
     let slot = usize::from(s.producers.model_id().0);
-    let shows = |state: &State| match state.coordinators[0].slots[slot].metadata {
+    let shows = |state: &Actors| match state.coordinators[0].slots[slot].metadata {
         None => "TRANSACTIONAL_ID_NOT_FOUND".to_owned(),
         Some(m) => format!(
             "{:?} ({},{}) {} partitions",
@@ -167,7 +167,7 @@ fn describe_producers(s: &mut TestContext) -> Outcome {
         })
         .collect();
     let at = usize::from(s.topics.index());
-    let shows = |state: &State| {
+    let shows = |state: &Actors| {
         let entries = state.partitions[at].producers.iter().map(|entry| {
             format!(
                 "({},{}) sequence {} open {}",
@@ -308,7 +308,7 @@ fn aborted_text(
 }
 
 /// The model's partition in the same format.
-fn partition_text(state: &State, at: usize, start: Offset) -> String {
+fn partition_text(state: &Actors, at: usize, start: Offset) -> String {
     let partition = &state.partitions[at];
     let stable = partition.last_stable_offset();
     let retained = || partition.log.iter().filter(|record| record.offset >= start);

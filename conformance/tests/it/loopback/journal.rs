@@ -11,7 +11,7 @@ use fencepost_conformance::recording::{
 };
 use fencepost_conformance::suite::loopback::{Loopback, LoopbackConfig, Tamper};
 use fencepost_conformance::suite::{Level, Options, Verdict, run};
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::types as spec;
 
 use super::at;
@@ -41,7 +41,7 @@ fn validated(level: TransactionVersion, events: &[Event]) -> Result<Summary, Rej
         TransactionVersion::V2 => spec::TransactionVersion::Tv2,
         TransactionVersion::V0 | TransactionVersion::V1 => spec::TransactionVersion::Tv1,
     };
-    let mut validator = Validator::new(Rules::kafka(level));
+    let mut validator = Validator::with_rules(ProtocolRules::kafka(level));
     for event in events {
         validator.event(event)?;
     }

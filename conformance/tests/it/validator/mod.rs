@@ -8,7 +8,7 @@ use fencepost_conformance::recording::{
     Event, Fetched, Pair, PartitionId, RecordedRequest, RecordedResponse, Rejection, Sent, Stored,
     Validator, Written,
 };
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::types::TransactionVersion;
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -175,7 +175,7 @@ fn honest() -> Recording {
 }
 
 fn judged(events: &[Event]) -> Result<Validator, Rejection> {
-    let mut validator = Validator::new(Rules::kafka(TransactionVersion::Tv2));
+    let mut validator = Validator::with_rules(ProtocolRules::kafka(TransactionVersion::Tv2));
     for event in events {
         validator.event(event)?;
     }
@@ -418,7 +418,8 @@ fn a_compacted_batch_is_accepted_only_with_expiry() {
     let (_, fetch) = fetches(&mut events).last().expect("a fetch of everything");
     assert_eq!(fetch.batches.remove(2).marker, None);
     assert!(judged(&events).is_err());
-    let mut lenient = Validator::new(Rules::kafka(TransactionVersion::Tv2)).with_expiry(true);
+    let mut lenient =
+        Validator::with_rules(ProtocolRules::kafka(TransactionVersion::Tv2)).with_expiry(true);
     assert_eq!(events.iter().try_for_each(|it| lenient.event(it)), Ok(()));
 }
 
@@ -434,8 +435,8 @@ fn the_bump_of_an_expired_id_may_get_the_error_of_any_release() {
             keep_prepared: false,
         };
         recording.exchange(bump, identity(error, (-1, -1)));
-        let rules = Rules::kafka(TransactionVersion::Tv1);
-        let mut validator = Validator::new(rules).with_expiry(may_expire);
+        let rules = ProtocolRules::kafka(TransactionVersion::Tv1);
+        let mut validator = Validator::with_rules(rules).with_expiry(may_expire);
         recording
             .events
             .iter()

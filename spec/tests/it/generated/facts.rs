@@ -8,7 +8,7 @@ use fencepost_spec::coordinator::TransactionState;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use fencepost_spec::partition::{Partition, Record, RecordKind};
-use fencepost_spec::properties::{self, PROPERTIES};
+use fencepost_spec::properties::PROPERTIES;
 use fencepost_spec::scenario::Scenario;
 use fencepost_spec::system::{Actors, BaseAction, Fault};
 use fencepost_spec::trace::Line;

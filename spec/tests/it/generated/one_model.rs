@@ -79,7 +79,7 @@ fn adding_a_fault_never_hides_a_violation() {
             continue;
         };
         let mut added = Vec::from_iter((0..2).map(|_| *pick(&mut random, &faults)));
-        added.push((*pick(&mut random, &Vec::from_iter(Fault::variations()))));
+        added.push(*pick(&mut random, &Vec::from_iter(Fault::variations())));
         if std::env::var_os("FENCEPOST_CASES").is_some() {
             added.clone_from(&faults);
         }

@@ -6,7 +6,7 @@ use crate::liveness::fair;
 use crate::search::checks;
 use fencepost_search::{Checks, Options, Random, run_bfs, run_liveness};
 use fencepost_spec::actor_model::ActorSystem;
-use fencepost_spec::properties::{self, Id, Kind};
+use fencepost_spec::properties::{Id, Kind};
 use fencepost_spec::scenario::{Entry, Granularity, KEYS, RuleSet, Scenario, Seed, named};
 use fencepost_spec::system::{Fault, System};
 use std::collections::BTreeSet;

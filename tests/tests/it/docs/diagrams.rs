@@ -7,7 +7,7 @@ use fencepost_model::export::{Chart, mermaid};
 use fencepost_model::traces::{Trace, replay};
 use fencepost_spec::coordinator::{Stage, Then};
 use fencepost_spec::scenario::{self, RuleSet};
-use fencepost_spec::world::{State, World};
+use fencepost_spec::system::{Actors, System};
 
 /// A trace from `first_step` on, counting from 1, without the brokers' bookkeeping.
 pub(crate) fn sequence(trace: &Path, first_step: usize) -> String {
@@ -22,10 +22,10 @@ pub(crate) fn coordinator_states() -> String {
     let mut edges = BTreeMap::<_, BTreeSet<_>>::new();
     for name in ["smoke", "timer-once", "zombie"] {
         let entry = scenario::find(name).expect(name);
-        let world = World::new(entry.scenario(RuleSet::Tv2), entry.rules(RuleSet::Tv2));
-        let (mut seen, mut pending) = (HashSet::new(), vec![world.initial()]);
+        let world = System::of(entry, RuleSet::Tv2);
+        let (mut seen, mut pending) = (HashSet::new(), vec![world.initial_actors()]);
         while let Some(state) = pending.pop() {
-            for (_, next) in world.enabled(&state) {
+            for (_, next) in world.enabled_base(&state) {
                 let [from, to] =
                     [&state, &next].map(|state| state.log.committed[0].map(|record| record.state));
                 if from != to {
@@ -50,7 +50,7 @@ pub(crate) fn coordinator_states() -> String {
 }
 
 /// Why the coordinator is appending a record.
-fn cause(state: &State) -> &'static str {
+fn cause(state: &Actors) -> &'static str {
     let pending = state.coordinators[0].slots[0].pending;
     match pending.expect("a transition is pending").stage {
         Stage::Appending(Then::AnswerInit { .. } | Then::Fence { .. }) => "InitProducerId",

@@ -10,8 +10,8 @@ use fencepost_conformance::suite::wire::{
     Batch, Connection, ErrorCode, InitProducerId, TopicPartition, TopicSpec,
 };
 use fencepost_proof::assumptions::GROUNDS;
-use fencepost_spec::extended::PROPERTIES;
 use fencepost_spec::scenario::{KEYS, pairs};
+use fencepost_spec::system::PROPERTIES;
 use fencepost_tests::program::{program, root};
 use kafka_protocol::messages::ApiKey;
 use serde_json::Value;

@@ -6,12 +6,12 @@ use std::fs;
 use fastrand::Rng;
 use fencepost_spec::message::{Correlation, Message};
 use fencepost_spec::partition::{Partition, Record, RecordKind, decided};
-use fencepost_spec::properties::{self, Kind, PROPERTIES};
+use fencepost_spec::properties::{Kind, PROPERTIES};
 use fencepost_spec::scenario::{CATALOGUE, Granularity, Profile};
-use fencepost_spec::trace::{TraceFile, violated_at_end};
+use fencepost_spec::system::{Actors, BaseAction, System};
+use fencepost_spec::trace::TraceFile;
 use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use fencepost_spec::types::{Identity, TransactionVersion, TransactionalId};
-use fencepost_spec::world::{Action, State, World};
 use serde_json::{Value, json};
 
 use crate::evidence::history::Batch;
@@ -23,10 +23,10 @@ use crate::support::root;
 const MAX_STEPS: usize = 400;
 
 struct Run {
-    world: World,
-    actions: Vec<Action>,
+    world: System,
+    actions: Vec<BaseAction>,
     /// One more than `actions`.
-    states: Vec<State>,
+    states: Vec<Actors>,
 }
 
 /// What a run's final logs mean for consumers.
@@ -47,7 +47,7 @@ impl Run {
     fn finish(mut self, rng: &mut Rng, fault_percent: u8) -> Self {
         while self.actions.len() < MAX_STEPS {
             let (mut enabled, allows_fault) = (
-                self.world.enabled(self.last()),
+                self.world.enabled_base(self.last()),
                 rng.u8(..100) < fault_percent,
             );
             enabled.retain(|(_, next)| allows_fault || next.budgets == self.last().budgets);
@@ -60,7 +60,7 @@ impl Run {
         self
     }
 
-    fn last(&self) -> &State {
+    fn last(&self) -> &Actors {
         self.states.last().expect("the initial state")
     }
 
@@ -92,11 +92,9 @@ impl Run {
         let on_the_way = self
             .states
             .iter()
-            .map(|state| properties::violated(&self.world, state));
+            .map(|state| self.world.violated_by_actors(state));
         Truth {
-            violated: on_the_way.fold(violated_at_end(&self.world, self.last()), |all, it| {
-                all | it
-            }),
+            violated: on_the_way.fold(self.world.violated_at_end(self.last()), |all, it| all | it),
             is_split: outcomes.iter().any(|(ghost, it)| {
                 *it == Some(Abort) && outcomes.contains(&(*ghost, Some(Commit)))
             }),
@@ -109,7 +107,7 @@ impl Run {
     fn has_late_end_txn(&self) -> bool {
         let mut latest = BTreeMap::new();
         self.actions.iter().any(|action| {
-            let Action::Deliver { message, .. } = action else {
+            let BaseAction::Deliver { message, .. } = action else {
                 return false;
             };
             request(message).is_some_and(|((it, _), _)| {
@@ -128,7 +126,7 @@ impl Run {
         }
         let (mut recording, mut in_flight) = (Recording::default(), BTreeMap::<_, Vec<_>>::new());
         for (action, states) in self.actions.iter().zip(self.states.windows(2)) {
-            if let Action::Deliver { message, .. } = action
+            if let BaseAction::Deliver { message, .. } = action
                 && let Some((key, request)) = request(message)
             {
                 in_flight
@@ -202,7 +200,7 @@ impl Run {
             let has_operator = self
                 .actions
                 .iter()
-                .any(|it| matches!(it, Action::OperatorMarker(_)));
+                .any(|it| matches!(it, BaseAction::OperatorMarker(_)));
             // It also objects to a write that only a broker without verification accepts.
             let is_standard = !has_operator && self.world.rules.verification;
             let report = validate(&recording, is_tv2, true);
@@ -323,7 +321,7 @@ fn request(message: &Message) -> Option<(Key, Value)> {
     Some(((correlation, None), request))
 }
 
-fn response(message: &Message, state: &State) -> Option<(Key, Value)> {
+fn response(message: &Message, state: &Actors) -> Option<(Key, Value)> {
     use fencepost_spec::message::RequestKind::{EndTxn, InitProducerId};
     let (correlation, error) = match *message {
         Message::CoordinatorAnswer(it) if matches!(it.request, InitProducerId | EndTxn) => {
@@ -366,8 +364,8 @@ pub(crate) fn a_modelled_run_is_reported_as_it_was(rng: &mut Rng) -> Result<bool
     let rules = rng.choice(entry.runs).expect("a rule set").0;
     let mut scenario = entry.scenario(rules);
     scenario.granularity = Granularity::E0;
-    let world = World::new(scenario, entry.rules(rules));
-    let (actions, states) = (Vec::new(), vec![world.initial()]);
+    let world = System::new(scenario, entry.protocol_rules(rules));
+    let (actions, states) = (Vec::new(), vec![world.initial_actors()]);
     let run = Run {
         world,
         actions,
@@ -399,7 +397,7 @@ fn every_saved_safety_violation_is_reported_or_named_as_a_blind_spot() {
             };
             let replayed = trace.replay().expect("it replays");
             let run = Run {
-                world: trace.world(),
+                world: trace.system(),
                 actions: replayed.actions,
                 states: replayed.states,
             };

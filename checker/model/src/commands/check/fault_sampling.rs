@@ -3,9 +3,8 @@
 use crate::numbers::several;
 use crate::select::Run;
 use fencepost_runs::FaultCoverage;
-use fencepost_spec::extended::Id;
-use fencepost_spec::fault::Fault;
 use fencepost_spec::scenario::pairs::{Faults, reasons};
+use fencepost_spec::system::{Fault, Id};
 use serde::Serialize;
 use std::fmt::Write;
 
@@ -58,7 +57,7 @@ pub(super) fn summary(sets: &[CombinationCoverage]) -> String {
 pub(super) fn is_known(run: Run, faults: Faults, property: Id) -> bool {
     // In a scenario with arbitrary clients, those clients cause the known violations.
     let budgets = run.0.scenario(run.1).budgets;
-    let inherits = budgets.left(Fault::Stranger) == 0 || faults.contains(Fault::Stranger);
+    let inherits = budgets.left(Fault::Stranger) == 0 || faults.has(Fault::Stranger);
     reasons::known_violations(faults, run.1).contains(&property)
         || inherits && run.0.known_violations(run.1).contains(&property)
 }

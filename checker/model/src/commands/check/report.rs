@@ -14,10 +14,8 @@ use crate::regression::Comparison;
 use crate::search::{Counterexample, Stats};
 use crate::traces::replay;
 use crate::{actor_model, address, warnings};
-use fencepost_spec::extended::Id;
-use fencepost_spec::fault::AnyFault;
 use fencepost_spec::scenario::{TRUNK, TRUNK_NOTE};
-use fencepost_spec::world::Idle;
+use fencepost_spec::system::{Fault, Id, Idle};
 use serde::Serialize;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -204,7 +202,7 @@ impl RunReport {
             engine = Some("stateright");
 
             let system = actor_model::system(target)?;
-            bounds = system.model().bounds();
+            bounds = system.system().bounds();
             disabled_reductions = system.disabled_reductions().to_vec();
         }
         let mut seed = None;
@@ -351,7 +349,7 @@ impl Violation {
         let variants = found.variants.iter().filter(|it| it.last_action.is_some());
         Ok(Self {
             property: id.name(),
-            faults: faults.map(AnyFault::name).collect(),
+            faults: faults.map(Fault::name).collect(),
             path: Path::of(&found),
             loop_start: trace.loop_start(),
             explore: saved

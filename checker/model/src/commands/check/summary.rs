@@ -11,8 +11,8 @@ use crate::output::bold;
 use crate::regression::baseline;
 use crate::traces::Cause;
 use crate::{idle, warnings, wrap};
-use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::{RuleSet, overflow};
+use fencepost_spec::system::Id;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How many further violations are listed after the one that is shown.

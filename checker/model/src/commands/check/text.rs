@@ -9,7 +9,8 @@ use crate::output::bold;
 use crate::regression::Comparison;
 use crate::traces::{Trace, replay, text};
 use crate::{program, wrap};
-use fencepost_spec::extended::{Expect, ExtendedWorld};
+use fencepost_spec::system::System;
+use fencepost_spec::trace::Expectation as Expect;
 
 /// One run, for `--verbose`. A known violation takes one line unless its scenario was `named`.
 pub(super) fn of_run(run: &RunReport, named: bool) -> Result<String, Failure> {
@@ -41,7 +42,7 @@ pub(super) fn of_run(run: &RunReport, named: bool) -> Result<String, Failure> {
         );
     }
     if let Some(path) = run.observed.met.as_ref().and_then(|met| met.way.as_ref()) {
-        let trace = Trace::new::<ExtendedWorld>(run.target, Expect::Holds, &path.actions);
+        let trace = Trace::new::<System>(run.target, Expect::Holds, &path.actions);
         out += &text::full(&replay(&trace)?.execution, None);
     }
     out.extend(run.symmetry.as_ref().map(symmetry));

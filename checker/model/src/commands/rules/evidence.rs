@@ -67,16 +67,17 @@ fn entries() -> impl Iterator<Item = (&'static str, Evidence)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use fencepost_spec::rules::Rules;
+    use fencepost_spec::rules::ProtocolRules;
+    use fencepost_spec::rules::Rule;
     use fencepost_spec::types::TransactionVersion;
     use std::collections::BTreeSet;
 
     #[test]
     fn every_rule_has_one_entry_for_its_current_default() {
-        let kafka = Rules::kafka(TransactionVersion::Tv2);
-        let rules = Rules::all().chain(Rules::later());
+        let kafka = ProtocolRules::kafka(TransactionVersion::Tv2);
+        let rules = Rule::all();
         let defaults =
-            BTreeSet::from_iter(rules.map(|it| format!("{}={}", it.key, it.value(&kafka))));
+            BTreeSet::from_iter(rules.map(|it| format!("{}={}", it.key, kafka.value(it))));
         let audited = BTreeSet::from_iter(entries().map(|(setting, _)| setting.to_owned()));
         let unmatched = Vec::from_iter(defaults.symmetric_difference(&audited));
         assert!(unmatched.is_empty(), "update evidence.txt: {unmatched:?}");

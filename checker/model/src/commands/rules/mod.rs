@@ -7,7 +7,7 @@ use crate::exit::{Exit, Failure};
 use crate::output::{bold, print_json, print_text};
 use crate::wrap;
 use evidence::{Evidence, Status};
-use fencepost_spec::rules::{Rule, Rules};
+use fencepost_spec::rules::{ProtocolRules, Rule};
 use fencepost_spec::types::TransactionVersion;
 use serde::Serialize;
 use std::fmt::Write;
@@ -31,9 +31,9 @@ struct Row {
 
 /// Runs the command.
 pub(super) fn run(args: &RulesArgs, json: bool) -> Result<Exit, Failure> {
-    let kafkas = Rules::kafka(TransactionVersion::Tv2);
+    let kafkas = ProtocolRules::kafka(TransactionVersion::Tv2);
     let row = |rule: &Rule| {
-        let value = rule.value(&kafkas);
+        let value = kafkas.value(rule);
         let mut choices = rule.choices();
         choices.retain(|choice| *choice != value);
         Row {
@@ -45,7 +45,7 @@ pub(super) fn run(args: &RulesArgs, json: bool) -> Result<Exit, Failure> {
             says: rule.says(),
         }
     };
-    let all = || Rules::all().chain(Rules::later());
+    let all = || Rule::all();
     for word in &args.words {
         if !all().any(|rule| mentions(rule, word)) {
             let keys = all().map(|rule| rule.key);

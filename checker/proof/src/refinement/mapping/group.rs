@@ -4,12 +4,12 @@ use super::{Image, is_marker};
 use crate::logic::Value;
 use crate::protocol::state::*;
 use crate::refinement::values::current_txn;
-use fencepost_spec::client::{Item, Phase, Workload};
+use fencepost_spec::actors::producer::{Item, Phase, Workload};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::fault::Fault;
 use fencepost_spec::message::{Message, TxnOffsetCommit};
 use fencepost_spec::partition::{ParkedRequest, RecordKind};
 use fencepost_spec::scenario::Scenario;
+use fencepost_spec::system::Fault;
 use fencepost_spec::types::*;
 
 /// The offsets partition, if its offset cannot expire and every application that commits one first fetches it.

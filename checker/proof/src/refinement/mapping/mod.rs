@@ -11,20 +11,21 @@ use super::values::{
 };
 use crate::logic::{Fact, Symbol, Value};
 use crate::protocol::state::*;
-use fencepost_spec::client::{Phase, Producer};
+use fencepost_spec::actors::producer::{Phase, Producer};
+use fencepost_spec::actors::{Context, Out};
 use fencepost_spec::coordinator::{
     Coordinator, Role, Stage, Then, TransactionMetadata, TransactionState,
 };
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{AppendTxnRecordAnswer, CoordinatorAnswer, Message, RequestKind};
 use fencepost_spec::partition::{Partition, Record, RecordKind};
-use fencepost_spec::step::{Context, Out};
+use fencepost_spec::scenario::Seed;
+use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::*;
-use fencepost_spec::world::{Seed, State, World};
 
 /// A scenario as seen from one of its transactional IDs.
 pub(super) struct Mapping<'a> {
-    pub(super) world: &'a World,
+    pub(super) world: &'a System,
     pub(super) id: TransactionalId,
     /// The first producer ID of each broker's block.
     blocks: Vec<ProducerId>,
@@ -33,8 +34,8 @@ pub(super) struct Mapping<'a> {
 }
 
 impl<'a> Mapping<'a> {
-    pub(super) fn new(world: &'a World, id: TransactionalId) -> Self {
-        let initial = world.initial();
+    pub(super) fn new(world: &'a System, id: TransactionalId) -> Self {
+        let initial = world.initial_actors();
         let blocks = initial.coordinators.iter().map(|it| it.next_producer_id);
         Self {
             world,
@@ -45,7 +46,7 @@ impl<'a> Mapping<'a> {
     }
 
     /// Replaces `facts` with those of `state`, sorted.
-    pub(super) fn map(&self, state: &State, facts: &mut Vec<Fact>) {
+    pub(super) fn map(&self, state: &Actors, facts: &mut Vec<Fact>) {
         facts.clear();
         let mut image = Image {
             of: self,
@@ -81,7 +82,7 @@ impl<'a> Mapping<'a> {
     }
 
     /// Markers below this offset are replicated or, on the offsets partition, applied to the group.
-    pub(super) fn replicated_end(&self, state: &State, partition: &Partition) -> Offset {
+    pub(super) fn replicated_end(&self, state: &Actors, partition: &Partition) -> Offset {
         let is_offsets = partition.index.0 == self.world.scenario.partitions;
         let Some(group) = state.group.as_ref().filter(|_| is_offsets) else {
             return partition.high_watermark;
@@ -111,7 +112,7 @@ pub(super) fn is_marker(record: &Record) -> bool {
 /// The abstract state under construction.
 struct Image<'a> {
     of: &'a Mapping<'a>,
-    state: &'a State,
+    state: &'a Actors,
     facts: &'a mut Vec<Fact>,
 }
 
@@ -345,14 +346,14 @@ impl<'a> Image<'a> {
 
     /// The abstract action took place at replication, so what the coordinator will do on learning of it counts as done.
     fn replicated_record(&mut self, response: &AppendTxnRecordAnswer) {
-        let context = Context {
-            rules: &self.of.world.rules,
-            version: self.state.version,
-            blocking: self.of.world.scenario.blocking,
-        };
+        let context = Context::new(
+            &self.of.world.rules,
+            self.state.version,
+            self.of.world.scenario.blocking,
+        );
         let mut coordinator = (*self.state.coordinators[usize::from(response.broker.0)]).clone();
         let mut out = Out::default();
-        coordinator.append_finished(&context, response, &mut out);
+        coordinator.on_append_response(&context, response, &mut out);
         self.cache(&coordinator);
         out.messages.iter().for_each(|it| self.message(it));
     }

@@ -4,7 +4,7 @@ use super::Image;
 use crate::logic::{Fact, Symbol, Value};
 use crate::protocol::state::*;
 use crate::refinement::values::*;
-use fencepost_spec::client::{Outcome, Producer};
+use fencepost_spec::actors::producer::{Outcome, Producer};
 use fencepost_spec::partition::{Partition, Record, RecordKind, read_committed_view};
 use fencepost_spec::types::*;
 use std::ops::Range;
@@ -77,7 +77,7 @@ impl Image<'_> {
             return;
         }
         let rules = &self.of.world.rules.fetch;
-        if let Some(bound) = partition.fetch_bound(rules, IsolationLevel::ReadCommitted) {
+        if let Some(bound) = partition.upper_bound(rules, IsolationLevel::ReadCommitted) {
             let fetched = partition.log.iter().filter(|it| it.offset < bound.upper);
             let delivered = read_committed_view(fetched, &partition.aborted);
             self.consumed(partition, Offset(0)..bound.upper, &delivered);
@@ -86,7 +86,7 @@ impl Image<'_> {
             let mut after = reader.clone();
             if (reader.partition, reader.isolation)
                 == (partition.index, IsolationLevel::ReadCommitted)
-                && let Some(delivered) = after.take_aborted(partition, rules)
+                && let Some(delivered) = after.read_aborted(partition, rules)
             {
                 self.consumed(partition, reader.position..after.position, &delivered);
             }

@@ -4,10 +4,10 @@ use super::Image;
 use crate::logic::Value;
 use crate::protocol::state::*;
 use crate::refinement::values::{current_txn, of_identity};
-use fencepost_spec::client::Phase;
-use fencepost_spec::fault::Fault;
+use fencepost_spec::actors::producer::Phase;
 use fencepost_spec::message::Message;
 use fencepost_spec::partition::{ParkedRequest, Partition, Record};
+use fencepost_spec::system::Fault;
 use fencepost_spec::types::*;
 
 pub(in crate::refinement) fn of_coordinator(marker: &Record) -> Value {

@@ -8,7 +8,7 @@ mod request;
 use std::collections::{BTreeMap, HashSet};
 
 use fencepost_spec::coverage::Cell;
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 
 use super::cell_id::cell_id;
 use super::command::Command;
@@ -23,7 +23,7 @@ const MAX_NODES: usize = 3_000;
 pub(super) type Paths = BTreeMap<String, Vec<Command>>;
 
 /// The shortest path to each cell under `rules`.
-pub(super) fn generate(rules: &Rules) -> Paths {
+pub(super) fn generate(rules: &ProtocolRules) -> Paths {
     let mut paths = Paths::new();
     let mut seen = HashSet::new();
     let mut level = vec![Node::start(rules)];
@@ -66,7 +66,7 @@ fn keep(paths: &mut Paths, cell: &Cell, path: &[Command], probe: &[Command]) {
 }
 
 /// The cell that a path's last request reaches; `None` if the model rejects the path.
-pub(super) fn met(rules: &Rules, full_path: &[Command]) -> Option<String> {
+pub(super) fn met(rules: &ProtocolRules, full_path: &[Command]) -> Option<String> {
     let mut node = Node::start(rules);
     let mut batched = Vec::new();
     let mut cell = None;

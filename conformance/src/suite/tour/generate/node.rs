@@ -3,7 +3,7 @@
 use fencepost_spec::coordinator::{Stage, Then};
 use fencepost_spec::coverage::{Cell, CellRequest, CellState};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::rules::Rules;
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::types::*;
 
 use crate::oracle::{Held, Oracle};
@@ -30,7 +30,7 @@ const NO_CELL: Cell = Cell {
 
 impl Node {
     /// A fresh broker.
-    pub(super) fn start(rules: &Rules) -> Self {
+    pub(super) fn start(rules: &ProtocolRules) -> Self {
         Self {
             oracle: Oracle::new(rules.clone()).without_repairs(),
             clients: [None; 2],
