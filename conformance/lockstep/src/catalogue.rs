@@ -15,7 +15,7 @@ const fn case(scenario: &'static str, rules: RuleSet) -> Case {
     Case { scenario, rules }
 }
 
-/// The smaller default cases of `conform`. They cover every kind of step of `World`, and all rule sets.
+/// The smaller default cases of `conform`. They cover every base action, and all rule sets.
 pub const DEFAULT: &[Case] = &[
     case("smoke", Tv1),
     case("smoke", Tv2),

@@ -1,6 +1,6 @@
 //! The invariants of a single state, one function each. They compare the logs with what the applications requested and were told.
 //!
-//! S5, S10, S12 and S13 constrain steps, and so do parts of some others. `world::monitor` has those.
+//! S5, S10, S12 and S13 constrain steps, and so do parts of some others. `system/monitor.rs` has those.
 
 use super::Id;
 use super::exactly_once::{input_is_lost, out_of_order};

@@ -23,7 +23,7 @@ pub(super) const OTHER_FAULTS: [&str; 11] = [
     "early-timeout",
 ];
 
-/// The faults and properties that only [`crate::extended`] has. The released [`Fact::Broken`] cannot name such a property, so its
+/// The faults and properties that the released enums lack. The released [`Fact::Broken`] cannot name such a property, so its
 /// violation is an event.
 pub(super) fn extended_events() -> impl Iterator<Item = &'static str> + Clone {
     let properties = crate::protocol::property_id::extended::NAMES

@@ -23,6 +23,7 @@ mod liveness;
 mod numbering;
 mod patched;
 mod readme;
+mod released_models;
 mod repaired;
 mod replicas;
 mod search;

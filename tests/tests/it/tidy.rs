@@ -152,11 +152,60 @@ fn sibling_modules_have_no_import_cycles() {
             let name = path.strip_prefix(root().join(folder)).expect("a source");
             (name.to_string_lossy().into_owned(), text(&path))
         });
+        // Released paths are re-exports of `compat`. The next test limits every other use of it.
+        let files = files.filter(|(name, _)| !name.starts_with("compat"));
         let cycles = imports::cycles(files).into_iter();
         let cycles = cycles.filter(|cycle| ACYCLIC.contains(folder) || !cycle.contains('/'));
         found.extend(cycles.map(|cycle| format!("{folder}: {cycle}")));
     }
     assert!(found.is_empty(), "{found:#?}");
+}
+
+/// The files with a released item that has an adapter as a field or as a default type parameter.
+const USES_COMPAT: &[&str] = &[
+    "checker/runs/src/instrumented.rs",
+    "conformance/src/suite/runner.rs",
+    "spec/src/actor_model/system.rs",
+    "spec/src/models/journal/rules.rs",
+    "spec/src/mutants/catalogue/mod.rs",
+    "spec/src/mutants/plan.rs",
+    "spec/src/query/model.rs",
+    "spec/src/scenario/pairs/independent.rs",
+    "spec/src/scenario/pairs/reasons.rs",
+];
+
+#[test]
+fn shipped_code_does_not_use_the_adapters_of_the_model() {
+    let adapters = [
+        "crate::compat",
+        "spec::client",
+        "spec::cluster",
+        "spec::extended",
+        "spec::fault",
+        "spec::journal",
+        "spec::replicas",
+        "spec::rules::Rules",
+        "spec::shards",
+        "spec::step",
+        "spec::world",
+    ];
+    let has_model = |folder: &&&str| !folder.starts_with("impl");
+    let folders = ACYCLIC.iter().chain(ACYCLIC_AT_TOP_LEVEL).filter(has_model);
+    let mut users = BTreeSet::new();
+    for path in folders.flat_map(|folder| sources(folder)) {
+        let name = path.strip_prefix(root()).expect("a source");
+        let name = name.to_string_lossy().into_owned();
+        if name.contains("compat") || name.contains("tests") {
+            continue;
+        }
+        for line in imports::without_tests(&text(&path)).lines() {
+            let is_use = !line.starts_with("pub use ") && !line.trim().starts_with("//");
+            if is_use && adapters.iter().any(|it| line.contains(it)) {
+                users.insert(name.clone());
+            }
+        }
+    }
+    assert_eq!(Vec::from_iter(users), USES_COMPAT);
 }
 
 /// Lockstep needs no wire protocol, so an edit to a state machine reaches its tests without rebuilding the codec.
@@ -356,7 +405,10 @@ fn transactional_decisions_have_no_wildcard() {
             path.strip_prefix(root())
                 .is_ok_and(|it| it.to_string_lossy().contains("tests"))
         };
-        for path in sources(folder).into_iter().filter(|path| !is_test(path)) {
+        // These only route an input to its handler, and reject the inputs of other actors.
+        let routes = |path: &PathBuf| path.ends_with("actor.rs") || path.ends_with("controller.rs");
+        let files = sources(folder).into_iter();
+        for path in files.filter(|path| !is_test(path) && !routes(path)) {
             for (number, line) in imports::without_tests(&text(&path)).lines().enumerate() {
                 let wild = line.trim_start().starts_with("_ =>");
                 assert!(!wild, "{}:{}", path.display(), number + 1);

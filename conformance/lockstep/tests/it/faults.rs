@@ -1,4 +1,4 @@
-//! The faults that only `ExtendedWorld` has, in searches, walks and replays.
+//! The faults that vary a step, in searches, walks and replays.
 
 use fencepost_lockstep::{Deviation, Options, ReplayError, replay, run_case_counted, sample_runs};
 use fencepost_spec::extended::{ExtendedFault, ExtendedWorld, Id};

@@ -159,7 +159,7 @@ fn producer_state_that_kafkas_snapshot_omits_is_compared_as_recovered() {
         assert!(run.is_ok() && run.properties.violated.is_empty(), "{run:?}");
         assert_eq!(
             Deviation::met_in(&run)[0].rule,
-            "producer_snapshot=complete"
+            "repair.snapshot_keeps_batches=on"
         );
     }
 }

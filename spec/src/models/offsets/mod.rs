@@ -2,8 +2,8 @@
 //! in several transactions and commits the offsets of both in one request. Meanwhile another client commits an offset
 //! without a transaction, and a topic is deleted and recreated.
 //!
-//! This model is separate from [`World`](crate::system::World), which has one input and only transactional commits. A
-//! transaction ends in one step here; `World` explores the interleavings between its marker and its completion.
+//! This model is separate from [`System`](crate::system::System), which has one input and only transactional commits. A
+//! transaction ends in one step here; `System` explores the interleavings between its marker and its completion.
 //!
 //! SOURCE: KIP-447; `OffsetMetadataManager` of Kafka 4.4.0.
 

@@ -16,7 +16,7 @@ mod unverified;
 use super::entry::{Build, Entry, Profile, RuleSet};
 pub use extended::EXTENDED;
 
-/// Every scenario of [`World`](crate::system::World).
+/// Every named scenario, except the [`EXTENDED`] ones.
 pub const CATALOGUE: &[Entry] = &[
     requests::SMOKE,
     requests::RETRY,
