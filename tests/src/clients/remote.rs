@@ -11,6 +11,9 @@ use crate::setup::Missing;
 /// After this time a call counts as hanging. The programs give their clients 15 s where a call has a timeout.
 const CALL_WITHIN: Duration = Duration::from_secs(20);
 
+/// A JVM starts slowly on a busy machine.
+const START_WITHIN: Duration = Duration::from_secs(60);
+
 /// Why a call did not succeed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum CallError {
@@ -63,7 +66,7 @@ impl Client {
             results.try_for_each(|line| sender.send(line))
         });
         let remote = Remote { process, results };
-        remote.result().map(|()| remote)
+        remote.result(START_WITHIN).map(|()| remote)
     }
 }
 
@@ -75,11 +78,11 @@ impl Remote {
     pub fn call(&mut self, command: &str) -> Result<(), CallError> {
         let input = self.process.stdin.as_mut().ok_or(CallError::Exited)?;
         writeln!(input, "{command}").map_err(|_| CallError::Exited)?;
-        self.result()
+        self.result(CALL_WITHIN)
     }
 
-    fn result(&self) -> Result<(), CallError> {
-        match self.results.recv_timeout(CALL_WITHIN) {
+    fn result(&self, timeout: Duration) -> Result<(), CallError> {
+        match self.results.recv_timeout(timeout) {
             Ok(line) => match line.strip_prefix("failed ") {
                 Some(error) => Err(CallError::Failed(error.to_owned())),
                 None => Ok(()),

@@ -49,12 +49,16 @@ impl Application {
                 continue;
             }
             let Some(current) = &mut producer else {
-                producer = self.client.producer(bootstrap, &self.name).ok();
+                match self.client.producer(bootstrap, &self.name) {
+                    Ok(started) => producer = Some(started),
+                    Err(error) => println!("{} does not start: {error:?}", self.client.name),
+                }
                 continue;
             };
             let mut transaction = ledger.next_transaction();
             if let Err(error) = self.transact(current, &mut transaction) {
-                ledger.fatal_errors.push(error);
+                println!("{} is replaced: {error:?}", self.client.name);
+                ledger.fatal_errors += 1;
                 producer = None;
             }
             if transaction.outcome == Kind::Ok {

@@ -8,7 +8,6 @@ use fencepost_conformance::suite::wire::{Connection, ErrorCode, IsolationLevel, 
 use fencepost_simulation::history::{
     Event, Kind, Polled, Sent, Txn, Value, Violation, What, check,
 };
-use fencepost_tests::clients::CallError;
 use fencepost_tests::cluster::{Attempt, TIMEOUT, eventually, expect};
 
 /// Of each application's topic. On two shards, each has one.
@@ -40,7 +39,7 @@ impl Transaction {
 pub(super) struct Ledger {
     pub transactions: Vec<Transaction>,
     /// Each made it replace its producer.
-    pub fatal_errors: Vec<CallError>,
+    pub fatal_errors: usize,
     pub longest_stall: Duration,
 }
 

@@ -51,12 +51,10 @@ fn report(run: &str, outcomes: &[Outcome]) {
         violations,
     } in outcomes
     {
-        let (name, stall) = (client.name, ledger.longest_stall);
-        println!("{run}: {name}: {commits} commits, longest stall {stall:.1?}");
-        ledger
-            .fatal_errors
-            .iter()
-            .for_each(|it| println!("  fatal: {it:?}"));
+        let (name, errors, stall) = (client.name, ledger.fatal_errors, ledger.longest_stall);
+        println!(
+            "{run}: {name}: {commits} commits, {errors} fatal errors, longest stall {stall:.1?}"
+        );
         violations.iter().for_each(|it| println!("  {it}"));
     }
 }
@@ -114,7 +112,7 @@ fn aiokafka_survives_60_leadership_transfers() {
     );
     report("transfers", &outcomes);
     assert_safe(&outcomes);
-    assert!(outcomes.iter().all(|it| it.ledger.fatal_errors.is_empty()));
+    assert!(outcomes.iter().all(|it| it.ledger.fatal_errors == 0));
 }
 
 /// Prints the manual's table. `TRIAL_CLIENTS` may list the beginnings of the clients' names.
@@ -167,7 +165,7 @@ fn table(clients: &[&Client], runs: [&[Outcome]; 3]) -> String {
         let commits: u64 = own.iter().flatten().map(|it| it.commits).sum();
         let fatal = own.each_ref().map(|run| {
             run.iter()
-                .map(|it| it.ledger.fatal_errors.len())
+                .map(|it| it.ledger.fatal_errors)
                 .sum::<usize>()
                 .to_string()
         });

@@ -86,6 +86,7 @@ pub(super) fn run(
         running.await_commits();
         for (number, fault) in faults.iter().enumerate() {
             let shard = number % cluster.shard_count();
+            println!("{fault:?} in shard {shard}");
             running.inject(*fault, &mut cluster, shard);
             cluster.await_replicas();
             running.await_commits();
