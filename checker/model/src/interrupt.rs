@@ -5,7 +5,8 @@ use std::sync::{Mutex, MutexGuard, Once, PoisonError};
 use std::{io, process, thread};
 
 use fencepost_junit::{Case, Outcome, Verdict};
-use tokio::{runtime, signal};
+use signal_hook::consts::SIGINT;
+use signal_hook::iterator::Signals;
 
 use crate::output::{print_json, print_text};
 use crate::progress::{self, Heartbeat};
@@ -72,11 +73,12 @@ pub(crate) fn write_junit_to<'a>(command: &str, paths: impl Iterator<Item = &'a 
 }
 
 fn handle_ctrl_c() -> io::Result<()> {
-    let runtime = runtime::Builder::new_current_thread().enable_io().build()?;
-    runtime.block_on(signal::ctrl_c())?;
+    let mut signals = Signals::new([SIGINT])?;
+    let mut interrupts = signals.forever();
+    interrupts.next();
     // The report may block on a full pipe, so a second Ctrl-C does not wait for it.
     thread::spawn(report_and_exit);
-    runtime.block_on(signal::ctrl_c())?;
+    interrupts.next();
     process::exit(EXIT_CODE)
 }
 

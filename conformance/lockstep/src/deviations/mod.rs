@@ -3,7 +3,6 @@
 pub(crate) mod protocol_fixes;
 
 use crate::Run;
-use crate::actors::Excluded;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::fencepost::{self as ours, DIFFERENCES, Difference, Scope};
 use fencepost_spec::scenario::{Entry, RuleSet};
@@ -31,6 +30,15 @@ pub(crate) const FINAL_ERRORS: Deviation = Deviation {
     rule: "repair.errors_are_retried=off",
     reason: "like Kafka, Fencepost returns an append's error to the client, and gives up on a fenced marker",
 };
+
+/// A step that has no counterpart in production.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Excluded {
+    /// A description of the step.
+    pub what: &'static str,
+    /// The reason for the exclusion.
+    pub reason: &'static str,
+}
 
 impl Deviation {
     /// The journal model's `stepwise` scenarios separate steps that Fencepost's node takes together.

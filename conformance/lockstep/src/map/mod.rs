@@ -13,6 +13,7 @@ mod normal;
 mod record;
 mod response;
 mod token;
+mod with_ghosts;
 
 pub use clock::Clock;
 pub use error_code::{impl_error, spec_error};
@@ -29,6 +30,7 @@ pub use normal::{normal_coordinator, normal_partition};
 pub use record::{RecordForm, log_record, read_log_record, record_forms};
 pub use response::{coordinator_response, group_response, partition_response};
 pub use token::{CoordinatorToken, PartitionToken};
+pub(crate) use with_ghosts::with_ghosts;
 
 // Names of earlier releases.
 pub use self::{

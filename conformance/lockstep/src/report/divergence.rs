@@ -1,6 +1,6 @@
 //! A step on which the two sides diverge, and the trace that leads to it.
 
-use crate::search::properties::{names, with_ghosts};
+use crate::map::with_ghosts;
 use fencepost_spec::mutants::Mutant;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{Entry, RuleSet};
@@ -284,4 +284,9 @@ impl fmt::Display for Divergence {
         }
         Ok(())
     }
+}
+
+/// The names of the properties in a mask.
+pub(crate) fn names(mask: u32) -> Vec<&'static str> {
+    system::Id::in_mask(mask).map(system::Id::name).collect()
 }

@@ -1,7 +1,7 @@
 //! The results of lockstep runs.
 
+use super::divergence::names;
 use crate::catalogue::keeps_one_state;
-use crate::search::properties::names;
 use crate::step::known_differences::counts_responses;
 use crate::{CrashPoints, Divergence, Exclusions, PropertyVerdicts};
 use fencepost_spec::properties::Id;

@@ -2,10 +2,11 @@
 
 use super::fingerprint_map::{FingerprintMap, FingerprintSet};
 use super::hidden;
-use super::properties::{PropertyVerdicts, with_ghosts};
+use super::properties::PropertyVerdicts;
 use super::reachable::count;
 use super::step_cache::{MachineIds, Origin, StepCache};
 use crate::deviations::{implemented, implemented_model, may_repair};
+use crate::map::with_ghosts;
 use crate::report::divergence::Location;
 use crate::report::run::{HiddenRow, Properties, crash_rows, rows};
 use crate::step::Comparison;

@@ -7,10 +7,7 @@
 //! Where the comparison has shown that abstraction to equal the model's state, a cached search evaluates them once for both.
 
 use crate::Mismatch;
-use fencepost_spec::coordinator::TransactionMetadata;
-use fencepost_spec::partition::Partition;
-use fencepost_spec::system::{Actors, Id};
-use fencepost_spec::types::Ghost;
+use crate::report::divergence::names;
 
 /// What was checked, and the violations found.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -54,73 +51,4 @@ impl PropertyVerdicts {
             Err(Disagree { model, production })
         }
     }
-}
-
-/// The names of the properties in a mask.
-pub(crate) fn names(mask: u32) -> Vec<&'static str> {
-    Id::in_mask(mask).map(Id::name).collect()
-}
-
-/// Production's state, with the ghost variables (matched by position) and the harness's own fields copied from the model.
-/// Producers' `batches` are neither compared nor checked when snapshots are taken, or on the offsets partition.
-pub(crate) fn with_ghosts(model: &Actors, mut found: Actors, leaves_batches: bool) -> Actors {
-    let offsets = model.offsets_partition().map(|it| it.index);
-    for (found, model) in found.partitions.iter_mut().zip(&model.partitions) {
-        if leaves_batches || offsets == Some(model.index) {
-            place_batches(model, found);
-        }
-        found.known_coordinator = model.known_coordinator;
-        found.pace = model.pace;
-        found.follower.clone_from(&model.follower);
-        place_ghosts(model, found);
-    }
-    for (found, model) in found.coordinators.iter_mut().zip(&model.coordinators) {
-        found.ghost_timed_out.clone_from(&model.ghost_timed_out);
-        for (found, model) in found.slots.iter_mut().zip(&model.slots) {
-            found.round = model.round;
-            if let Some(metadata) = found.metadata.as_mut() {
-                metadata.ghost = ghost(model.metadata.as_ref());
-                // The abstraction omits the partitions of a decided transaction.
-                if let Some(model) = model.metadata
-                    && model.state == metadata.state
-                    && model.state.prepared().is_some()
-                {
-                    metadata.partitions = model.partitions;
-                }
-            }
-            let to = model.pending.and_then(|pending| pending.to);
-            if let Some(found) = found.pending.as_mut().and_then(|it| it.to.as_mut()) {
-                found.ghost = ghost(to.as_ref());
-            }
-        }
-    }
-    if let (Some(found), Some(model)) = (found.group.as_mut(), model.group.as_ref()) {
-        found.ghost_published.clone_from(&model.ghost_published);
-        for staged in &mut found.staged {
-            let mut same = model.staged.iter();
-            let same = same.find(|it| it.identity == staged.identity && it.offset == staged.offset);
-            staged.ghost = same.map_or(Ghost::NONE, |it| it.ghost);
-        }
-    }
-    found
-}
-
-fn place_batches(model: &Partition, found: &mut Partition) {
-    for entry in &mut found.producers {
-        if let Some(known) = model.producer(entry.producer_id) {
-            entry.batches.clone_from(&known.batches);
-        }
-    }
-}
-
-fn place_ghosts(model: &Partition, found: &mut Partition) {
-    for record in &mut found.log {
-        let same = model.record_at(record.offset);
-        let same = same.filter(|it| it.kind == record.kind && it.identity == record.identity);
-        record.ghost = same.map_or(Ghost::NONE, |it| it.ghost);
-    }
-}
-
-fn ghost(metadata: Option<&TransactionMetadata>) -> Ghost {
-    metadata.map_or(Ghost::NONE, |it| it.ghost)
 }

@@ -34,10 +34,12 @@ impl Broker<'_> {
 
     /// Runs the handler of a message up to `point`.
     pub(super) fn pause_handler(&mut self, message: &Message, point: Pause, out: &mut Out) -> Step {
-        let work = match *message {
-            Message::InitProducerId(request) => self.begin_init(request),
-            Message::AppendTxnRecordAnswer(response) => self.begin_callback(response, point, out),
-            _ => None,
+        let work = if let Message::InitProducerId(request) = *message {
+            self.begin_init(request)
+        } else if let Message::AppendTxnRecordAnswer(response) = *message {
+            self.begin_callback(response, point, out)
+        } else {
+            None
         };
         self.pause(work)
     }

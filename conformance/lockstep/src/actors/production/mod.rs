@@ -10,6 +10,7 @@ pub(crate) use machines::Machine;
 
 use super::replica::seed_batch;
 use super::{Broker, Client, ClientOutput, Difference, Offsets, Outbox, Replica};
+pub use crate::deviations::Excluded;
 use crate::map::Topics;
 use fencepost::protocol_fixes::ProtocolFixes;
 use fencepost_search::Fingerprint;
@@ -32,15 +33,6 @@ pub(crate) struct StepFrame<'a> {
     pub before: &'a Actors,
     /// Whether a request that would get a retriable error is treated as not yet enabled.
     pub blocking: bool,
-}
-
-/// A step that has no counterpart in production.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Excluded {
-    /// A description of the step.
-    pub what: &'static str,
-    /// The reason for the exclusion.
-    pub reason: &'static str,
 }
 
 /// How the production side took a step.
