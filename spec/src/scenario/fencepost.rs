@@ -91,8 +91,10 @@ pub const KEEP_PREPARED: Difference = Difference {
     rule: "repair.keep_prepared_needs_tv2=on",
     reason: "the model accepts keepPreparedTxn with TV1, which KIP-939 does not specify, and Fencepost rejects it",
     scope: StateMachines(|entry, rules| {
-        has(entry, rules, Fault::Stranger)
-            || rules != RuleSet::Tv2 && entry.protocol_rules(rules).two_phase
+        let workloads = entry.scenario(rules).workloads;
+        let may_keep = entry.protocol_rules(rules).two_phase
+            || workloads.iter().any(|it| it.takes_over.is_some());
+        has(entry, rules, Fault::Stranger) || rules != RuleSet::Tv2 && may_keep
     }),
     findings: &[],
 };

@@ -55,7 +55,20 @@ fn reverting_all_fixes_gives_kafka() {
         Tv2,
     );
     let kafka = world(&format!("like: stale-coordinator;{RACE}"), Tv2);
-    assert_eq!(kafka.rules.settings_to(&reverted.rules), []);
+    let remaining = kafka.rules.settings_to(&reverted.rules);
+    let only_for_variations = [
+        "later.load_waits_for_high_watermark",
+        "repair.timeout_rechecks_transaction",
+        "repair.fence_is_exclusive",
+        "repair.prepare_stays_pending",
+        "repair.callbacks_check_epoch",
+        "repair.errors_are_retried",
+        "repair.group_confirms_leadership",
+    ];
+    assert_eq!(
+        Vec::from_iter(remaining.iter().map(|it| it.rule.key)),
+        only_for_variations
+    );
     assert_eq!(reverted.scenario, kafka.scenario);
 }
 

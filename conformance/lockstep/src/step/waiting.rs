@@ -45,6 +45,12 @@ impl Comparison {
             // The network disables this delivery, not the protocol.
             return Ok(false);
         };
+        // Every broker serves an idempotent producer. The model only omits the delivery to a follower.
+        if let Some(Message::InitProducerId(request)) = action.carried()
+            && request.transactional_id.is_none()
+        {
+            return Ok(false);
+        }
         if production.is_ahead() && is_offset_fetch(action) {
             tally.exclusions.meet(Exclusion::MarkerAhead);
             return Ok(false);

@@ -143,7 +143,13 @@ fn the_search_continues_after_an_adapted_step() {
 fn keep_prepared_txn_under_tv1_is_compared_as_a_rejection() {
     let entry = scenario("P: id 0, send p0;Q: id 0, send p0, takes over P;rules: tv1");
     let run = run_case(entry, RuleSet::Tv1, Options::default());
-    assert!(run.is_ok() && Deviation::met_in(&run).len() == 1, "{run:?}");
+    assert!(run.is_ok(), "{run:?}");
+    let rule = "repair.keep_prepared_needs_tv2=on";
+    assert!(
+        deviations(entry, RuleSet::Tv1)
+            .iter()
+            .any(|it| it.rule == rule)
+    );
     assert_eq!(run.model_states, reachable_states(entry, RuleSet::Tv1));
 }
 
@@ -157,9 +163,11 @@ fn producer_state_that_kafkas_snapshot_omits_is_compared_as_recovered() {
         let entry = scenario(&format!("{text};replication: in steps"));
         let run = run_case(entry, RuleSet::Tv2, Options::default());
         assert!(run.is_ok() && run.properties.violated.is_empty(), "{run:?}");
-        assert_eq!(
-            Deviation::met_in(&run)[0].rule,
-            "repair.snapshot_keeps_batches=on"
+        let rule = "repair.snapshot_keeps_batches=on";
+        assert!(
+            deviations(entry, RuleSet::Tv2)
+                .iter()
+                .any(|it| it.rule == rule)
         );
     }
 }

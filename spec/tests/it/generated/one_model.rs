@@ -127,7 +127,10 @@ fn selecting_rules_or_budgets_drops_no_line_without_a_warning() {
             let kept = by_flag.file();
             let warnings = by_flag.contradictions().concat();
             let is_dropped = |line: &&str| {
-                !kept.contains(line) && !warnings.contains(&format!("`{line}` is ignored"))
+                // All faults share a line.
+                let mut parts = line.trim_start_matches("faults: ").split(", ");
+                !parts.all(|part| kept.contains(part))
+                    && !warnings.contains(&format!("`{line}` is ignored"))
             };
             if let Some(dropped) = by_line.file().lines().find(is_dropped) {
                 return Err(format!("the flag for `{line}` drops `{dropped}`"));
