@@ -9,8 +9,6 @@ const producer = new Producer({
   serializers: stringSerializers,
   idempotent: true,
   transactionalId,
-  // It never looks its coordinator up again, so the default of unlimited retries would hang after a fail-over.
-  retries: 3,
 });
 // By default it claims producer ID 0, and is fenced if its transactional ID exists.
 const begin = () => producer.beginTransaction({ producerId: -1n, producerEpoch: -1 });

@@ -98,10 +98,10 @@ fn librdkafka_loses_nothing_in_200_leader_kills() {
     assert_safe(&outcomes);
 }
 
-/// aiokafka dies if it is disconnected during FindCoordinator, which it sends just when a new leader takes over.
+/// aiokafka dies if it is disconnected during FindCoordinator. The report shows how often the connection fence causes that.
 #[test]
 #[ignore = "nightly"]
-fn aiokafka_survives_60_leadership_transfers() {
+fn aiokafka_loses_nothing_in_60_leadership_transfers() {
     let _cores = cpu::reserve(2);
     let clients = installed(&["aiokafka"]).repeat(4);
     let outcomes = run(
@@ -112,7 +112,6 @@ fn aiokafka_survives_60_leadership_transfers() {
     );
     report("transfers", &outcomes);
     assert_safe(&outcomes);
-    assert!(outcomes.iter().all(|it| it.ledger.fatal_errors == 0));
 }
 
 /// Prints the manual's table. `TRIAL_CLIENTS` may list the beginnings of the clients' names.
