@@ -91,7 +91,8 @@ fn librdkafka_recovers_from_an_abort_after_a_lost_response() {
             response
         }
     });
-    let mut producer = client.producer(&proxy.to_string(), "shop").unwrap();
+    let start = || client.producer(&proxy.to_string(), "shop").unwrap();
+    let mut producer = start();
     let mut expected = Vec::new();
     // The next batch has as many records as the aborted one, or more.
     for values in [&[2][..], &[2, 3]] {
@@ -101,8 +102,12 @@ fn librdkafka_recovers_from_an_abort_after_a_lost_response() {
             producer.call("begin").unwrap();
             producer.call(&format!("send {TOPIC} 0 1")).unwrap();
             dropped.recv_timeout(TIMEOUT).unwrap();
-            sleep(Duration::from_millis(20));
-            producer.call("abort").unwrap();
+            sleep(Duration::from_millis(40));
+            // If the client has not yet noticed the disconnect, its abort waits for the batch until it times out.
+            if producer.call("abort").is_err() {
+                producer = start();
+                return Err("every abort fails".into());
+            }
             let result = commit(&mut producer, values);
             expected.extend(values.iter().filter(|_| result.is_ok()));
             Ok(result.err().ok_or("every commit succeeds")?)
