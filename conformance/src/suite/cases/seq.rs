@@ -19,7 +19,7 @@ fn write(s: &mut TestContext, producer: Identity, batches: &[(i16, i32)]) -> Out
     compare::log(s)
 }
 
-/// Starts an idempotent producer, and [writes](write) its batches.
+/// Starts an idempotent producer, and writes its batches.
 fn idempotent(s: &mut TestContext, batches: &[(i16, i32)]) -> Outcome {
     let producer = coordinator::init_idempotent(s)?;
     write(s, producer, batches)

@@ -35,6 +35,15 @@ pub(super) struct Batch {
 }
 
 impl Batch {
+    /// What a broker's sequence check depends on.
+    pub(super) fn numbering(&self) -> String {
+        let (epoch, count) = (self.producer.epoch, self.values.end - self.values.start);
+        format!(
+            "(epoch {epoch}, sequence {}, record count {count})",
+            self.sequence
+        )
+    }
+
     pub(super) fn encode(&self, partition: usize, transactional: bool) -> io::Result<Bytes> {
         let record = |value| (key(partition, value), Some(format!("{value}").into()));
         let batch = wire::Batch {

@@ -144,14 +144,18 @@ impl<'a> Client<'a> {
         self.run.history.record(source, subject, fact, text);
     }
 
-    /// Ends an operation with an error that is not retriable. If the error is fatal and the request valid, the run fails.
-    pub(super) fn rejected(&self, request: &str, error: ErrorCode) -> Stop {
+    /// Fails the run if the request was valid, and a client cannot recover from the error.
+    pub(super) fn check_rejection(&self, request: &str, error: ErrorCode) {
         let is_valid = self.valid_until.is_none_or(|end| Instant::now() < end);
-        if is_valid && !RECOVERABLE.contains(&error.0) {
-            let text =
-                format!("a valid {request} fails with {error}, which a client does not retry");
+        if is_valid && !is_retriable(error) && !RECOVERABLE.contains(&error.0) {
+            let text = format!("a valid {request} fails with {error}, which is fatal");
             self.run.fatal_error.get_or_init(|| text);
         }
+    }
+
+    /// Ends an operation with an error that is not retriable.
+    pub(super) fn rejected(&self, request: &str, error: ErrorCode) -> Stop {
+        self.check_rejection(request, error);
         Stop::Wrong(format!("{request}: {error}"))
     }
 

@@ -315,7 +315,9 @@ impl<'a> Producer<'a> {
                     if is_acknowledged {
                         pending.remove(&partition);
                         continue;
-                    } else if error == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
+                    }
+                    let request = format!("{api} {}", batch.numbering());
+                    if error == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
                         && id.is_none()
                         && outcome.is_ok()
                         && batch.producer.epoch < i16::MAX
@@ -323,12 +325,13 @@ impl<'a> Producer<'a> {
                         // The broker denies having the batch, so Kafka's producer sends it again under a new epoch (KIP-360).
                         batch.producer.epoch += 1;
                         batch.sequence = 0;
-                        outcome = Err(client.rejected(api, error));
+                        outcome = Err(client.rejected(&request, error));
                         errors.push(ErrorCode::NETWORK_EXCEPTION.0);
                     } else if batch.codec != Compression::None && may_lack_codec {
                         batch.codec = Compression::None;
                         errors.push(ErrorCode::NETWORK_EXCEPTION.0);
                     } else {
+                        client.check_rejection(&request, error);
                         errors.push(error.0);
                     }
                     pending.insert(partition, batch);

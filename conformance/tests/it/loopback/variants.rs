@@ -224,9 +224,9 @@ const WORKLOAD_BUGS: [(&str, Guarantee, Layer); 14] = [
     }),
 ];
 
-/// Errors that break no guarantee but end a real client, each with the start of the reported reason.
+/// Errors that break no guarantee but end a real client, each with a part of the reported reason.
 const FATAL_ERRORS: [(&str, Layer); 5] = [
-    ("Produce fails with OUT_OF_ORDER_SEQUENCE_NUMBER", |hop| {
+    (") fails with OUT_OF_ORDER_SEQUENCE_NUMBER", |hop| {
         // A transactional producer's second batch.
         hop.before::<ProduceRequest>(|it| {
             for batch in produced(it).filter(|batch| batch[22] & 0x10 != 0 && sequence(batch) > 1) {
@@ -234,7 +234,7 @@ const FATAL_ERRORS: [(&str, Layer); 5] = [
             }
         });
     }),
-    ("Produce fails with OUT_OF_ORDER_SEQUENCE_NUMBER", |hop| {
+    ("sequence 2147483647, record count 3) fails with", |hop| {
         // A batch that spans the highest sequence number.
         hop.before::<ProduceRequest>(|it| {
             for batch in produced(it).filter(|batch| sequence(batch) == i32::MAX) {
@@ -242,13 +242,16 @@ const FATAL_ERRORS: [(&str, Layer); 5] = [
             }
         });
     }),
-    ("Produce fails with INVALID_PRODUCER_EPOCH", |hop| {
-        hop.before::<ProduceRequest>(|it| {
-            for batch in produced(it).filter(|batch| batch[51..53] == i16::MAX.to_be_bytes()) {
-                edit_first(batch, |it| it[51..53].fill(0));
-            }
-        });
-    }),
+    (
+        "(epoch 32767, sequence 0, record count 3) fails with",
+        |hop| {
+            hop.before::<ProduceRequest>(|it| {
+                for batch in produced(it).filter(|batch| batch[51..53] == i16::MAX.to_be_bytes()) {
+                    edit_first(batch, |it| it[51..53].fill(0));
+                }
+            });
+        },
+    ),
     ("EndTxn fails with UNKNOWN_SERVER_ERROR", |hop| {
         hop.after::<EndTxnRequest>(|request, it| {
             if !request.committed {
