@@ -82,10 +82,13 @@ variants! {
     Connections(fencepost_spec::models::connections::Connections),
 }
 
-/// Matches on an enum that has a variant for each model. The closure's parameters are the variant's content and the model's type.
+/// Matches on an enum that has a variant for each model. The closure's parameters are the variant's content and, optionally, the model's type.
 #[macro_export]
 #[doc(hidden)]
 macro_rules! dispatch {
+    ($enum:ident, $value:expr, |$content:pat_param| $body:expr) => {
+        $crate::dispatch!($enum, $value, |$content, _Model| $body)
+    };
     ($enum:ident, $value:expr, |$content:pat_param, $model:ident| $body:expr) => {
         $crate::dispatch!(@arms $enum, $value, $content, $model, $body;
             Protocol(fencepost_spec::system::System),
@@ -101,7 +104,6 @@ macro_rules! dispatch {
     (@arms $enum:ident, $value:expr, $content:pat_param, $model:ident, $body:expr; $($variant:ident($type:ty),)+) => {
         match $value {
             $($enum::$variant($content) => {
-                #[allow(dead_code)]
                 type $model = $type;
                 $body
             })+
@@ -117,7 +119,7 @@ fn of_another_model() -> ! {
 impl AnyState {
     /// The model's own state, for [`Checks::prefetching`].
     pub fn content(&self) -> &dyn Any {
-        dispatch!(Self, self, |state, M| &**state)
+        dispatch!(Self, self, |state| &**state)
     }
 
     /// A cheaper key than the state itself, in a crate that is not optimized.
@@ -142,13 +144,13 @@ impl Eq for AnyState {}
 
 impl Hash for AnyState {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        dispatch!(Self, self, |state, M| state.hash(hasher));
+        dispatch!(Self, self, |state| state.hash(hasher));
     }
 }
 
 impl AnyAction {
     pub fn fingerprint(&self) -> Fingerprint {
-        dispatch!(Self, self, |action, M| Fingerprint::of(action))
+        dispatch!(Self, self, |action| Fingerprint::of(action))
     }
 }
 
@@ -188,7 +190,7 @@ impl Observable for AnyModel {
     }
 
     fn transactions(&self) -> Vec<Txn> {
-        dispatch!(Self, self, |model, M| model.transactions())
+        dispatch!(Self, self, |model| model.transactions())
     }
 
     fn holds_in(&self, fact: Fact, state: &AnyState) -> bool {
@@ -196,7 +198,7 @@ impl Observable for AnyModel {
     }
 
     fn observes_term(&self, term: Term) -> bool {
-        dispatch!(Self, self, |model, M| model.observes_term(term))
+        dispatch!(Self, self, |model| model.observes_term(term))
     }
 
     fn value_in(&self, term: Term, state: &AnyState) -> Option<i32> {
@@ -204,7 +206,7 @@ impl Observable for AnyModel {
     }
 
     fn is_event(&self, fact: Fact) -> bool {
-        dispatch!(Self, self, |model, M| model.is_event(fact))
+        dispatch!(Self, self, |model| model.is_event(fact))
     }
 
     fn happens_in(fact: Fact, from: &AnyState, action: &AnyAction, cell: Option<Cell>) -> bool {

@@ -18,11 +18,11 @@ use fencepost_spec::trace::{Expectation as Expect, Fact, Line, Wording};
 
 impl Model for AnyModel {
     fn setting(&self) -> Option<String> {
-        dispatch!(Self, self, |model, M| model.setting())
+        dispatch!(Self, self, |model| model.setting())
     }
 
     fn bounds(&self) -> Bounds {
-        dispatch!(Self, self, |model, M| model.bounds())
+        dispatch!(Self, self, |model| model.bounds())
     }
 
     fn assumptions(&self) -> Vec<&'static str> {
@@ -30,11 +30,11 @@ impl Model for AnyModel {
     }
 
     fn omitted_properties(&self) -> Option<(u32, &'static str)> {
-        dispatch!(Self, self, |model, M| model.omitted_properties())
+        dispatch!(Self, self, |model| model.omitted_properties())
     }
 
     fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
-        dispatch!(Self, self, |model, M| model.blind_spot(condition))
+        dispatch!(Self, self, |model| model.blind_spot(condition))
     }
 
     fn is_known_cause(&self, from: &AnyState, action: &AnyAction, to: &AnyState) -> bool {

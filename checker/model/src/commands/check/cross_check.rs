@@ -9,7 +9,7 @@ use crate::numbers::several;
 use crate::parallel::in_order;
 use fencepost_spec::scenario::overflow;
 
-/// The selected runs have at most this fraction of the states that our engine generated. Without reductions they have several times
+/// The selected runs have at most one in this many of the states that our engine generated. Without reductions they have several times
 /// as many, and each costs four times as much, so the cross-check adds less than a fifth to the time.
 const SHARE: u64 = 160;
 
