@@ -1,4 +1,4 @@
-//! The single-step check of `fencepost prove` detects bugs at boundaries that no scenario starts from.
+//! The single-step checks of `fencepost prove` and `fencepost conform` detect bugs that no scenario reaches.
 
 use fencepost::fault::{self, Fault};
 
@@ -10,5 +10,16 @@ fn boundary_bugs_do_not_refine_the_proved_protocol() {
         let failure = results.find_map(|it| it.failure);
         println!("{bug:?}: {failure:?}");
         assert_eq!(failure.is_some(), bug.is_some(), "{bug:?}");
+    }
+}
+
+#[test]
+fn coordinator_bugs_outside_every_scenario_break_the_equivalence() {
+    for bug in Fault::INDUCTION.iter().copied().map(Some).chain([None]) {
+        fault::set(bug);
+        let parts = fencepost_refinement::equivalence::parts();
+        let difference = parts.iter().find_map(|part| part.check().difference);
+        println!("{bug:?}: {difference:#?}");
+        assert_eq!(difference.is_some(), bug.is_some(), "{bug:?}");
     }
 }

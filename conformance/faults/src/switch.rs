@@ -92,9 +92,10 @@ pub(crate) fn module(faults: &[Fault]) -> String {
     }
     out.push_str("}\n\nimpl Fault {\n");
     list(&mut out, "CORES", faults, |it| {
-        it.is_in_cores() && !it.needs_boundary
+        it.is_in_cores() && !it.needs_boundary && !it.needs_induction
     });
     list(&mut out, "BOUNDARIES", faults, |it| it.needs_boundary);
+    list(&mut out, "INDUCTION", faults, |it| it.needs_induction);
     list(&mut out, "NODE", faults, |it| it.needs_node);
     list(&mut out, "CLUSTER", faults, |it| it.needs_cluster);
     list(&mut out, "SHARDS", faults, |it| it.needs_shards);

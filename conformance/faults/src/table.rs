@@ -1,5 +1,5 @@
 //! The fault lists: `cores.txt` for the state machines, `node.txt` for storage and broker code that the simulator runs,
-//! `boundaries.txt` for values that only the proof's single-step check tries,
+//! `boundaries.txt` for values that only the proof's single-step check tries, `induction.txt` for those that only the coordinator's equivalence check tries,
 //! `cluster.txt` for replication, `shards.txt` for the protocol between shards, and `syscalls.txt` for code that only a real process runs.
 //!
 //! ```text
@@ -14,6 +14,7 @@
 
 const CORES_TABLE: &str = include_str!("../cores.txt");
 const BOUNDARIES_TABLE: &str = include_str!("../boundaries.txt");
+const INDUCTION_TABLE: &str = include_str!("../induction.txt");
 const NODE_TABLE: &str = include_str!("../node.txt");
 const CLUSTER_TABLE: &str = include_str!("../cluster.txt");
 const SHARDS_TABLE: &str = include_str!("../shards.txt");
@@ -33,6 +34,14 @@ pub(crate) fn all() -> Result<Vec<Fault>, String> {
             .into_iter()
             .map(|fault| Fault {
                 needs_boundary: true,
+                ..fault
+            }),
+    );
+    faults.extend(
+        read(INDUCTION_TABLE, CORES)?
+            .into_iter()
+            .map(|fault| Fault {
+                needs_induction: true,
                 ..fault
             }),
     );
@@ -78,6 +87,8 @@ pub(crate) struct Fault {
     pub needs_shards: bool,
     /// Whether it needs a producer ID or an epoch that no scenario starts from.
     pub needs_boundary: bool,
+    /// Whether it needs an epoch or a state of the coordinator that no scenario reaches.
+    pub needs_induction: bool,
 }
 
 /// A replacement of whole lines in a file. Indentation is ignored.

@@ -10,7 +10,8 @@
 //! - **The partition** only orders epochs. A case has at most four, so four values between the two ends give every order.
 //!
 //! The numbers inside `ProducerId` and `ProducerEpoch` are private, so any other operation needs one of their methods. The test
-//! below pins each use of those, and a new one has to be checked against this argument.
+//! below pins each use of those, and each use of the numbers in the model's coordinator. A new one has to be checked against this
+//! argument.
 
 use fencepost::types::{ProducerEpoch, ProducerId};
 use fencepost_proof::{Value, pair};
@@ -32,6 +33,14 @@ pub(crate) fn coordinator_epochs() -> impl Iterator<Item = ProducerEpoch> + Clon
         .map(ProducerEpoch::new)
 }
 
+/// Whether these epochs are the shrunk form of their class: sorted between 0 and 32767, they leave only one gap above 2.
+pub(crate) fn is_representative(mut epochs: [i16; 3]) -> bool {
+    epochs.sort_unstable();
+    let [low, middle, high] = epochs;
+    let gaps = [low, middle - low, high - middle, i16::MAX - high];
+    gaps.iter().filter(|gap| **gap > 2).count() == 1
+}
+
 /// Numbers [`PRODUCER_IDS`] from 1. Any other ID, or none, follows them.
 pub(crate) fn of_id(id: Option<ProducerId>) -> u8 {
     1 + PRODUCER_IDS
@@ -51,7 +60,7 @@ pub(crate) fn of_pair(
 mod tests {
     use std::collections::BTreeSet;
     use std::fs;
-    use std::path::Path;
+    use std::path::{Path, PathBuf};
 
     /// Ways to reach the number in a producer ID or an epoch, or to compute another one.
     const OPERATIONS: [&str; 12] = [
@@ -72,11 +81,41 @@ mod tests {
         " < ", " > ", " <= ", " >= ", ".min(", ".max(", "cmp(", "sort",
     ];
 
+    /// The model's numbers are public fields.
+    const MODEL_OPERATIONS: [&str; 6] = [
+        "epoch.0",
+        "producer_id.0",
+        "ProducerEpoch(",
+        " ProducerId(",
+        ".next()",
+        "::next",
+    ];
+
+    fn files_in(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+        let entries = fs::read_dir(directory).expect("the directory exists");
+        let paths = entries.map(|entry| entry.expect("an entry").path());
+        paths.filter(|path| path.is_file())
+    }
+
+    /// The lines outside comments and tests that have one of these operations, or that order producer IDs.
+    fn uses(path: &Path, operations: &[&str]) -> Vec<String> {
+        let source = fs::read_to_string(path).expect("a source file");
+        let code = source.split("#[cfg(test)]\nmod tests {").next();
+        let mut found = Vec::new();
+        for line in code.unwrap_or_default().lines().map(str::trim) {
+            let has = |words: &[&str]| words.iter().any(|word| line.contains(word));
+            let orders_ids = has(&ORDERINGS) && has(&["producer_id", "(id", " id "]);
+            if !line.starts_with("//") && (has(operations) || orders_ids) {
+                found.push(line.to_owned());
+            }
+        }
+        found
+    }
+
     #[test]
-    fn production_code_has_only_the_operations_that_the_argument_covers() {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../impl/src");
-        let coordinator = fs::read_dir(root.join("coordinator")).expect("the directory exists");
-        let coordinator = coordinator.map(|entry| entry.expect("an entry").path());
+    fn the_code_has_only_the_operations_that_the_argument_covers() {
+        let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+        let root = repository.join("impl/src");
         let partition = [
             "append",
             "produce",
@@ -87,28 +126,17 @@ mod tests {
         let partition = partition.map(|name| root.join(format!("partition/{name}.rs")));
         let mut found = BTreeSet::new();
         // The allocator of producer IDs only supplies the fresh one.
-        for path in coordinator
-            .chain(partition)
-            .filter(|it| it.is_file() && !it.ends_with("producer_ids.rs"))
-        {
-            let source = fs::read_to_string(&path).expect("a source file");
-            let code = source
-                .split("#[cfg(test)]\nmod tests {")
-                .next()
-                .unwrap_or_default();
-            for line in code
-                .lines()
-                .map(str::trim)
-                .filter(|line| !line.starts_with("//"))
-            {
-                let has = |words: &[&str]| words.iter().any(|word| line.contains(word));
-                if has(&OPERATIONS) || (has(&ORDERINGS) && has(&["producer_id", "(id", " id "])) {
-                    found.insert(format!(
-                        "{}: {line}",
-                        path.strip_prefix(&root).expect("a source").display()
-                    ));
-                }
-            }
+        let coordinator = files_in(&root.join("coordinator"));
+        let coordinator = coordinator.filter(|it| !it.ends_with("producer_ids.rs"));
+        for path in coordinator.chain(partition) {
+            let name = path.strip_prefix(&root).expect("a source").display();
+            let lines = uses(&path, &OPERATIONS);
+            found.extend(lines.iter().map(|line| format!("{name}: {line}")));
+        }
+        let model = files_in(&repository.join("spec/src/coordinator"));
+        for path in model.chain([repository.join("spec/src/transaction_metadata.rs")]) {
+            let lines = uses(&path, &MODEL_OPERATIONS);
+            found.extend(lines.iter().map(|line| format!("model: {line}")));
         }
         // A further method or constant would be an operation that is not searched for.
         let types = fs::read_to_string(root.join("types.rs")).expect("a source file");

@@ -1,10 +1,14 @@
-//! Checks single steps of the production coordinator and partition against the protocol that `fencepost prove` proves. Not a
-//! stable API.
+//! Checks single steps of the production state machines, for all producer IDs and epochs. Not a stable API.
 //!
-//! Whatever production code appends or acknowledges must be an enabled action of that protocol, with the same result. A rejection
-//! is always allowed. `domain` explains why the values tried represent all others.
+//! [`check`] compares the coordinator and the partition with the protocol that `fencepost prove` proves. Whatever they append or
+//! acknowledge must be an enabled action of that protocol, with the same result. A rejection is always allowed.
+//! [`equivalence`] compares the coordinator with the model's, rejections included.
+//!
+//! `domain` explains why the values tried represent all others.
 
 #![doc(hidden)]
+
+pub mod equivalence;
 
 mod coordinator;
 mod domain;

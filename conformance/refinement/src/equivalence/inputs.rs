@@ -1,0 +1,227 @@
+//! The inputs that both coordinators get.
+
+use super::records::{DATA, OFFSETS, UNKNOWN_ID, request_epochs};
+use fencepost_spec::coordinator::{Slot, Stage, TransactionMetadata};
+use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::message::*;
+use fencepost_spec::types::*;
+
+pub(super) const ID: TransactionalId = TransactionalId(0);
+pub(super) const BROKER: BrokerId = BrokerId(0);
+pub(super) const COORDINATOR_EPOCH: CoordinatorEpoch = CoordinatorEpoch(3);
+
+const CORRELATION: Correlation = Correlation {
+    producer: ProducerIndex(0),
+    number: 0,
+    attempt: 0,
+};
+
+const INIT: InitProducerId = InitProducerId {
+    correlation: CORRELATION,
+    transactional_id: Some(ID),
+    expected: None,
+    enable_2pc: false,
+    keep_prepared_txn: false,
+    timeout_in_range: true,
+    authorized: true,
+};
+
+/// The success of the pending append.
+pub(super) const WRITTEN: Input = Input::AppendResult(ErrorCode::None);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Input {
+    Request(Message),
+    AppendResult(ErrorCode),
+    MarkerResult(PartitionIndex, MarkerResult),
+    /// The check for timed-out transactions, after any timeout has passed.
+    Timeout,
+    /// The check for idle transactional IDs, after the expiration time has passed.
+    Expiry,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum MarkerResult {
+    Response(ErrorCode),
+    Disconnected,
+    NoLeader,
+}
+
+/// Every input that the induction compares in this state of the model.
+pub(super) fn all(slot: &Slot, level: TransactionVersion) -> Vec<Input> {
+    let mut inputs = vec![Input::Timeout, Input::Expiry];
+    let is_abandoned = slot.pending.is_some_and(|it| it.stage == Stage::Abandoned);
+    if let Some(Stage::Appending(_)) = slot.pending.map(|it| it.stage) {
+        let failures = [ErrorCode::NotEnoughReplicas, ErrorCode::NotLeaderOrFollower];
+        inputs.push(WRITTEN);
+        inputs.extend(failures.map(Input::AppendResult));
+    }
+    let has_markers =
+        |it: TransactionMetadata| it.state.prepared().is_some() && !it.partitions.is_empty();
+    if slot.metadata.is_some_and(has_markers) {
+        add_marker_results(&mut inputs, is_abandoned);
+    }
+    add_init_requests(&mut inputs, level);
+    // Without a record, the epoch that the first one will have is the only one to compare with.
+    let first = TransactionMetadata::created(slot.created.unwrap_or(UNKNOWN_ID), false);
+    let record = slot.metadata.unwrap_or(first);
+    let mut epochs = Vec::from_iter(request_epochs(&record));
+    if !epochs.contains(&record.producer_epoch) {
+        epochs.push(record.producer_epoch);
+    }
+    let mut ids = vec![UNKNOWN_ID];
+    for record in [record]
+        .into_iter()
+        .chain(slot.pending.and_then(|it| it.to))
+    {
+        ids.extend([record.producer_id, record.prev_producer_id]);
+        ids.extend(record.next.map(|next| next.producer_id));
+    }
+    ids.sort_unstable();
+    ids.dedup();
+    for id in ids {
+        for epoch in &epochs {
+            let producer = Identity::new(id, *epoch);
+            add_requests_of(&mut inputs, producer, TransactionVersion::Tv1);
+            add_requests_of(&mut inputs, producer, TransactionVersion::Tv2);
+        }
+    }
+    inputs
+}
+
+/// The timers, and the requests of a new instance and of the record's client, at its epoch and at the one before.
+pub(super) fn of_sweep(record: &TransactionMetadata) -> Vec<Input> {
+    let mut inputs = vec![Input::Timeout, Input::Expiry, init(INIT)];
+    if record.client_version == TransactionVersion::Tv2 {
+        inputs.push(init(InitProducerId {
+            enable_2pc: true,
+            keep_prepared_txn: true,
+            ..INIT
+        }));
+    }
+    let client = record.client_identity();
+    for epoch in [client.producer_epoch]
+        .into_iter()
+        .chain(record.last_producer_epoch)
+    {
+        let producer = Identity::new(client.producer_id, epoch);
+        add_requests_of(&mut inputs, producer, record.client_version);
+    }
+    inputs
+}
+
+/// The success that the pending transition waits for, if there is one.
+pub(super) fn towards_completion(slot: &Slot) -> Option<Input> {
+    match slot.pending?.stage {
+        Stage::Appending(_) => Some(WRITTEN),
+        Stage::WritingMarkers { awaiting, .. } => {
+            let written = MarkerResult::Response(ErrorCode::None);
+            Some(Input::MarkerResult(awaiting.iter().next()?, written))
+        }
+        Stage::Abandoned => None,
+    }
+}
+
+fn init(request: InitProducerId) -> Input {
+    Input::Request(Message::InitProducerId(request))
+}
+
+fn add_marker_results(inputs: &mut Vec<Input>, is_abandoned: bool) {
+    let finals = [
+        ErrorCode::None,
+        ErrorCode::UnknownTopicOrPartition,
+        ErrorCode::InvalidProducerEpoch,
+        ErrorCode::TransactionCoordinatorFenced,
+    ];
+    let mut results = finals.map(MarkerResult::Response).to_vec();
+    // Once a partition has fenced its marker, the model has no state for the other partitions, whose markers production retries.
+    if !is_abandoned {
+        results.extend([
+            MarkerResult::Response(ErrorCode::NotLeaderOrFollower),
+            MarkerResult::Disconnected,
+            MarkerResult::NoLeader,
+        ]);
+    }
+    for result in results {
+        inputs.extend([DATA, OFFSETS].map(|partition| Input::MarkerResult(partition, result)));
+    }
+}
+
+/// InitProducerId without an expected producer ID and epoch, and its invalid forms.
+fn add_init_requests(inputs: &mut Vec<Input>, level: TransactionVersion) {
+    let mut add = |request| inputs.push(init(request));
+    for enable_2pc in [false, true] {
+        let plain = InitProducerId { enable_2pc, ..INIT };
+        let keeping = InitProducerId {
+            keep_prepared_txn: true,
+            ..plain
+        };
+        add(plain);
+        add(InitProducerId {
+            timeout_in_range: false,
+            ..plain
+        });
+        add(InitProducerId {
+            expected: Some(Identity::new(UNKNOWN_ID, ProducerEpoch::FIRST)),
+            ..keeping
+        });
+        // Below level 2 production returns UNSUPPORTED_VERSION, which the model does not have.
+        if level == TransactionVersion::Tv2 {
+            add(keeping);
+        }
+    }
+    add(InitProducerId {
+        authorized: false,
+        ..INIT
+    });
+    // Its response shows whether both sides would allocate the same producer ID next.
+    add(InitProducerId {
+        transactional_id: None,
+        ..INIT
+    });
+}
+
+/// The requests that carry a producer ID and epoch, from a client of this version or from a partition leader on its behalf.
+fn add_requests_of(inputs: &mut Vec<Input>, identity: Identity, version: TransactionVersion) {
+    let (correlation, transactional_id, ghost) = (CORRELATION, ID, Ghost::NONE);
+    let is_tv1 = version == TransactionVersion::Tv1;
+    let mut add = |message| inputs.push(Input::Request(message));
+    // The coordinator cannot tell a client's version from an epoch bump, so the two versions share its two forms.
+    add(Message::InitProducerId(InitProducerId {
+        expected: Some(identity),
+        enable_2pc: !is_tv1,
+        ..INIT
+    }));
+    for result in [TransactionResult::Commit, TransactionResult::Abort] {
+        add(Message::EndTxn(EndTxn {
+            correlation,
+            transactional_id,
+            identity,
+            result,
+            version,
+            ghost,
+        }));
+    }
+    for partition in [DATA, OFFSETS] {
+        add(Message::VerifyPartition(VerifyPartition {
+            partition,
+            transactional_id,
+            identity,
+            sequence: Sequence::FIRST,
+            verify_only: is_tv1,
+            ghost,
+        }));
+    }
+    if is_tv1 {
+        let addition = |partition| AddPartitionsToTxn {
+            correlation,
+            transactional_id,
+            identity,
+            partition,
+            ghost,
+        };
+        add(Message::AddPartitionsToTxn(addition(DATA)));
+        add(Message::AddPartitionsToTxn(addition(OFFSETS)));
+        add(Message::AddOffsetsToTxn(addition(OFFSETS)));
+    }
+}
