@@ -2,7 +2,6 @@
 
 mod agreement;
 mod cache;
-mod epochs;
 mod faults;
 mod generated;
 mod offsets_model;
