@@ -2,7 +2,9 @@
 
 use super::conform_plan::{Comparison, Outcome, of_one_producer, selected};
 use super::conform_summary::{self, Coverage, Row};
-use super::{conform_broker, conform_divergence, conform_journal, conform_scenarios};
+use super::{
+    conform_broker, conform_coordinator, conform_divergence, conform_journal, conform_scenarios,
+};
 use crate::args::{Conform, ConformProfile};
 use fencepost_conformance::journal_replay::Replay;
 use fencepost_conformance::suite::Format;
@@ -32,6 +34,8 @@ struct Json<'a> {
     walks: Option<Walks>,
     #[serde(skip_serializing_if = "Option::is_none")]
     cases: Option<InProcessReport>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    coordinator: Option<fencepost_refinement::equivalence::Summary>,
     claim: String,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     warnings: &'a [String],
@@ -229,6 +233,13 @@ fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
     let claim = strayed.map_or(claim, |_| "A random walk diverged.".to_owned());
     let passed = cases.as_ref().is_none_or(|it| it.bad.is_empty());
     let ok = report.ok && !compared.iter().any(is_cut) && strayed.is_none() && passed && replayed;
+    let coordinator = conform_coordinator::compare(args);
+    let differs = coordinator.iter().any(|it| it.difference.is_some());
+    let (ok, claim) = if differs {
+        (false, "The coordinator differs from the model.".to_owned())
+    } else {
+        (ok, claim)
+    };
     if let Some(path) = &args.junit {
         let mut cases: Vec<_> = compared
             .iter()
@@ -239,6 +250,7 @@ fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
             .filter(|it| it.coverage != Coverage::Complete);
         cases.extend(incomplete.map(|it| remainder(&it.run)));
         cases.extend(journal.iter().map(conform_journal::case));
+        cases.extend(coordinator.iter().map(conform_coordinator::case));
         if walks.is_some() {
             let failure = strayed.map(ToString::to_string);
             cases.push(junit::Case::new("random walks".to_owned(), 0.0, failure));
@@ -255,6 +267,7 @@ fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
                 warnings,
                 walks,
                 cases,
+                coordinator,
             },
         )?;
     } else {
@@ -267,6 +280,9 @@ fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
             print_text(&format!(
                 "Random walks from seed {seed}, {steps} steps: {verdict}\n"
             ))?;
+        }
+        if let Some(coordinator) = &coordinator {
+            print_text(&conform_coordinator::text(coordinator))?;
         }
         if let Some(cases) = &cases {
             let bad: String = cases.bad.iter().map(CaseResult::story).collect();

@@ -8,6 +8,7 @@ mod completions;
 mod conform;
 pub(crate) mod conform_broker;
 mod conform_classes;
+mod conform_coordinator;
 mod conform_divergence;
 mod conform_journal;
 pub(crate) mod conform_plan;

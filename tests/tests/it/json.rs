@@ -214,6 +214,17 @@ fn conform_compares_every_state_that_check_reaches_under_the_same_rules() {
 }
 
 #[test]
+fn conform_compares_the_coordinator_for_every_input_in_its_first_shard() {
+    let _cores = cpu::reserve(2);
+    let output = fencepost(&["conform", "--rules", "tv2", "--shard", "1/100", "--json"]);
+    let report = json(&output);
+    assert_eq!(code(&output), 0, "{}", report["coordinator"]);
+    let coordinator = &report["coordinator"];
+    has(coordinator, &["start_states", "states", "difference"]);
+    assert!(coordinator["steps"].as_u64() > Some(0), "{coordinator}");
+}
+
+#[test]
 fn conform_reports_states_edges_and_exclusions() {
     let output = fencepost(&["conform", "smoke", "--json"]);
     let report = json(&output);
