@@ -2,7 +2,7 @@
 
 use crate::layer::OutcomeOf;
 use fencepost_search::{Checks, Observer, Options, run_bfs_observed};
-use fencepost_spec::precedence::Precedence;
+use fencepost_spec::rules::precedence::Precedence;
 use fencepost_spec::system::{BaseAction, State, System};
 use std::collections::HashSet;
 

@@ -4,7 +4,9 @@
 
 use super::conform_lockstep::{self, Compared};
 use super::conform_plan::{Comparison, Outcome as Finished, of_one_producer, selected};
-use super::{conform_divergence, conform_journal, conform_scenarios, conform_summary};
+use super::{
+    conform_coordinator, conform_divergence, conform_journal, conform_scenarios, conform_summary,
+};
 use crate::args::{Conform, ConformProfile};
 use fencepost_conformance::journal_replay::Replay;
 use fencepost_conformance::suite::{self, CaseResult, InProcessReport};
@@ -16,6 +18,7 @@ use fencepost_model::output::print_text;
 use fencepost_model::parallel::in_order;
 use fencepost_model::reports::{self, Destination};
 use fencepost_model::{interrupt, select, warnings};
+use fencepost_refinement::equivalence::Summary;
 use fencepost_spec::scenario::{overflow, pairs};
 use serde::Serialize;
 use std::thread::available_parallelism;
@@ -33,6 +36,8 @@ struct Results {
     /// The wire suite on an in-process broker.
     #[serde(skip_serializing_if = "Option::is_none")]
     cases: Option<InProcessReport>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    coordinator: Option<Summary>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
 }
@@ -63,6 +68,7 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         journal: Vec::new(),
         walks: walks(args),
         cases: wire_cases(args)?,
+        coordinator: conform_coordinator::compare(args),
         warnings,
     };
     for run in finished {
@@ -95,6 +101,7 @@ impl Results {
         cases.extend(self.runs.iter().filter_map(Compared::remainder));
         cases.extend(self.journal.iter().map(conform_journal::case));
         cases.extend(self.walks.iter().map(Walks::case));
+        cases.extend(self.coordinator.iter().map(conform_coordinator::case));
         if let Some(report) = &self.cases {
             cases.extend(report.bad.iter().map(CaseResult::judged));
         }
@@ -114,6 +121,8 @@ impl Results {
         }
         if self.walks.iter().any(|it| it.divergence.is_some()) {
             "A random walk diverged.".to_owned()
+        } else if self.coordinator.iter().any(|it| it.difference.is_some()) {
+            "The coordinator differs from the model.".to_owned()
         } else if self.journal.iter().any(|it| it.divergence.is_some()) {
             "The broker differs from the model.".to_owned()
         } else if !lockstep.ok {
@@ -137,6 +146,7 @@ impl Results {
                 .map_or("agree".to_owned(), |it| format!("DIVERGED\n{it}"));
             text += &format!("Random walks from seed {seed}, {steps} steps: {verdict}\n");
         }
+        text.extend(self.coordinator.iter().map(conform_coordinator::text));
         if let Some(cases) = &self.cases {
             text += &format!(
                 "in-process broker over TCP: {} cases and walks passed, {} skipped, {} responses checked\n",

@@ -8,6 +8,7 @@ mod completions;
 mod conform;
 pub(crate) mod conform_broker;
 mod conform_classes;
+mod conform_coordinator;
 mod conform_divergence;
 mod conform_in_process;
 mod conform_journal;

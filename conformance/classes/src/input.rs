@@ -1,6 +1,6 @@
 //! The inputs of a coordinator, and which of them a search tries in a state.
 
-use fencepost_spec::coordinator::Role;
+use fencepost_spec::actors::coordinator::Role;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use fencepost_spec::types::TransactionVersion::{Tv1, Tv2};

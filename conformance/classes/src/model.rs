@@ -1,7 +1,9 @@
 //! Applies an input to the model's coordinator, and writes its output as the driver writes Kafka's.
 
+use fencepost_spec::actors::coordinator::{
+    Coordinator, Role, Stage, TransactionLog, TransactionState,
+};
 use fencepost_spec::actors::{Context, Out};
-use fencepost_spec::coordinator::{Coordinator, Role, Stage, TransactionLog, TransactionState};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::*;
 use fencepost_spec::scenario::{Entry, RuleSet, Scenario};

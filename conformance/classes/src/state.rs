@@ -2,7 +2,9 @@
 
 use std::hash::Hash;
 
-use fencepost_spec::coordinator::{Coordinator, Role, Slot, TransactionMetadata, TransactionState};
+use fencepost_spec::actors::coordinator::{
+    Coordinator, Role, Slot, TransactionMetadata, TransactionState,
+};
 use fencepost_spec::message::{AppendTxnRecord, WriteTxnMarkers};
 use fencepost_spec::types::*;
 

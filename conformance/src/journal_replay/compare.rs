@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use fencepost::batch::{ControlRecord, RecordBatch, scan};
 use fencepost_broker::protocol::producer as wire;
 use fencepost_lockstep::map;
-use fencepost_spec::partition::{Partition, RecordKind};
+use fencepost_spec::actors::partition::{Partition, RecordKind};
 use fencepost_spec::system::Actors;
 use fencepost_spec::types::{IsolationLevel, PartitionIndex, TransactionalId};
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};

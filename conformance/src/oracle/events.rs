@@ -2,8 +2,8 @@
 
 use std::collections::HashSet;
 
-use fencepost_spec::coordinator::TransactionState;
-use fencepost_spec::partition::Partition;
+use fencepost_spec::actors::coordinator::TransactionState;
+use fencepost_spec::actors::partition::Partition;
 use fencepost_spec::system::{Actors, BaseAction, Fault};
 use fencepost_spec::types::*;
 

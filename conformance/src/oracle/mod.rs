@@ -16,7 +16,7 @@ pub(crate) use suspicion::Suspicion;
 
 use std::collections::{BTreeMap, HashSet};
 
-use fencepost_spec::coordinator::{Role, Stage};
+use fencepost_spec::actors::coordinator::{Role, Stage};
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::message::{Correlation, Message};
 use fencepost_spec::rules::ProtocolRules;

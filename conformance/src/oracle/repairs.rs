@@ -1,7 +1,7 @@
 //! A broker may respond like Kafka 4.4.0, or have the repair of a defect in docs/results/kafka-violations.md.
 
 use fencepost_lockstep::{enable_default_fixes, enable_protocol_fixes};
-use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
+use fencepost_spec::actors::coordinator::{TransactionMetadata, TransactionState};
 use fencepost_spec::message::{Message, Produce};
 use fencepost_spec::rules::{ProtocolRules, Setting};
 use fencepost_spec::system::{Actors, System};

@@ -2,8 +2,8 @@
 
 use std::sync::OnceLock;
 
+use fencepost_spec::actors::partition::Partition;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::partition::Partition;
 use fencepost_spec::types::Identity;
 
 use super::case::Script;

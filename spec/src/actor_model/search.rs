@@ -4,6 +4,7 @@ use super::system::{ActorSystem, SystemAction, SystemState};
 use crate::properties::Id;
 use crate::protocol::base_action::BaseAction;
 use crate::protocol::message::Message;
+use crate::protocol::short_list::ShortList;
 use crate::scenario::Granularity;
 use crate::system::{self, Action};
 use stateright::{Checker, Model, Path};
@@ -64,7 +65,7 @@ impl ActorSystem {
             self.counterexample(property, path)
         });
         let mut counterexamples: Vec<_> = discoveries.collect();
-        counterexamples.sort_by_key(|it| it.property);
+        counterexamples.sort_short_by_key(|it| it.property);
         Report {
             distinct: checker.unique_state_count() as u64,
             generated: checker.state_count() as u64,

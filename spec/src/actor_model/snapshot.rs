@@ -6,6 +6,7 @@ use super::packet::Packet;
 use crate::actors::Input;
 use crate::actors::manager::Manager;
 use crate::protocol::base_action::BaseAction;
+use crate::protocol::short_list::ShortList;
 use crate::protocol::types::{BrokerId, List};
 use crate::system::State;
 use crate::system::{Actors, System};
@@ -92,7 +93,7 @@ fn world_state(model: &System, system: &ActorModelState<Node, History>) -> Actor
             state.network.extend(std::iter::repeat_n(message, copies));
         }
     }
-    state.network.sort_unstable();
+    state.network.sort_short();
     state
 }
 

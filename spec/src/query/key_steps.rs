@@ -4,6 +4,7 @@ use super::condition::Condition;
 use super::model::QueryModel;
 use super::observable::Observable;
 use super::term::{Atom, Query};
+use crate::protocol::short_list::ShortList;
 use stateright::Model;
 
 /// A part of a condition that holds from a step on.
@@ -49,7 +50,7 @@ pub fn key_steps<M: Observable<Action: Copy>>(
             });
         }
     }
-    turns.sort_by_key(|turn| turn.step);
+    turns.sort_short_by_key(|turn| turn.step);
     turns
 }
 

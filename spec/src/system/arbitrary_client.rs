@@ -4,6 +4,7 @@ use super::{Actors, System};
 use crate::actors::coordinator::{Role, TransactionMetadata};
 use crate::protocol::base_action::BaseAction;
 use crate::protocol::message::*;
+use crate::protocol::short_list::ShortList;
 use crate::protocol::types::*;
 
 /// Not a producer of any scenario.
@@ -38,7 +39,7 @@ impl System {
                     messages.extend(self.transaction_requests(id, identity));
                 }
             }
-            messages.sort_unstable();
+            messages.sort_short();
             messages.dedup();
             actions.extend(messages.into_iter().map(|message| BaseAction::Stranger {
                 message,

@@ -10,6 +10,7 @@ use crate::protocol::action::Action;
 use crate::protocol::base_action::BaseAction;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{Message, WriteTxnMarkers};
+use crate::protocol::short_list::ShortList;
 use crate::protocol::types::*;
 use crate::scenario::Granularity;
 
@@ -25,7 +26,7 @@ impl System {
                 state.network.remove(at);
             }
         }
-        state.network.sort_unstable();
+        state.network.sort_short();
     }
 
     /// Sends one queued marker, or delivers one response to a producer or one WriteTxnMarkers response.

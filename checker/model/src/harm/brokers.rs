@@ -2,9 +2,9 @@
 
 use super::history::{Evidence, Harm};
 use crate::notation::{Meaning, Names};
-use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
+use fencepost_spec::actors::coordinator::{TransactionMetadata, TransactionState};
+use fencepost_spec::actors::partition::Partition;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::partition::Partition;
 use fencepost_spec::types::IsolationLevel;
 use std::collections::BTreeSet;
 

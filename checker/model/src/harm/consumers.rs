@@ -2,8 +2,8 @@
 
 use super::history::{Evidence, Harm, Write};
 use crate::notation::{Meaning, Names};
+use fencepost_spec::actors::partition::{Partition, Record, read_committed_view};
 use fencepost_spec::actors::producer::{Item, Outcome, Producer};
-use fencepost_spec::partition::{Partition, Record, read_committed_view};
 use fencepost_spec::properties::commit_requested;
 use fencepost_spec::scenario::Seed;
 use fencepost_spec::types::TransactionResult::{Abort, Commit};

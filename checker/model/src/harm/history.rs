@@ -1,8 +1,8 @@
 //! The input and the result of an explanation.
 
 use crate::notation::{Actor, Event, Meaning, Names};
+use fencepost_spec::actors::partition::{Partition, Record, RecordKind, decided};
 use fencepost_spec::actors::producer::{Outcome, Workload};
-use fencepost_spec::partition::{Partition, Record, RecordKind, decided};
 use fencepost_spec::properties::known_outcome;
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::{Ghost, ProducerIndex, TransactionResult};

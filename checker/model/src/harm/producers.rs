@@ -2,10 +2,10 @@
 
 use super::history::{Evidence, Harm};
 use crate::notation::{Actor, Meaning, Names, Response};
+use fencepost_spec::actors::partition::RecordKind;
 use fencepost_spec::actors::producer::{Held, Outcome, Phase, Producer};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Message, RequestKind};
-use fencepost_spec::partition::RecordKind;
 use fencepost_spec::properties::is_excused;
 use fencepost_spec::system::Fault;
 use fencepost_spec::types::{Identity, ProducerEpoch, ProducerIndex, TransactionResult};

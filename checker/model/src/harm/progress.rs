@@ -3,8 +3,8 @@
 use super::history::{Evidence, Harm, Write};
 use super::producers::request_name;
 use crate::notation::Names;
+use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_spec::actors::producer::Phase;
-use fencepost_spec::coordinator::TransactionState;
 use fencepost_spec::message::RequestKind;
 
 const OFFSET_FETCH_BLOCKS: &str = "OffsetFetch keeps returning UNSTABLE_OFFSET_COMMIT, so the next owner of the input cannot start.";

@@ -1,7 +1,7 @@
 //! A single change to the rules.
 
-use fencepost_spec::precedence::{Precedence, Swap};
 use fencepost_spec::rules::Setting;
+use fencepost_spec::rules::precedence::{Precedence, Swap};
 use std::fmt;
 
 /// A mutation to test: an alternative value of a rule, or a swap of two guards whose order is not a rule.

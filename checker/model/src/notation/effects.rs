@@ -4,12 +4,12 @@ use super::names::{Actor, Names};
 use super::row::Meaning::{self, Internal, Landmark, Routine};
 use super::row::Row;
 use fencepost_spec::actors::consumer::{Reader, ReaderStage};
-use fencepost_spec::actors::producer::{Outcome, Phase, Producer};
-use fencepost_spec::coordinator::{Coordinator, Role, Stage, TransactionLog};
-use fencepost_spec::group::Group;
-use fencepost_spec::partition::{
+use fencepost_spec::actors::coordinator::{Coordinator, Role, Stage, TransactionLog};
+use fencepost_spec::actors::group::Group;
+use fencepost_spec::actors::partition::{
     Partition, ProducerEntry, Record, RecordKind, decided, read_committed_view,
 };
+use fencepost_spec::actors::producer::{Outcome, Phase, Producer};
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::{Ghost, IsolationLevel};
 

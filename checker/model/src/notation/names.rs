@@ -1,7 +1,7 @@
 //! The names of actors, transactions, records and log entries.
 
-use fencepost_spec::coordinator::TransactionMetadata;
-use fencepost_spec::partition::{Record, RecordKind};
+use fencepost_spec::actors::coordinator::TransactionMetadata;
+use fencepost_spec::actors::partition::{Record, RecordKind};
 use fencepost_spec::system::System;
 use fencepost_spec::types::{BrokerId, Ghost, PartitionIndex, PartitionSet, ProducerIndex};
 use std::fmt;

@@ -1,10 +1,10 @@
 //! A step as rows of a chart.
 
 use super::names::Actor;
-use fencepost_spec::coordinator::TransactionMetadata;
+use fencepost_spec::actors::coordinator::TransactionMetadata;
+use fencepost_spec::actors::partition::Record;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Message, RequestKind};
-use fencepost_spec::partition::Record;
 use fencepost_spec::types::{Ghost, PartitionIndex};
 use std::{fmt, iter};
 

@@ -2,7 +2,7 @@
 
 use super::prepared::*;
 use super::{Row, row};
-use fencepost_spec::coordinator::{
+use fencepost_spec::actors::coordinator::{
     Pending, Role, Slot, Stage, Then, TransactionMetadata, TransactionState,
 };
 use fencepost_spec::message::{

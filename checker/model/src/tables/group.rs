@@ -3,10 +3,10 @@
 use super::partition::{appended, coordinators, verification_request, verification_response};
 use super::prepared::*;
 use super::{Row, row};
+use fencepost_spec::actors::group::{GroupState, Staged};
+use fencepost_spec::actors::partition::ProducerEntry;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::group::{GroupState, Staged};
 use fencepost_spec::message::{GroupMember, Message, TxnOffsetCommit};
-use fencepost_spec::partition::ProducerEntry;
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::system::Actors;
 use fencepost_spec::types::*;

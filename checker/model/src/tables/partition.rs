@@ -2,9 +2,9 @@
 
 use super::prepared::*;
 use super::{Row, row};
+use fencepost_spec::actors::partition::{Batch, ProducerEntry};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Message, Produce, VerifyPartition, WriteTxnMarkers};
-use fencepost_spec::partition::{Batch, ProducerEntry};
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::*;

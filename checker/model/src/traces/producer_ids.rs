@@ -1,7 +1,7 @@
 //! The producer IDs and epochs in the transaction log, record by record, as KIP-939 tabulates them for epoch overflow.
 
 use super::execution::Execution;
-use fencepost_spec::coordinator::TransactionMetadata;
+use fencepost_spec::actors::coordinator::TransactionMetadata;
 
 /// The transaction log's entry for a transactional ID.
 pub struct ProducerIds {

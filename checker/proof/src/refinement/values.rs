@@ -1,8 +1,8 @@
 //! The model's instances, transactions, records and producer IDs as values of the abstract sorts.
 
 use crate::logic::{PHASES, Sort, Value, pair};
+use fencepost_spec::actors::partition::Record;
 use fencepost_spec::actors::producer::{Item, Outcome, Phase, Producer};
-use fencepost_spec::partition::Record;
 use fencepost_spec::scenario::Seed;
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::*;

@@ -8,9 +8,9 @@ use super::values::{
     current_txn, held_by, is_tv1, nth_txn, of_ghost, of_identity, of_instance, of_record,
 };
 use crate::logic::Value;
+use fencepost_spec::actors::coordinator::{Stage, Then, TransactionMetadata, TransactionState};
+use fencepost_spec::actors::partition::{Partition, Record, RecordKind};
 use fencepost_spec::actors::producer::{Outcome, Producer};
-use fencepost_spec::coordinator::{Stage, Then, TransactionMetadata, TransactionState};
-use fencepost_spec::partition::{Partition, Record, RecordKind};
 use fencepost_spec::system::Actors;
 use fencepost_spec::types::{Identity, TransactionResult};
 use std::borrow::Cow;

@@ -3,7 +3,7 @@
 use super::{Broker, Difference};
 use crate::map::{self, CoordinatorToken, Unmapped, abstract_metadata};
 use fencepost::coordinator as i;
-use fencepost_spec::coordinator::{
+use fencepost_spec::actors::coordinator::{
     Coordinator, Pending, Role, Slot, Stage, Then, TransactionMetadata,
 };
 use fencepost_spec::message::RequestKind;

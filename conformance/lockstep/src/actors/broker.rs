@@ -12,7 +12,7 @@ use fencepost::coordinator::{
 };
 use fencepost::error_code::ErrorCode as ImplError;
 use fencepost::types::Timestamp;
-use fencepost_spec::coordinator::TransactionMetadata;
+use fencepost_spec::actors::coordinator::TransactionMetadata;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::*;
 use fencepost_spec::types::*;

@@ -7,7 +7,7 @@ use crate::map::{self, Clock, RecordForm, log_record};
 use fencepost::coordinator::{AppendOutcome, AppendTicket, Input, Leadership, LogRecord};
 use fencepost::error_code::ErrorCode;
 use fencepost::types::Timestamp;
-use fencepost_spec::coordinator::TransactionLog;
+use fencepost_spec::actors::coordinator::TransactionLog;
 use fencepost_spec::types::*;
 
 impl Broker {

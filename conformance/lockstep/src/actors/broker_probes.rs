@@ -13,7 +13,7 @@ use fencepost::error_code::ErrorCode;
 use fencepost::types::{
     CoordinatorEpoch, ProducerEpoch, Timestamp, TopicPartition, TransactionResult,
 };
-use fencepost_spec::coordinator::{Coordinator, Role};
+use fencepost_spec::actors::coordinator::{Coordinator, Role};
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::types::{PartitionIndex, TransactionalId};
 

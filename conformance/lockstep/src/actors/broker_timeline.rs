@@ -8,7 +8,7 @@ use crate::map::{Clock, Topics, read_log_record};
 use fencepost::coordinator::LogRecord;
 use fencepost::records::transaction_log::{TransactionLogValue, TransactionLogValueVersion};
 use fencepost::types::{Timestamp, TransactionVersion};
-use fencepost_spec::coordinator::{TransactionLog, TransactionMetadata, TransactionState};
+use fencepost_spec::actors::coordinator::{TransactionLog, TransactionMetadata, TransactionState};
 use fencepost_spec::types::TransactionalId;
 use std::collections::BTreeMap;
 

@@ -2,8 +2,8 @@
 
 use super::{Excluded, StepFrame};
 use fencepost_spec::actors::Step;
-use fencepost_spec::coordinator::TransactionState;
-use fencepost_spec::group::GroupState;
+use fencepost_spec::actors::coordinator::TransactionState;
+use fencepost_spec::actors::group::GroupState;
 use fencepost_spec::message::Message;
 use fencepost_spec::system::BaseAction;
 use fencepost_spec::types::*;

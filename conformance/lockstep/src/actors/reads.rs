@@ -5,7 +5,7 @@ use super::{Difference, Production, StepFrame};
 use crate::map;
 use fencepost::batch::RecordBatch;
 use fencepost_spec::actors::consumer::{Reader, ReaderStage};
-use fencepost_spec::partition::Record;
+use fencepost_spec::actors::partition::Record;
 use fencepost_spec::system::BaseAction;
 use fencepost_spec::types::*;
 use std::fmt::Debug;

@@ -11,9 +11,9 @@ use fencepost::partition::{
     AbortedIndex, Checkpoint, Partition, PartitionConfig, Recovery, Snapshot, Stored,
 };
 use fencepost::types::{LeaderEpoch, Offset as ImplOffset};
-use fencepost_spec::coordinator::{Coordinator, TransactionLog};
-use fencepost_spec::group::Group;
-use fencepost_spec::partition as s;
+use fencepost_spec::actors::coordinator::{Coordinator, TransactionLog};
+use fencepost_spec::actors::group::Group;
+use fencepost_spec::actors::partition as s;
 use fencepost_spec::types::*;
 
 /// When the process crashes, relative to a write.

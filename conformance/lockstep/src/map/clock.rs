@@ -5,7 +5,7 @@
 //! model allows it, and no two states differ only in their timestamps.
 
 use fencepost::types::Timestamp;
-use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
+use fencepost_spec::actors::coordinator::{TransactionMetadata, TransactionState};
 
 /// A broker's clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]

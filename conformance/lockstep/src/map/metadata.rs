@@ -3,7 +3,7 @@
 use super::{Topics, Unmapped, spec_identity, spec_producer_epoch, spec_producer_id, spec_version};
 use fencepost::coordinator as i;
 use fencepost::types::{ProducerEpoch, ProducerIdAndEpoch};
-use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
+use fencepost_spec::actors::coordinator::{TransactionMetadata, TransactionState};
 use fencepost_spec::types::{Ghost, TransactionVersion};
 
 /// The model's metadata, or `None` if the transactional ID's first producer ID and epoch are not durable yet.

@@ -4,10 +4,10 @@
 //! each such field as an exclusion.
 
 use super::without_ghost;
+use fencepost_spec::actors::coordinator::{Coordinator, Slot, TransactionMetadata};
+use fencepost_spec::actors::group::Group;
+use fencepost_spec::actors::partition::{ParkedRequest, Partition};
 use fencepost_spec::actors::{Context, Out, Step};
-use fencepost_spec::coordinator::{Coordinator, Slot, TransactionMetadata};
-use fencepost_spec::group::Group;
-use fencepost_spec::partition::{ParkedRequest, Partition};
 use fencepost_spec::system::Actors;
 use fencepost_spec::types::{Ghost, PartitionSet, Sequence};
 

@@ -9,7 +9,7 @@ use fencepost::records::transaction_log::{
     TransactionLogKey, TransactionLogValue, TransactionLogValueVersion,
 };
 use fencepost::types::TransactionVersion as ImplVersion;
-use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
+use fencepost_spec::actors::coordinator::{TransactionMetadata, TransactionState};
 use fencepost_spec::types::{Ghost, Identity, ProducerEpoch, TransactionalId};
 
 /// The parts of a record's encoding that the model's value does not determine.

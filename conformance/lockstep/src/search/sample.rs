@@ -5,7 +5,7 @@ use crate::catalogue::DEFAULT;
 use crate::deviations::implemented;
 use crate::step::Comparison;
 use crate::{Counters, Divergence, parallel};
-use fencepost_spec::coordinator::Coordinator;
+use fencepost_spec::actors::coordinator::Coordinator;
 use fencepost_spec::scenario::{Entry, RuleSet, named};
 use fencepost_spec::system::{Action, BaseAction, State, System};
 use stateright::Model;
@@ -196,7 +196,7 @@ fn table_row(coordinator: &Coordinator) -> impl Eq + Hash + use<> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use fencepost_spec::partition::{Record, RecordKind};
+    use fencepost_spec::actors::partition::{Record, RecordKind};
 
     #[test]
     fn the_first_busy_walks_end_wide_transactions_that_overlap() {

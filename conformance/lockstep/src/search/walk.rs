@@ -7,7 +7,7 @@ use crate::actors::Production;
 use crate::report::divergence::Location;
 use crate::step::Comparison;
 use crate::{Counters, Divergence, Edge, Exclusions, Mismatch};
-use fencepost_spec::coordinator::TransactionState;
+use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
 use fencepost_spec::system;

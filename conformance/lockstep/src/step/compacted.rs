@@ -5,7 +5,7 @@
 //! the producer's last entry. So production may lack an emptied batch and may have a marker that decides no record. Everything
 //! else must be equal.
 
-use fencepost_spec::partition::{AbortedTxn, Partition, ProducerEntry, Record, RecordKind};
+use fencepost_spec::actors::partition::{AbortedTxn, Partition, ProducerEntry, Record, RecordKind};
 use fencepost_spec::types::*;
 
 /// Whether the cleaner has changed the model's log.

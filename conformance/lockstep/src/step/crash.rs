@@ -12,11 +12,11 @@ use crate::map::{
 use fencepost::coordinator::LogRecord;
 use fencepost::records::transaction_log::TransactionLogKey;
 use fencepost_search::Fingerprint;
+use fencepost_spec::actors::coordinator::Coordinator;
+use fencepost_spec::actors::group::Group;
+use fencepost_spec::actors::partition::Partition;
 use fencepost_spec::actors::{Context, Out, Step};
-use fencepost_spec::coordinator::Coordinator;
-use fencepost_spec::group::Group;
 use fencepost_spec::message::{AppendTxnRecord, Message};
-use fencepost_spec::partition::Partition;
 use fencepost_spec::system::Actors;
 use fencepost_spec::types::*;
 use std::collections::{BTreeMap, HashSet};

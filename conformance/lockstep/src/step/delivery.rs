@@ -7,7 +7,7 @@ use super::known_differences::{known_difference, stale_member};
 use super::messages::{consume, new_messages, same_messages};
 use crate::actors::{ClientOutput, Difference, Outbox, Production, StepOutput, THIRD_COPY};
 use crate::{Counters, Exclusion, Mismatch};
-use fencepost_spec::coordinator::Stage;
+use fencepost_spec::actors::coordinator::Stage;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::Granularity;
 use fencepost_spec::system::{Actors, BaseAction};

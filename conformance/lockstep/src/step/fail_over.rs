@@ -8,7 +8,7 @@ use super::compare::{forget_batches, rejected, takes_snapshots};
 use crate::Mismatch;
 use crate::actors::{Production, StepFrame};
 use crate::map::normal_partition;
-use fencepost_spec::partition::Partition;
+use fencepost_spec::actors::partition::Partition;
 use fencepost_spec::system::{Actors, Fault};
 use fencepost_spec::types::PartitionIndex;
 

@@ -17,7 +17,7 @@ use fencepost_broker::cluster::inspect::Content;
 use fencepost_broker::node::ConnectionId;
 use fencepost_broker::protocol::client::Encoder;
 use fencepost_lockstep::map;
-use fencepost_spec::coordinator::TransactionState::{PrepareAbort, PrepareCommit};
+use fencepost_spec::actors::coordinator::TransactionState::{PrepareAbort, PrepareCommit};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{CoordinatorAnswer, Correlation, Message, RequestKind};
 use fencepost_spec::models::shards::{Action, Event, Shards, State};

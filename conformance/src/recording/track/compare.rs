@@ -1,8 +1,8 @@
 //! Compares recorded producer IDs, records and errors with the model's.
 
-use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
+use fencepost_spec::actors::coordinator::{TransactionMetadata, TransactionState};
+use fencepost_spec::actors::partition::{Record, RecordKind};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::partition::{Record, RecordKind};
 use fencepost_spec::system::Actors;
 use fencepost_spec::types::*;
 

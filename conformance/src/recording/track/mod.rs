@@ -18,10 +18,10 @@ mod truncation;
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
-use fencepost_spec::coordinator::TransactionMetadata;
+use fencepost_spec::actors::coordinator::TransactionMetadata;
+use fencepost_spec::actors::partition::{ParkedRequest, Partition, RecordKind};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{GroupMember, Message};
-use fencepost_spec::partition::{ParkedRequest, Partition, RecordKind};
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::*;
 

@@ -2,10 +2,10 @@
 
 use std::collections::{HashMap, HashSet};
 
-use fencepost_spec::coordinator::Stage;
+use fencepost_spec::actors::coordinator::Stage;
+use fencepost_spec::actors::partition::{ParkedRequest, Partition};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Message, Produce};
-use fencepost_spec::partition::{ParkedRequest, Partition};
 use fencepost_spec::system::{Actors, BaseAction, System};
 use fencepost_spec::types::{BrokerId, Offset, PartitionIndex};
 

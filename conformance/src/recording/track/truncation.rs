@@ -2,8 +2,8 @@
 
 use std::collections::HashSet;
 
+use fencepost_spec::actors::partition::{Record, RecordKind};
 use fencepost_spec::message::Message;
-use fencepost_spec::partition::{Record, RecordKind};
 use fencepost_spec::system::System;
 use fencepost_spec::types::{Identity, Offset};
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
-use fencepost_spec::partition::{RecordKind, read_committed_view};
+use fencepost_spec::actors::partition::{RecordKind, read_committed_view};
 use fencepost_spec::system::Actors;
 use fencepost_spec::types::{Offset, TransactionResult};
 use fencepost_wire::{BatchView, Connection, CoordinatorKey, IsolationLevel, TopicPartition};

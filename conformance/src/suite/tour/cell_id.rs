@@ -35,7 +35,7 @@ fn snake(camel: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use fencepost_spec::coordinator::TransactionState;
+    use fencepost_spec::actors::coordinator::TransactionState;
     use fencepost_spec::coverage::CellRequest;
     use fencepost_spec::error_code::ErrorCode;
 

@@ -1,6 +1,6 @@
 //! Cells that no client can drive on a running broker, with the reason.
 
-use fencepost_spec::coordinator::TransactionState;
+use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_spec::coverage::{Cell, CellRequest, CellState};
 use fencepost_spec::error_code::ErrorCode;
 

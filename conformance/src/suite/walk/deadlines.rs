@@ -3,7 +3,7 @@
 //! It advances only a clock that it controls, so no verdict depends on the machine's speed. Any other broker must still describe
 //! the requested timeout, and a start time that stays the same throughout a transaction.
 
-use fencepost_spec::coordinator::TransactionState;
+use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_storage::Random;
 use fencepost_wire::CoordinatorKey;
 

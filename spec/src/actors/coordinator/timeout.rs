@@ -5,6 +5,7 @@
 
 use super::{Coordinator, Role, Then, TransactionMetadata, TransactionState};
 use crate::actors::{Context, Out, Step};
+use crate::protocol::short_list::ShortList;
 use crate::protocol::types::TransactionalId;
 use crate::rules::ProtocolRules;
 
@@ -42,7 +43,7 @@ impl Coordinator {
         let overdue = *self.can_time_out(rules, id)?;
         if !self.ghost_timed_out.contains(&overdue.ghost) {
             self.ghost_timed_out.push(overdue.ghost);
-            self.ghost_timed_out.sort_unstable();
+            self.ghost_timed_out.sort_short();
         }
         Some(overdue)
     }

@@ -8,6 +8,7 @@ use crate::actors::Out;
 use crate::actors::partition::{Partition, Record, RecordKind, marker_response};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{Message, WriteTxnMarkers};
+use crate::protocol::short_list::ShortList;
 use crate::protocol::types::*;
 use crate::rules::groups::GroupRules;
 
@@ -31,7 +32,7 @@ impl Group {
             && queued.any(|it| it.result == TransactionResult::Commit);
         if has_expired && !is_overwritten {
             self.staged.push(Staged::TOMBSTONE);
-            self.staged.sort();
+            self.staged.sort_short();
         }
     }
 
@@ -45,8 +46,8 @@ impl Group {
             self.staged.remove(at);
             self.committed = Payload(0);
         }
-        self.staged.sort();
-        self.ghost_published.sort();
+        self.staged.sort_short();
+        self.ghost_published.sort_short();
     }
 
     fn replay(&mut self, rules: &GroupRules, record: &Record) {

@@ -8,6 +8,7 @@ use crate::actors::partition::{Partition, RecordKind, marker_response};
 use crate::actors::{Context, Out, Step};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::WriteTxnMarkers;
+use crate::protocol::short_list::ShortList;
 use crate::protocol::types::*;
 use crate::rules::groups::GroupRules;
 
@@ -127,7 +128,7 @@ impl Group {
             if marker.result == TransactionResult::Commit {
                 self.committed = staged.offset;
                 self.ghost_published.push(staged.ghost);
-                self.ghost_published.sort();
+                self.ghost_published.sort_short();
             }
         }
         if ctx.rules.group.ack_after_apply {
@@ -141,6 +142,6 @@ impl Group {
         for staged in &mut self.staged {
             staged.decided |= staged.is_decided_by(&ctx.rules.group, marker.identity);
         }
-        self.staged.sort();
+        self.staged.sort_short();
     }
 }

@@ -10,6 +10,7 @@ use crate::protocol::coverage::{Cell, CellRequest, CellState};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::guard::StagingGuard;
 use crate::protocol::message::{Message, TxnOffsetCommit};
+use crate::protocol::short_list::ShortList;
 use crate::protocol::types::*;
 
 impl Group {
@@ -96,7 +97,7 @@ impl Group {
         self.staged
             .retain(|s| s.decided || s.identity.producer_id != staged.identity.producer_id);
         self.staged.push(staged);
-        self.staged.sort();
+        self.staged.sort_short();
         out.cell = Some(self.stage_cell(ErrorCode::None));
         let response = stage_response(request, ErrorCode::None);
         partition.respond_when_replicated(ctx.rules, at, response, out);

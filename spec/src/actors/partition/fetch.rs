@@ -4,6 +4,7 @@
 //! SOURCE: KIP-98; KAFKA-9807 (one bound per fetch), KAFKA-5376 (aborted transactions of a delayed fetch).
 
 use super::{AbortedTxn, Partition, Record, RecordKind};
+use crate::protocol::short_list::ShortList;
 use crate::protocol::types::*;
 use crate::rules::groups::FetchRules;
 use serde::{Deserialize, Serialize};
@@ -72,7 +73,7 @@ pub fn read_committed_view<'a>(
     listed: &[AbortedTxn],
 ) -> List<Record, 6> {
     let mut waiting: List<AbortedTxn, 2> = List::from_slice(listed);
-    waiting.sort_by_key(|a| a.first);
+    waiting.sort_short_by_key(|a| a.first);
     let mut aborting: List<ProducerId, 2> = List::new();
     let mut delivered = List::new();
     for record in records {

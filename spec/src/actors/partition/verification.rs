@@ -6,6 +6,7 @@
 
 use super::{Partition, Record, RecordKind};
 use crate::protocol::message::{Produce, TxnOffsetCommit, VerifyPartition};
+use crate::protocol::short_list::ShortList;
 use crate::protocol::types::*;
 use crate::rules::ProtocolRules;
 use serde::{Deserialize, Serialize};
@@ -76,7 +77,7 @@ impl Partition {
             request,
             guard_stands: true,
         });
-        self.parked.sort();
+        self.parked.sort_short();
         VerifyPartition {
             partition: self.index,
             transactional_id,
@@ -147,7 +148,7 @@ impl Partition {
                     lowest_sequence: sequence,
                     version,
                 });
-                self.verification.sort();
+                self.verification.sort_short();
             }
         }
     }

@@ -2,6 +2,7 @@
 
 use crate::actors::Out;
 use crate::protocol::message::Message;
+use crate::protocol::short_list::ShortList;
 use crate::protocol::types::ProducerIndex;
 use crate::system::{Actors, System};
 
@@ -37,5 +38,5 @@ pub(super) fn disconnect(world: &System, state: &mut Actors, producer: ProducerI
     state.producers[usize::from(producer.0)].on_disconnect(&context, &mut out);
     out.messages.retain(|m| !state.network.contains(m));
     state.network.extend(out.messages);
-    state.network.sort_unstable();
+    state.network.sort_short();
 }

@@ -11,6 +11,7 @@ use crate::models::journal::{self, Record};
 use crate::protocol::base_action::BaseAction;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{CoordinatorAnswer, Message, RequestKind};
+use crate::protocol::short_list::ShortList;
 use crate::protocol::types::{CoordinatorEpoch, ProducerIndex};
 use crate::system::Actors;
 
@@ -38,7 +39,7 @@ impl Cluster {
         for producer in old.world.producers.iter().map(|it| it.index) {
             self.fail_over(&old, &mut leader.world, election, producer);
         }
-        leader.world.network.sort_unstable();
+        leader.world.network.sort_short();
         if election == Election::Partition {
             state.deposed = Some(Box::new(without_clients(old)));
         }
@@ -163,7 +164,7 @@ impl Cluster {
         {
             Some(response) if !(needs_quorum(response) && self.rules.deposed_has_no_quorum) => {
                 world.network.push(*response);
-                world.network.sort_unstable();
+                world.network.sort_short();
             }
             Some(_) | None => disconnect(&self.leader.system, world, client_of(&message)?),
         }

@@ -5,6 +5,7 @@ use crate::actors::Out;
 use crate::actors::coordinator::TransactionState;
 use crate::actors::group::GroupState;
 use crate::properties::Id;
+use crate::protocol::short_list::ShortList;
 use crate::protocol::types::*;
 
 impl Node {
@@ -75,7 +76,7 @@ impl Node {
             world.producers[usize::from(producer.0)].on_disconnect(&client, &mut out);
         }
         world.network.extend(out.messages);
-        world.network.sort_unstable();
+        world.network.sort_short();
         self.recover(state);
     }
 
@@ -99,7 +100,7 @@ impl Node {
             coordinator.time_out(&context, id, &mut out);
         }
         state.world.network.extend(out.messages);
-        state.world.network.sort_unstable();
+        state.world.network.sort_short();
     }
 
     /// S10: the records below a consumer's position still exist and are still stable.

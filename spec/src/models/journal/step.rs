@@ -4,6 +4,7 @@ use super::{Action, AnswerRule, Fsync, Node, ProducerIdRule, Record, State, Wait
 use crate::protocol::base_action::BaseAction;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::Message;
+use crate::protocol::short_list::ShortList;
 use crate::protocol::types::ProducerId;
 use crate::system::Actors;
 
@@ -229,7 +230,7 @@ impl State {
         journal
             .waiting
             .retain(|w| w.after > trusted && copies(world, &w.answer) > 0);
-        journal.waiting.sort_unstable();
+        journal.waiting.sort_short();
         for (reader, fetch) in self.world.readers.iter_mut().zip(&mut journal.fetches) {
             if let Some((position, _)) = fetch.take_if(|(_, after)| *after <= trusted) {
                 reader.position = position;

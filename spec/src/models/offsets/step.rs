@@ -4,6 +4,7 @@ use super::member::{Input, Phase};
 use super::state::{Commit, Kind, Staged, State};
 use super::{Action, Group, TOPICS};
 use crate::actors::coordinator::{EndTxnCell, EndTxnRow, Freshness, TransactionState};
+use crate::protocol::short_list::ShortList;
 use crate::protocol::types::{List, TransactionResult};
 
 impl Group {
@@ -133,7 +134,7 @@ impl Group {
                 state.ghost_twice |= state.ghost_processed.contains(&known);
                 state.ghost_processed.push(known);
             }
-            state.ghost_processed.sort_unstable();
+            state.ghost_processed.sort_short();
             state.ghost_processed.dedup();
         }
         state.member.transaction += 1;

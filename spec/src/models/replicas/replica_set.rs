@@ -4,6 +4,7 @@
 
 use super::action::Event;
 use super::rules::Rules;
+use crate::protocol::short_list::ShortList;
 use crate::protocol::types::Offset;
 
 /// One replica's copy of a partition.
@@ -145,7 +146,7 @@ impl<L: Log> ReplicaSet<L> {
         leader.resign();
         std::mem::swap(leader, &mut follower.log);
         follower.number = old;
-        self.followers.sort_by_key(|it| it.number);
+        self.followers.sort_short_by_key(|it| it.number);
         for follower in &mut self.followers {
             follower.in_isr &= is_clean;
             if rules.followers_truncate && follower.log.end() > leader.end() {

@@ -8,6 +8,7 @@ use super::placement::{Assignment, COORDINATOR, Placement, Position, REMOTE};
 use super::shard::{Committed, Envelope, Shard};
 use crate::actors::partition::Partition;
 use crate::protocol::message::Message;
+use crate::protocol::short_list::ShortList;
 use crate::system::{Actors, Part};
 use crate::trace::{self, Fact, Line, Wording};
 use std::sync::Arc;
@@ -152,7 +153,7 @@ impl State {
                 .flat_map(|it| &it.stream)
                 .map(|it| it.message),
         );
-        world.network.sort_unstable();
+        world.network.sort_short();
         let mut facts = trace::fact_list(&world, wording);
         facts.add(
             "controller",

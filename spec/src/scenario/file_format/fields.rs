@@ -1,5 +1,6 @@
 //! Splits a scenario into its `key: value` lines.
 
+use crate::protocol::short_list::ShortList;
 use crate::spelling;
 use crate::syntax::{Unreadable, header_line, lines};
 
@@ -87,6 +88,6 @@ pub(super) fn fields(text: &str) -> Result<Vec<Field<'_>>, Unreadable> {
         });
     }
     // Sort by key, so that each line comes after those that it depends on.
-    fields.sort_by_key(|it| keys().position(|key| key == it.key));
+    fields.sort_short_by_key(|it| keys().position(|key| key == it.key));
     Ok(fields)
 }

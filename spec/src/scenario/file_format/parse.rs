@@ -6,6 +6,7 @@ use super::fields::{Field, fields};
 use crate::actors::producer::{Item, Workload};
 use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::property_id::extended::{Id, PROPERTIES};
+use crate::protocol::short_list::ShortList;
 use crate::protocol::types::IsolationLevel;
 use crate::rules::{NoSetting, Setting};
 use crate::scenario::entry::Definition;
@@ -380,7 +381,7 @@ fn sets(value: &str) -> Result<Vec<(RuleSet, Vec<Id>)>, Wrong> {
         .split([' ', '\t', ','])
         .filter(|word| !word.is_empty());
     let mut sets = words.map(rule_set).collect::<Result<Vec<_>, _>>()?;
-    sets.sort_unstable();
+    sets.sort_short();
     sets.dedup();
     match sets.is_empty() {
         true => Err(("no rules".to_owned(), "tv1, tv2 or upgrade".to_owned())),

@@ -2,6 +2,7 @@
 
 use super::Renaming;
 use crate::actors::coordinator::broker::Work;
+use crate::protocol::short_list::ShortList;
 use crate::system::State;
 use fencepost_search::Fingerprint;
 
@@ -12,7 +13,7 @@ impl State {
         let mut orbit = Vec::from_iter(symmetries.iter().map(|renaming| self.renamed(renaming)));
         orbit.push(self.clone());
         let digest = |state: &Self| Fingerprint::of(state).bits();
-        orbit.sort_unstable_by(|one, other| {
+        orbit.sort_short_by(|one, other| {
             one.world
                 .cmp(&other.world)
                 .then_with(|| digest(one).cmp(&digest(other)))

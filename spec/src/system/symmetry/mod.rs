@@ -14,6 +14,7 @@ use crate::actors::partition::{ParkedRequest, Partition, Record};
 use crate::actors::producer::{Item, Producer, Workload};
 use crate::protocol::fault::Fault;
 use crate::protocol::message::*;
+use crate::protocol::short_list::ShortList;
 use crate::protocol::types::*;
 use crate::scenario::Scenario;
 use itertools::Itertools;
@@ -199,7 +200,7 @@ impl Renaming {
                 *ghost = self.ghost(*ghost);
             }
             // The model keeps them sorted.
-            coordinator.ghost_timed_out.sort_unstable();
+            coordinator.ghost_timed_out.sort_short();
         }
         *state.log = self.log(&old.log);
         for partition in &old.partitions {
@@ -214,7 +215,7 @@ impl Renaming {
         for message in &mut state.network {
             *message = self.message(*message);
         }
-        state.network.sort_unstable();
+        state.network.sort_short();
         for (id, newest) in (0..).zip(old.ghost_newest) {
             let at = usize::from(self.id(TransactionalId(id)).0);
             state.ghost_newest[at] = newest.map(|p| self.producer(p));
@@ -345,7 +346,7 @@ impl Renaming {
             };
         }
         // The model keeps them sorted.
-        partition.parked.sort_unstable();
+        partition.parked.sort_short();
         for waiting in &mut partition.waiting {
             waiting.answer = self.message(waiting.answer);
         }
@@ -377,8 +378,8 @@ impl Renaming {
             *ghost = self.ghost(*ghost);
         }
         // The model keeps them sorted.
-        group.staged.sort_unstable();
-        group.ghost_published.sort_unstable();
+        group.staged.sort_short();
+        group.ghost_published.sort_short();
         group
     }
 }

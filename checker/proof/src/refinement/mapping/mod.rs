@@ -11,14 +11,14 @@ use super::values::{
 };
 use crate::logic::{Fact, Symbol, Value};
 use crate::protocol::state::*;
-use fencepost_spec::actors::producer::{Phase, Producer};
-use fencepost_spec::actors::{Context, Out};
-use fencepost_spec::coordinator::{
+use fencepost_spec::actors::coordinator::{
     Coordinator, Role, Stage, Then, TransactionMetadata, TransactionState,
 };
+use fencepost_spec::actors::partition::{Partition, Record, RecordKind};
+use fencepost_spec::actors::producer::{Phase, Producer};
+use fencepost_spec::actors::{Context, Out};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{AppendTxnRecordAnswer, CoordinatorAnswer, Message, RequestKind};
-use fencepost_spec::partition::{Partition, Record, RecordKind};
 use fencepost_spec::scenario::Seed;
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::*;

@@ -4,8 +4,8 @@ use super::Image;
 use crate::logic::{Fact, Symbol, Value};
 use crate::protocol::state::*;
 use crate::refinement::values::*;
+use fencepost_spec::actors::partition::{Partition, Record, RecordKind, read_committed_view};
 use fencepost_spec::actors::producer::{Outcome, Producer};
-use fencepost_spec::partition::{Partition, Record, RecordKind, read_committed_view};
 use fencepost_spec::types::*;
 use std::ops::Range;
 

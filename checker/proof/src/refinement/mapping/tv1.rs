@@ -4,9 +4,9 @@ use super::Image;
 use crate::logic::Value;
 use crate::protocol::state::*;
 use crate::refinement::values::{current_txn, of_identity};
+use fencepost_spec::actors::partition::{ParkedRequest, Partition, Record};
 use fencepost_spec::actors::producer::Phase;
 use fencepost_spec::message::Message;
-use fencepost_spec::partition::{ParkedRequest, Partition, Record};
 use fencepost_spec::system::Fault;
 use fencepost_spec::types::*;
 

@@ -9,9 +9,9 @@ use crate::map::{self, PartitionToken, Unmapped};
 use fencepost::group::ParkedCommit;
 use fencepost::partition::TransactionSupport;
 use fencepost::types::{Offset as ImplOffset, RequestId};
-use fencepost_spec::group::{Group, Staged};
+use fencepost_spec::actors::group::{Group, Staged};
+use fencepost_spec::actors::partition as s;
 use fencepost_spec::message::*;
-use fencepost_spec::partition as s;
 use fencepost_spec::types::*;
 
 impl Offsets {

@@ -8,10 +8,10 @@ use fencepost::batch::RecordBatch;
 use fencepost::group::Event;
 use fencepost::partition::{self, Partition};
 use fencepost::types::{LeaderEpoch, Offset as ImplOffset};
+use fencepost_spec::actors::group::GroupState;
+use fencepost_spec::actors::partition::Record;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::group::GroupState;
 use fencepost_spec::message::{MarkerAnswer, Message};
-use fencepost_spec::partition::Record;
 use fencepost_spec::types::{List, Offset};
 
 impl Offsets {

@@ -13,7 +13,7 @@ use fencepost::group::{
     Event, Group as ImplGroup, GroupPhase, Heartbeat, JoinGroup, MemberIdentity, Output, SyncGroup,
 };
 use fencepost::types::{GenerationId, GroupId, GroupInstanceId, MemberId, RequestId, Timestamp};
-use fencepost_spec::group::{Group, GroupState, MemberSet};
+use fencepost_spec::actors::group::{Group, GroupState, MemberSet};
 use fencepost_spec::message::GroupMember;
 use fencepost_spec::types::{Generation, ProducerIndex};
 

@@ -1,9 +1,9 @@
 //! Queries on the model's state before a step, limited to what a state machine's driver would know.
 
 use super::StepFrame;
-use fencepost_spec::coordinator::{Stage, TransactionMetadata};
+use fencepost_spec::actors::coordinator::{Stage, TransactionMetadata};
+use fencepost_spec::actors::partition::Partition;
 use fencepost_spec::message::*;
-use fencepost_spec::partition::Partition;
 use fencepost_spec::system::Actors;
 use fencepost_spec::types::*;
 

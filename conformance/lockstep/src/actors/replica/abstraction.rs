@@ -6,8 +6,8 @@ use crate::actors::Difference;
 use crate::map::{self, PartitionToken, Unmapped, partition_response};
 use fencepost::partition::{Parked as ImplParked, Partition, Snapshot, TransactionSupport};
 use fencepost::types::{Offset as ImplOffset, RequestId};
+use fencepost_spec::actors::partition as s;
 use fencepost_spec::message::*;
-use fencepost_spec::partition as s;
 use fencepost_spec::types::*;
 
 impl Replica {

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use fencepost::batch::{ControlRecord, RecordBatch, no_codecs};
 use fencepost::partition::{CheckedRecords, Produce, ProduceBatch, RecordRules};
 use fencepost::types::Timestamp;
-use fencepost_spec::partition as s;
+use fencepost_spec::actors::partition as s;
 use fencepost_spec::types::*;
 
 /// The key of data records, where they have one.

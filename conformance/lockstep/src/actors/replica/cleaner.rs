@@ -4,7 +4,7 @@ use super::{Replica, State};
 use crate::actors::Difference;
 use crate::map::{self, Clock};
 use fencepost::batch::RecordBatch;
-use fencepost_spec::partition as s;
+use fencepost_spec::actors::partition as s;
 use fencepost_storage::compact_in_memory;
 
 impl Replica {

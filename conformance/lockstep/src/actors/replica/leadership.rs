@@ -7,7 +7,7 @@ use crate::map;
 use fencepost::batch::RecordBatch;
 use fencepost::partition::{Event, Partition, Stored};
 use fencepost::types::{LeaderEpoch, Offset as ImplOffset};
-use fencepost_spec::partition as s;
+use fencepost_spec::actors::partition as s;
 use fencepost_spec::types::List;
 
 impl Replica {

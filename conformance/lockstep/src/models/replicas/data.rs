@@ -6,8 +6,8 @@ use crate::map::{self, normal_partition};
 use crate::step::compacted::align;
 use crate::step::compare::rejected;
 use fencepost::types::LeaderEpoch;
+use fencepost_spec::actors::partition::RecordKind;
 use fencepost_spec::models::replicas::{Event, State};
-use fencepost_spec::partition::RecordKind;
 use std::collections::BTreeMap;
 
 /// By replica number.

@@ -8,7 +8,7 @@ use fencepost::batch::RecordBatch;
 use fencepost::coordinator::LogRecord;
 use fencepost::partition::{self, Partition, PartitionConfig};
 use fencepost::types::Offset;
-use fencepost_spec::coordinator::TransactionMetadata;
+use fencepost_spec::actors::coordinator::TransactionMetadata;
 use fencepost_spec::models::replicas::{Event, State, TxnLog};
 use fencepost_spec::types::{self as model, Ghost, TransactionalId};
 use std::collections::BTreeMap;

@@ -1,6 +1,6 @@
 //! A search node: the model's broker and its clients.
 
-use fencepost_spec::coordinator::{Stage, Then};
+use fencepost_spec::actors::coordinator::{Stage, Then};
 use fencepost_spec::coverage::{Cell, CellRequest, CellState};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::rules::ProtocolRules;
