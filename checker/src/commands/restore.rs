@@ -281,8 +281,14 @@ fn end_offsets(backup: &Verified) -> BTreeMap<&str, Vec<i64>> {
 
 fn describe(shards: &[Point], topics: &BTreeMap<&str, Vec<i64>>, now: Timestamp) -> String {
     let minutes = now.millis_since(Timestamp::from_millis(shards[0].unix_ms)) / 60_000;
+    let when = if minutes < 0 {
+        "ahead of this machine's clock"
+    } else {
+        "ago"
+    };
+    let minutes = minutes.abs();
     let mut text = format!(
-        "It was taken from cluster {}, {} h {} min ago.\nRecords and group offsets have not aged since then.\n",
+        "It was taken from cluster {}, {} h {} min {when}.\nRecords and group offsets have not aged since then.\n",
         shards[0].cluster_id.escape_debug(),
         minutes / 60,
         minutes % 60

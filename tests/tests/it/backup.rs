@@ -407,8 +407,8 @@ fn a_deleted_topic_stays_in_its_generation_until_that_expires() {
         1
     );
 
-    // A jump of the clock counts as one day.
-    for (day, is_pruned) in [(365, false), (366, false), (367, true)] {
+    // A jump of the clock ages nothing.
+    for (day, is_pruned) in [(365, false), (366, false), (367, false), (368, true)] {
         restore(0, "--dry-run --generation 1");
         broker.stop().unwrap();
         let clock = format!("clock.offset.ms={}", day * DAY_MS);

@@ -38,10 +38,16 @@ pub(super) fn expired(generations: &[Generation], keep: Option<Duration>) -> BTr
 /// frequent schedule. Otherwise one jump of a clock, or one long pause, would expire the whole history.
 fn ages(generations: &[Generation]) -> Vec<i64> {
     let pairs = generations.iter().tuple_windows();
-    let gaps = Vec::from_iter(pairs.map(|(one, next)| next.unix_ms.saturating_sub(one.unix_ms)));
+    let mut gaps =
+        Vec::from_iter(pairs.map(|(one, next)| next.unix_ms.saturating_sub(one.unix_ms)));
     // The newest gap must not raise its own limit.
     let earlier_gaps = &gaps[..gaps.len().saturating_sub(1)];
     let limit = median(&gaps).min(median(earlier_gaps)).max(DAY_MS);
+    // The generations just before a jump ahead are the last good ones. If it counted as a day, they would be thinned at once.
+    let is_jump = |gap: &&mut i64| gap.saturating_abs() > limit.saturating_mul(2);
+    if let Some(latest_jump) = gaps.iter_mut().rfind(is_jump) {
+        *latest_jump = (*latest_jump).min(0);
+    }
     let mut ages = vec![0_i64; generations.len()];
     let mut sum = 0_i64;
     for (index, gap) in gaps.into_iter().enumerate().rev() {
@@ -100,7 +106,11 @@ mod tests {
         assert_eq!(kept(0..=245, Some(2)), [243, 244, 245]);
         assert_eq!(kept(0..=245, Some(0)), [244, 245]);
         assert_eq!(kept([0, 1, 1000, 1001], None), [0, 1, 1000, 1001]);
-        assert_eq!(kept([0, 1, 1000], Some(2)), [1, 1000]);
+        assert_eq!(kept([0, 1, 1000], Some(2)), [0, 1, 1000]);
+        assert_eq!(
+            kept([0, 1, 2, 3, 8760, 8761], None),
+            [0, 1, 2, 3, 8760, 8761]
+        );
         let weekly = || (0..=1680).step_by(168);
         assert_eq!(kept(weekly(), None), [1512, 1680]);
         assert_eq!(kept(weekly(), Some(400)), [1344, 1512, 1680]);
