@@ -66,7 +66,11 @@ impl Board {
             return;
         }
         self.last_report = Some(Instant::now());
-        let line = self.jobs().map_or_else(String::new, |it| it + ", ") + &what();
+        self.show(is_terminal, &what());
+    }
+
+    fn show(&mut self, is_terminal: bool, what: &str) {
+        let line = self.jobs().map_or_else(String::new, |it| it + ", ") + what;
         if is_terminal {
             self.shown = true;
             write(&format!("\r{line}\x1b[K"));
@@ -96,7 +100,8 @@ impl Heartbeat {
         let mut state = board();
         (state.is_requested, state.beating) = (requested, beating);
         state.last_report = Some(started);
-        let running = move || format!("running for {} s", started.elapsed().as_secs());
+        // A beat leaves `last_report` alone. Otherwise it would suppress a specific line that comes just after it.
+        let mut last_beat = started;
         thread::spawn(move || {
             loop {
                 thread::sleep(TERMINAL);
@@ -104,7 +109,12 @@ impl Heartbeat {
                 if board.beating == Beating::No {
                     return;
                 }
-                board.report(pace.terminal, pace.every + HEARTBEAT_DELAY, running);
+                let last_line = board.last_report.unwrap_or(started).max(last_beat);
+                if last_line.elapsed() >= pace.every + HEARTBEAT_DELAY {
+                    last_beat = Instant::now();
+                    let seconds = started.elapsed().as_secs();
+                    board.show(pace.terminal, &format!("running for {seconds} s"));
+                }
             }
         });
         Self(())

@@ -60,7 +60,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let _work = is_long_work(&arguments.command).then(|| LongWork::start(json, progress));
     // These have no cases for Ctrl-C to report, or report them on their own.
     let _heartbeat = match &arguments.command {
-        Command::Chaos(_) | Command::Restore(_) => Some(Heartbeat::start(progress)),
+        Command::Chaos(_)
+        | Command::Backup(_)
+        | Command::Restore(_)
+        | Command::Cluster(_)
+        | Command::Bench(_) => Some(Heartbeat::start(progress)),
         Command::Explorer(ExplorerCommand::Explore(_)) => Some(Heartbeat::until_output(progress)),
         _ => None,
     };

@@ -351,7 +351,7 @@ fn conform_and_replay_pass(kafka: &Listeners) {
         let denied = expect(
             &line,
             &PLAIN.replace("alice", user),
-            1,
+            2,
             "AUTHORIZATION_FAILED",
         );
         assert_eq!(json(&denied)["inconclusive"], 1, "{user}");
