@@ -238,7 +238,7 @@ fn faults_of_the_oracle(bootstrap: SocketAddr) {
         edit(&mut rules);
         let options = Options {
             globs: vec![id.to_owned()],
-            rules: Some(rules),
+            rules: Some((&rules).into()),
             ..Options::default()
         };
         let report = run(bootstrap, &options, |_| {}).expect("a broker");

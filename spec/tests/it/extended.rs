@@ -247,7 +247,7 @@ fn the_orbits_of_states_with_paused_threads_partition_the_state_space() {
 
 #[test]
 fn a_run_states_each_variation_that_it_leaves_out() {
-    let stated = model("P: 1 input;faults: election", RuleSet::Tv2).stated_assumptions();
+    let stated = model("offsets-election", RuleSet::Tv2).stated_assumptions();
     for fault in Fault::variations() {
         let line = format!("`faults: {} 1`", fault.name());
         assert!(stated.iter().any(|it| it.contains(&line)), "{line}");

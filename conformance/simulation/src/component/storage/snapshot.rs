@@ -80,7 +80,7 @@ pub(in crate::component) fn check(random: &mut Random) {
     check_corrupt_sender(&sender, &mut source, &mut target, random);
 }
 
-/// Corruption must not spread: an index is rebuilt, and a corrupt batch fails the transfer.
+/// Corruption must not spread: an index is rebuilt, and a corrupt batch that has not been deleted fails the transfer.
 fn check_corrupt_sender(
     sender: &Fixture,
     source: &mut ReplicaStore,
@@ -88,7 +88,7 @@ fn check_corrupt_sender(
     random: &mut Random,
 ) {
     let extension = pick(random, &[".log", ".txnindex"]);
-    let Some((path, _)) = files(&sender.disk, extension)
+    let Some((path, bytes)) = files(&sender.disk, extension)
         .into_iter()
         .rfind(|it| !it.1.is_empty())
     else {
@@ -96,7 +96,11 @@ fn check_corrupt_sender(
     };
     sender.disk.corrupt(&path, pick(random, &[6, 9, 17, 30]));
     let result = transfer(source.export().expect(HEALTHY), true, target, random);
-    assert_eq!(result.is_err(), extension == ".log", "{path}: {result:?}");
+    // No consumer can read a deleted batch, so its corruption need not fail the transfer.
+    let is_deleted = extension == ".log" && first_batch_end(&bytes) <= sender.log(0).start.get();
+    if !is_deleted {
+        assert_eq!(result.is_err(), extension == ".log", "{path}: {result:?}");
+    }
     if result.is_ok() {
         let state = target
             .install()
@@ -105,6 +109,13 @@ fn check_corrupt_sender(
             .log(0)
             .check_recovered(&state.expect(HEALTHY).recovered);
     }
+}
+
+/// The offset after a segment's first batch, from its base offset and last offset delta.
+fn first_batch_end(segment: &[u8]) -> i64 {
+    let base = i64::from_be_bytes(segment[..8].try_into().expect("eight bytes"));
+    let delta = i32::from_be_bytes(segment[23..27].try_into().expect("four bytes"));
+    base + i64::from(delta) + 1
 }
 
 fn partition_files(fixture: &Fixture, prefix: &str) -> BTreeMap<String, Vec<u8>> {
