@@ -10,6 +10,7 @@ use crate::actors::{self, Out, Step};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::*;
 use crate::protocol::types::*;
+use crate::rules::Client;
 use crate::rules::ProtocolRules;
 
 /// The released form of [`actors::Context`].
@@ -52,6 +53,7 @@ impl<'a> ClientContext<'a> {
     fn with(&self, rules: &'a ProtocolRules) -> ProducerContext<'a> {
         ProducerContext {
             rules,
+            client: Client::Flushing,
             version: self.version,
             workload: self.workload,
             offsets: self.offsets,

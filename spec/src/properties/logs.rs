@@ -26,13 +26,17 @@ impl DataRecord<'_> {
     }
 }
 
+#[derive(Default)]
 pub(super) struct Logs<'a>(List<DataRecord<'a>, 8>);
 
 impl<'a> Logs<'a> {
+    /// Adds the records of every partition. It fills `self` in place, because returning the list would copy it.
     #[inline]
-    pub(super) fn of(world: &System, state: &'a Actors) -> Self {
-        let mut records = List::new();
+    pub(super) fn read(&mut self, world: &System, state: &'a Actors) {
         for partition in &state.partitions {
+            if partition.log.is_empty() {
+                continue;
+            }
             let stable = partition.last_stable_offset();
             let is_stable = |record: &Record| !partition.recovering && record.offset < stable;
             let below = partition.log.iter().filter(|record| is_stable(record));
@@ -43,7 +47,7 @@ impl<'a> Logs<'a> {
                 .filter(|record| record.kind == RecordKind::Data)
             {
                 let marker = deciding_marker(partition, record);
-                records.push(DataRecord {
+                self.0.push(DataRecord {
                     partition,
                     record,
                     transaction: record.ghost.ghost_reveal(world.scenario.ghost_key),
@@ -59,7 +63,6 @@ impl<'a> Logs<'a> {
                 });
             }
         }
-        Self(records)
     }
 
     pub(super) fn records(&self) -> impl Iterator<Item = &DataRecord<'a>> {

@@ -6,7 +6,24 @@ use crate::protocol::types::ProducerIndex;
 use crate::system::{Actors, System};
 
 /// The outcome of transaction `txn` of `producer`, as known to its application or to the instances that took it over.
+#[inline]
 pub fn outcome(world: &System, state: &Actors, producer: ProducerIndex, txn: u8) -> Outcome {
+    if state
+        .producers
+        .iter()
+        .all(|it| it.takeover == Outcome::Open)
+    {
+        return own_outcome(state, producer, txn);
+    }
+    outcome_after_takeover(world, state, producer, txn)
+}
+
+fn outcome_after_takeover(
+    world: &System,
+    state: &Actors,
+    producer: ProducerIndex,
+    txn: u8,
+) -> Outcome {
     let own = own_outcome(state, producer, txn);
     let takers = state.producers.iter();
     let takers = takers.filter(|it| taken_over(world, state, it) == Some((producer, txn)));

@@ -17,7 +17,8 @@ use crate::system::{Actors, System};
 
 /// The safety properties that `state` violates, excluding violations recorded during a step.
 pub(super) fn violated(world: &System, state: &Actors) -> u32 {
-    let logs = &Logs::of(world, state);
+    let logs = &mut Logs::default();
+    logs.read(world, state);
     let check = |id: Id, holds: bool| if holds { 0 } else { id.bit() };
     check(Id::S1, no_lost_commit(world, state, logs))
         | check(Id::S2, no_aborted_read(world, state, logs))
@@ -44,7 +45,7 @@ fn no_lost_commit(world: &System, state: &Actors, logs: &Logs<'_>) -> bool {
             && acked_is_missing(world, state, producer)
     };
     !logs.records().any(is_hidden)
-        && !transactions_with(world, state, Outcome::CommitTold).any(is_lost)
+        && !any_transaction(world, state, Outcome::CommitTold, is_lost)
         && !state
             .producers
             .iter()
@@ -102,9 +103,9 @@ fn exactly_once_and_in_order(world: &System, state: &Actors, logs: &Logs<'_>) ->
 
 /// S7: nothing is committed after a definite error, and every rejection has a cause.
 fn accurate_responses(world: &System, state: &Actors, logs: &Logs<'_>) -> bool {
-    let mut failed = transactions_with(world, state, Outcome::ErrorTold);
+    let has_committed = |transaction| logs.has_committed(transaction);
     let mut producers = state.producers.iter();
-    !failed.any(|transaction| logs.has_committed(transaction))
+    !any_transaction(world, state, Outcome::ErrorTold, has_committed)
         && !producers.any(|producer| is_rejected_without_cause(world, state, producer))
 }
 
@@ -175,16 +176,22 @@ fn last_epoch_is_reserved(state: &Actors) -> bool {
     held.all(|identity| identity.producer_epoch != ProducerEpoch::MAX)
 }
 
-/// The transactions that have this outcome, as far as the applications know.
-fn transactions_with(
+/// Whether a transaction that has this outcome, as far as the applications know, passes the test.
+#[inline]
+fn any_transaction(
     world: &System,
     state: &Actors,
     wanted: Outcome,
-) -> impl Iterator<Item = (ProducerIndex, u8)> {
-    let producers = state.producers.iter().map(|producer| producer.index);
-    producers
-        .flat_map(|index| (0..world.workload(index).transactions).map(move |txn| (index, txn)))
-        .filter(move |(index, txn)| outcome(world, state, *index, *txn) == wanted)
+    test: impl Fn((ProducerIndex, u8)) -> bool,
+) -> bool {
+    for producer in &state.producers {
+        for txn in 0..world.workload(producer.index).transactions {
+            if outcome(world, state, producer.index, txn) == wanted && test((producer.index, txn)) {
+                return true;
+            }
+        }
+    }
+    false
 }
 
 /// Whether a read_committed fetch passes the last stable offset and returns an uncommitted record, which takes a changed rule.

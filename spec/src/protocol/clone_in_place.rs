@@ -4,13 +4,14 @@
 use crate::protocol::types::List;
 
 /// Implements `Clone` for a struct. Every field must be listed: plain values, lists of plain values and, optionally,
-/// lists of items with their own `Clone` and other such fields.
+/// lists of items with their own `Clone`, other such fields, and options that are nearly always `None`.
 macro_rules! clone_in_place {
     ($name:ident {
         values: [$($value:ident),* $(,)?],
         lists: [$($list:ident),* $(,)?],
         $(lists_of_others: [$($item:ident),* $(,)?],)?
         $(others: [$($other:ident),* $(,)?],)?
+        $(options: [$($option:ident),* $(,)?],)?
     }) => {
         impl Clone for $name {
             fn clone(&self) -> Self {
@@ -19,6 +20,7 @@ macro_rules! clone_in_place {
                     $($list: $crate::protocol::types::List::from_slice(&self.$list),)*
                     $($($item: self.$item.clone(),)*)?
                     $($($other: self.$other.clone(),)*)?
+                    $($($option: self.$option.clone(),)*)?
                 }
             }
 
@@ -27,6 +29,9 @@ macro_rules! clone_in_place {
                 $($crate::protocol::clone_in_place::write_over(&mut self.$list, &source.$list);)*
                 $($($crate::protocol::clone_in_place::write_over(&mut self.$item, &source.$item);)*)?
                 $($(self.$other.clone_from(&source.$other);)*)?
+                $($(if self.$option.is_some() || source.$option.is_some() {
+                    self.$option.clone_from(&source.$option);
+                })*)?
             }
         }
     };

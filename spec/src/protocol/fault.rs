@@ -19,6 +19,12 @@ macro_rules! faults {
                 match self { $(Self::$name => $text),+ }
             }
 
+            /// What happens, in one sentence.
+            #[doc(hidden)]
+            pub fn description(self) -> &'static str {
+                match self { $(Self::$name => concat!($($doc),+).trim_start()),+ }
+            }
+
             /// What a run must have for the fault to occur.
             pub(crate) fn precondition(self) -> &'static str {
                 match self { $(Self::$name => $precondition),+ }
@@ -41,17 +47,17 @@ faults! {
     LoseMarkerAnswer "lost-marker-answer" needs "a transaction with a record",
     /// A partition has no leader when a marker is to be sent to it.
     Leaderless "leaderless-partition" needs "a transaction that ends with a marker",
-    /// A transaction times out.
+    /// An open transaction times out, and the coordinator aborts it.
     Timer "timer" needs "an open transaction that is not two-phase",
-    /// A client gives up on a batch without knowing whether it was written.
+    /// A batch's delivery timeout expires, so the producer gives up on it without knowing whether it was written.
     GiveUp "given-up-produce" needs "a write in flight",
-    /// The transaction-state partition gets a new leader; the old one does not know.
+    /// Another broker becomes the transaction coordinator, and the old one does not know yet.
     Election "election" needs "a second broker",
-    /// The coordinator's broker restarts.
+    /// The coordinator's broker restarts, and loads its state from the transaction log.
     CoordinatorCrash "coordinator-crash" needs "a longer search",
     /// A producer crashes and never restarts.
     ProducerCrash "producer-crash" needs "a running producer",
-    /// An append to the transaction-state log fails.
+    /// An append to the transaction log fails.
     FailedAppend "failed-append" needs "a producer with a transactional ID",
     /// A verification request times out at the partition leader.
     FailedVerification "failed-verification" needs "a transactional write that the leader verifies",
@@ -59,37 +65,37 @@ faults! {
     Eviction "producer-eviction" needs "a producer that has written and has no open transaction",
     /// A partition writes a snapshot of its producer state.
     Snapshot "snapshot" needs "a record in a data partition",
-    /// A partition's broker restarts.
+    /// A partition's leader restarts, and rebuilds its producer state from the log and any snapshot.
     Restart "broker-restart" needs "a longer search",
     /// A partition gets a new leader and loses its unreplicated records.
     FailOver "partition-fail-over" needs "a longer search",
-    /// A replica that was out of sync becomes the leader.
+    /// A replica that was out of sync becomes a partition's leader.
     Promotion "promoted-replica" needs "`follower: yes`",
-    /// The cleaner runs.
+    /// The log cleaner compacts a partition, removing aborted records and obsolete markers.
     Compaction "compaction" needs "an aborted record",
     /// A topic is deleted while a decision is pending.
     TopicDeletion "topic-deletion" needs "a transaction with a record",
     /// The coordinator's clock steps back.
     ClockBack "clock-back" needs "a longer search",
-    /// A transactional id expires.
+    /// The coordinator expires an idle transactional ID.
     IdExpiry "id-expiry" needs "a producer with a transactional ID",
-    /// A group's offsets expire.
+    /// A consumer group's committed offsets expire.
     OffsetExpiry "offset-expiry" needs "a committed offset",
-    /// The group rebalances.
+    /// The consumer group rebalances, and starts a new generation.
     Rebalance "rebalance" needs "a group",
-    /// The session of the member that owns the input ends.
+    /// The session of the group member that owns the input expires.
     MemberExpiry "member-expiry" needs "a group",
     /// A member takes over the group.instance.id of the one that owns the input (KIP-345).
     StaticReplacement "static-replacement" needs "a group and a second producer",
-    /// The finalized transaction.version is raised.
+    /// The cluster's transaction.version is raised from 1 to 2.
     Upgrade "upgrade" needs "a longer search",
-    /// An operator aborts a transaction on one partition.
+    /// An operator aborts a transaction on one partition, bypassing the coordinator (KIP-664).
     OperatorMarker "operator-marker" needs "a transaction with a record",
     /// An arbitrary client sends any request with any producer ID and epoch.
     Stranger "stranger" needs "a transactional ID",
-    /// A completion test is skipped (only where a mutant allows it).
+    /// The coordinator skips its check whether all markers are written, if a mutant allows that.
     SkippedTest "skipped-test" needs "`rule: markers.test_after_every_ack=off`",
-    /// An election keeps records above the high watermark, and a later one may truncate them.
+    /// A new coordinator keeps transaction log entries above the high watermark, which a later election may truncate.
     UnreplicatedTail "unreplicated-tail" needs "an election or restart during an append",
     /// A coordinator thread stops where Kafka releases a lock, and other steps run before it resumes.
     PausedHandler "paused-handler" needs "a transaction that ends",

@@ -3,6 +3,7 @@
 //! A handler reads the rule `overflow.log_prev_producer_id` as `ctx.rules.overflow.log_prev_producer_id`.
 
 use super::choices::{EpochRule, OpenRule};
+use super::clients::Clients;
 use super::field::Rule;
 use super::overrides::Overrides;
 use super::precedence::Precedence;
@@ -289,6 +290,8 @@ rules! {
         connection_fence: bool = false, "KAFKA-17754";
         /// A TV1 producer also bumps its epoch if a batch fails after the application has begun to end the transaction.
         late_failure_bumps: bool = false, "KIP-360";
+        /// librdkafka's abort waits until the coordinator has added the partitions that the producer has asked for.
+        abort_waits_for_registration: bool = false, "KAFKA-5251";
         /// The timeout sweep checks under the lock that the transaction is still the overdue one.
         timeout_rechecks_transaction: bool = false, "KAFKA-6119";
         /// EndTxn waits for a pending fence, and a thread whose fence is no longer pending aborts nothing.
@@ -327,7 +330,7 @@ rules! {
 
     /// Each lifts an assumption that the model otherwise makes about clients and operators.
     allow: AllowRules {
-        /// The application may abort while batches are in flight. The producer waits for them before it sends EndTxn.
+        /// Every application may abort while batches are in flight, as with `client java`. The producer waits for them before it sends EndTxn.
         abort_in_flight: bool = false, "KIP-98";
         /// A client or partition leader may return to a deposed coordinator after its successor has responded.
         older_coordinator: bool = false, "KAFKA-21181";

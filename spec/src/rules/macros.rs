@@ -19,6 +19,8 @@ macro_rules! rules {
             $( $(#[doc = $group_doc])+ pub $group: $name, )+
             /// The order of the checks of requests other than EndTxn. Only mutation testing changes it.
             pub precedence: Precedence,
+            /// The producers' libraries, which the scenario chooses.
+            pub clients: Clients,
         }
 
         $(
@@ -34,6 +36,7 @@ macro_rules! rules {
             $( $feature: $feature_value, )+
             $( $group: $name { $($field: $value,)+ }, )+
             precedence: Precedence::KAFKA,
+            clients: Clients::DEFAULT,
         };
 
         pub(super) const FIELDS: &[Rule] = &[

@@ -4,6 +4,7 @@
 #[macro_use]
 mod macros;
 mod choices;
+mod clients;
 mod field;
 pub mod groups;
 mod late_commit;
@@ -13,6 +14,7 @@ mod setting;
 pub(crate) mod value;
 
 pub use choices::{EpochRule, OpenRule};
+pub use clients::{Client, Clients};
 pub use field::Rule;
 pub use groups::ProtocolRules;
 pub use setting::{NoSetting, Setting};

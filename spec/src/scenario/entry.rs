@@ -8,7 +8,7 @@ use super::seed::Seed;
 use crate::protocol::fault::Fault;
 use crate::protocol::property_id::{Id, extended};
 use crate::protocol::types::*;
-use crate::rules::{ProtocolRules, Setting};
+use crate::rules::{Client, Clients, ProtocolRules, Setting};
 
 /// The profile that searches a scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -40,14 +40,50 @@ pub struct Entry {
 pub(super) enum Build {
     /// The catalogue.
     Coded(fn(RuleSet) -> Scenario),
-    /// The catalogue, without the assumption that the producer's sender thread keeps up with its application.
-    PausedSender(fn(RuleSet) -> Scenario),
+    /// The catalogue, with other producers than the default.
+    With(fn(RuleSet) -> Scenario, Producers),
     /// The catalogue, with known violations of properties that the released [`Entry::runs`] cannot list.
     AlsoViolating(fn(RuleSet) -> Scenario, &'static [(RuleSet, extended::Id)]),
     /// A scenario of the catalogue from another initial state.
     Seeded(&'static Entry, Seed),
     /// A scenario file or a fault combination.
     Defined(&'static Definition),
+}
+
+/// What a scenario says about its producers besides their scripts. It holds under every broker's rules.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Producers {
+    pub clients: Clients,
+    /// The sender thread may pause while the application sends and ends a whole transaction.
+    pub sender_pauses: bool,
+    /// `assume.no_late_write`, which separates the violations of a lost response from those of a delayed request.
+    pub has_no_late_writes: bool,
+}
+
+impl Producers {
+    pub(super) const DEFAULT: Self = Self {
+        clients: Clients::DEFAULT,
+        sender_pauses: false,
+        has_no_late_writes: false,
+    };
+
+    /// The first producer uses this client.
+    pub(super) const fn using(client: Client) -> Self {
+        Self {
+            clients: Clients::DEFAULT.with(ProducerIndex(0), client),
+            ..Self::DEFAULT
+        }
+    }
+
+    pub(super) const fn without_late_writes(mut self) -> Self {
+        self.has_no_late_writes = true;
+        self
+    }
+
+    pub(super) const fn with_pausing_sender(mut self) -> Self {
+        self.sender_pauses = true;
+        self
+    }
 }
 
 /// A scenario that is built at run time.
@@ -61,8 +97,7 @@ pub(super) struct Definition {
     pub runs: Vec<(RuleSet, Vec<extended::Id>)>,
     pub scenario: Scenario,
     pub variant: Variant,
-    /// Whether it extends a [`Build::PausedSender`] scenario.
-    pub sender_pauses: bool,
+    pub producers: Producers,
     pub settings: Vec<Setting>,
     /// The built-in scenario that it extends, whatever its own name.
     pub like: Option<&'static str>,
@@ -77,9 +112,9 @@ impl Entry {
             name: self.name,
             says: self.says,
             ..match self.build {
-                Build::Coded(build)
-                | Build::PausedSender(build)
-                | Build::AlsoViolating(build, _) => build(rules),
+                Build::Coded(build) | Build::With(build, _) | Build::AlsoViolating(build, _) => {
+                    build(rules)
+                }
                 Build::Seeded(original, seed) => original.scenario(RuleSet::Tv2).from(seed),
                 Build::Defined(it) => it.scenario.clone(),
             }
@@ -101,8 +136,12 @@ impl Entry {
         value.upgrade = rules == RuleSet::Upgrade;
         value.verification = scenario.verification;
         value.two_phase = scenario.uses_two_phase_commit();
+        let producers = self.producers();
+        value.clients = producers.clients;
+        value.assume.no_late_write = producers.has_no_late_writes;
         // Under TV1, AddPartitionsToTxn precedes EndTxn in the sender's queue.
-        value.client.end_waits_for_registration = !(self.sender_pauses() && rules == RuleSet::Tv2);
+        let sender_pauses = producers.sender_pauses || producers.clients.include(Client::Java);
+        value.client.end_waits_for_registration = !(sender_pauses && rules == RuleSet::Tv2);
         for setting in self.variant().settings() {
             value.set(&setting);
         }
@@ -120,7 +159,8 @@ impl Entry {
     /// Whether it has an `assume` or `allow` rule.
     #[doc(hidden)]
     pub fn changes_environment(&self) -> bool {
-        !self.settings().is_empty() && self.protocol_rules(RuleSet::Tv2).changes_environment()
+        let has_rules = !self.settings().is_empty() || self.producers().has_no_late_writes;
+        has_rules && self.protocol_rules(RuleSet::Tv2).changes_environment()
     }
 
     /// The properties that it is known to violate, including those that [`Self::runs`] cannot hold.
@@ -129,7 +169,7 @@ impl Entry {
         let run = self.runs.iter().filter(|(set, _)| *set == rules);
         let mut ids = Vec::from_iter(run.flat_map(|(_, ids)| *ids).map(|id| (*id).into()));
         match self.build {
-            Build::Coded(_) | Build::PausedSender(_) => {}
+            Build::Coded(_) | Build::With(..) => {}
             Build::AlsoViolating(_, added) => {
                 let added = added.iter().filter(|(set, _)| *set == rules);
                 ids.extend(added.map(|(_, id)| *id));
@@ -148,22 +188,25 @@ impl Entry {
 
     pub(super) fn variant(&self) -> Variant {
         match self.build {
-            Build::Coded(_)
-            | Build::PausedSender(_)
-            | Build::AlsoViolating(..)
-            | Build::Seeded(..) => Variant::Release,
+            Build::Coded(_) | Build::With(..) | Build::AlsoViolating(..) | Build::Seeded(..) => {
+                Variant::Release
+            }
             Build::Defined(definition) => definition.variant,
         }
     }
 
-    /// Whether the producer's sender thread may pause while the application sends and commits a whole transaction.
-    pub(super) fn sender_pauses(&self) -> bool {
+    pub(super) fn producers(&self) -> Producers {
         match self.build {
-            Build::Coded(_) | Build::AlsoViolating(..) => false,
-            Build::PausedSender(_) => true,
-            Build::Seeded(original, _) => original.sender_pauses(),
-            Build::Defined(it) => it.sender_pauses,
+            Build::Coded(_) | Build::AlsoViolating(..) => Producers::DEFAULT,
+            Build::With(_, producers) => producers,
+            Build::Seeded(original, _) => original.producers(),
+            Build::Defined(it) => it.producers,
         }
+    }
+
+    /// The client library of each producer.
+    pub fn clients(&self) -> Clients {
+        self.producers().clients
     }
 
     /// Whether it runs under [`tv2-fixed`](Self::fixed).
@@ -190,10 +233,7 @@ impl Entry {
     /// Its rule changes.
     pub fn settings(&self) -> &'static [Setting] {
         match self.build {
-            Build::Coded(_)
-            | Build::PausedSender(_)
-            | Build::AlsoViolating(..)
-            | Build::Seeded(..) => &[],
+            Build::Coded(_) | Build::With(..) | Build::AlsoViolating(..) | Build::Seeded(..) => &[],
             Build::Defined(it) => &it.settings,
         }
     }
@@ -201,10 +241,9 @@ impl Entry {
     /// The fault combination that generated it, if any.
     pub fn strike(&self) -> Option<FaultCombination> {
         match self.build {
-            Build::Coded(_)
-            | Build::PausedSender(_)
-            | Build::AlsoViolating(..)
-            | Build::Seeded(..) => None,
+            Build::Coded(_) | Build::With(..) | Build::AlsoViolating(..) | Build::Seeded(..) => {
+                None
+            }
             Build::Defined(it) => it.combination,
         }
     }
@@ -212,10 +251,9 @@ impl Entry {
     /// Its key in traces and URLs: the name of a built-in scenario, or the whole text of a user-defined one.
     pub fn word(&self) -> &'static str {
         match self.build {
-            Build::Coded(_)
-            | Build::PausedSender(_)
-            | Build::AlsoViolating(..)
-            | Build::Seeded(..) => self.name,
+            Build::Coded(_) | Build::With(..) | Build::AlsoViolating(..) | Build::Seeded(..) => {
+                self.name
+            }
             Build::Defined(it) => &it.key,
         }
     }
@@ -225,7 +263,7 @@ impl Entry {
         match self.build {
             Build::Defined(definition) if definition.combination.is_none() => definition.like,
             Build::Coded(_)
-            | Build::PausedSender(_)
+            | Build::With(..)
             | Build::AlsoViolating(..)
             | Build::Seeded(..)
             | Build::Defined(_) => Some(self.name),

@@ -1,7 +1,7 @@
 //! The one description of our broker: how it differs from Kafka 4.4.0, and which violations it still has.
 //!
 //! `--rules fencepost`, lockstep and `replay --on impl` read it. Tests compare it with the "Fencepost:" entries of
-//! `docs/results/kafka-violations.md`, and reproduce each [`Limit`] on the broker.
+//! `conformance/findings.md`, and reproduce each [`Limit`] on the broker.
 
 use super::{Entry, RuleSet};
 use crate::actors::producer::Workload;
@@ -9,9 +9,10 @@ use crate::protocol::fault::Fault;
 use crate::protocol::fault::Fault::{
     LateCallback, OffsetsFailOver, UnexpectedError, UnreplicatedTail,
 };
+use crate::protocol::property_id::extended::Id;
 use crate::protocol::types::TransactionVersion::Tv2;
 use crate::rules::{ProtocolRules, Setting};
-use Scope::{Adapted, DefaultFix, Node, Optional, StateMachines};
+use Scope::{Adapted, DefaultFix, Node, Optional, Producer, StateMachines};
 
 /// A rule that our broker has instead of Kafka's.
 #[derive(Clone, Copy, Debug)]
@@ -31,6 +32,8 @@ pub struct Difference {
 pub enum Scope {
     /// The state machines always have it. It can affect the runs that the function selects.
     StateMachines(fn(&Entry, RuleSet) -> bool),
+    /// Our own producer has it, in the runs that the function selects. Only lockstep runs that producer, so `--rules fencepost` lacks it.
+    Producer(fn(&Entry, RuleSet) -> bool),
     /// The broker always turns it on, but the state machines can follow a trace of Kafka without it.
     DefaultFix,
     /// `transaction.protocol.fixes.enable` turns it on.
@@ -46,7 +49,7 @@ impl Difference {
     pub fn default_rules(&'static self) -> &'static [&'static str] {
         match self.scope {
             StateMachines(_) | DefaultFix | Node => std::slice::from_ref(&self.rule),
-            Optional => &[],
+            Optional | Producer(_) => &[],
             Adapted(rules) => rules,
         }
     }
@@ -151,7 +154,7 @@ pub const DIFFERENCES: &[Difference] = &[
     Difference {
         rule: "client.drain_before_bump=on",
         reason: "Kafka's idempotent producer renumbers batches that are in flight, and Fencepost's waits for them",
-        scope: StateMachines(|entry, rules| {
+        scope: Producer(|entry, rules| {
             let is_idempotent = |workload: &Workload| workload.transactional_id.is_none();
             entry.scenario(rules).workloads.iter().any(is_idempotent)
         }),
@@ -160,13 +163,13 @@ pub const DIFFERENCES: &[Difference] = &[
     Difference {
         rule: "client.end_waits_for_registration=on",
         reason: "the EndTxn of Kafka's producer can overtake its first batch, and that of Fencepost's cannot",
-        scope: StateMachines(|entry, rules| entry.protocol_rules(rules).transaction_version == Tv2),
+        scope: Producer(|entry, rules| entry.protocol_rules(rules).transaction_version == Tv2),
         findings: &[],
     },
     Difference {
         rule: "repair.late_failure_bumps=on",
         reason: "Kafka's TV1 producer does not bump its epoch if a batch fails during an abort, and Fencepost's does",
-        scope: StateMachines(|entry, rules| entry.protocol_rules(rules).allow.abort_in_flight),
+        scope: Producer(|entry, rules| entry.protocol_rules(rules).allow.abort_in_flight),
         findings: &[],
     },
     Difference {
@@ -305,8 +308,20 @@ pub fn apply_to_actors(rules: &mut ProtocolRules) {
     }
 }
 
+/// The known violations of a built-in scenario that remain under our rules.
+pub(super) fn known_violations(entry: &Entry, rules: RuleSet) -> Vec<Id> {
+    if repairs(entry, rules) {
+        return Vec::new();
+    }
+    match entry.name {
+        // The broker rejects the reused sequence number, but cannot help a producer that waits for its own epoch bump.
+        "java-abort" | "java-abort-overflow" => vec![Id::S7],
+        _ => entry.known_violations(rules),
+    }
+}
+
 /// Whether our rules remove every cause of this run's known violations.
-pub(super) fn repairs(entry: &Entry, rules: RuleSet) -> bool {
+fn repairs(entry: &Entry, rules: RuleSet) -> bool {
     let is_removed = |line: &str| match line.trim_start_matches("rule: ") {
         // Confirming the leadership replaces both.
         "routing: shared" | "log.refused_completion_clears_pending=off" => true,

@@ -216,7 +216,7 @@ fn remedy(scenario: &str, rules: RuleSet) -> Option<&'static str> {
     })
 }
 
-/// The cause in a scenario with an extended fault, or where `trunk` has another one than TV2. `rules` is a value of `--rules`.
+/// The cause in a scenario with an extended fault or a named client, or where `trunk` has another one than TV2. `rules` is a value of `--rules`.
 fn extended_cause(scenario: &str, rules: &str) -> Option<Cause> {
     let (says, reported, remedy) = match (scenario, rules) {
         ("uncommitted-load" | "uncommitted-add", _) => (
@@ -258,6 +258,26 @@ fn extended_cause(scenario: &str, rules: &str) -> Option<Cause> {
             "the coordinator gives up after an error of an append, a marker or a load",
             None,
             "rule: repair.errors_are_retried=on",
+        ),
+        ("librdkafka-lost-response", _) => (
+            "an abort in librdkafka discards a written batch, and the next batch gets its epoch and sequence number",
+            None,
+            "rule: repair.reused_sequence_is_rejected=on",
+        ),
+        ("librdkafka-late-write", _) => (
+            "an abort in librdkafka discards a batch that is still in the network, and keeps the epoch",
+            None,
+            "rule: repair.late_failure_bumps=on",
+        ),
+        ("librdkafka-early-abort", _) => (
+            "an abort in librdkafka sends EndTxn although the coordinator has added no partition",
+            None,
+            "rule: repair.abort_waits_for_registration=on",
+        ),
+        ("java-abort", _) => (
+            "a batch expires during an abort, and the producer does not bump its epoch",
+            None,
+            "rule: repair.late_failure_bumps=on;rule: repair.reused_sequence_is_rejected=on",
         ),
         ("sender-race", TRUNK) => (
             "EndTxn overtakes the first batch, and ends an empty transaction",

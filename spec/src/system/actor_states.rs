@@ -52,7 +52,8 @@ clone_in_place!(Actors {
     lists: [network],
     // Each part skips what is equal.
     lists_of_others: [producers, coordinators, partitions, readers],
-    others: [log, group],
+    others: [log],
+    options: [group],
 });
 
 impl Actors {
@@ -168,6 +169,14 @@ impl Actors {
     pub fn offsets_partition(&self) -> Option<&Partition> {
         self.group.as_ref()?;
         self.partitions.last().map(|p| &**p)
+    }
+
+    /// Adds messages to the network, which the caller must sort. For so few, a loop is faster than `extend`.
+    #[inline]
+    pub(super) fn send(&mut self, messages: &[Message]) {
+        for message in messages {
+            self.network.push(*message);
+        }
     }
 
     /// Computes the digests that are not known. Every state of a run is sealed, so that none is computed twice.

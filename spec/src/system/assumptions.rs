@@ -1,12 +1,18 @@
 //! Assumptions about the environment: restrictions on the order of steps that no single actor can observe.
 
+use super::exemptions::spent;
 use super::{Actors, System};
 use crate::actors::coordinator::{Coordinator, Role};
+use crate::actors::partition::ParkedRequest;
 use crate::actors::producer::{Phase, Producer};
 use crate::protocol::base_action::BaseAction::{self, *};
 use crate::protocol::error_code::ErrorCode;
-use crate::protocol::message::{Correlation, Message, Produce, RequestKind};
+use crate::protocol::fault::Fault;
+use crate::protocol::message::{
+    AddPartitionsToTxn, Correlation, EndTxn, Message, Produce, RequestKind,
+};
 use crate::protocol::types::*;
+use crate::rules::Client;
 
 impl System {
     /// Whether the assumptions allow `action`. The fault budgets and the actor's own conditions are not checked.
@@ -22,7 +28,11 @@ impl System {
                 ref message,
                 broker,
             } => match (message, broker) {
-                (Message::Produce(request), _) => !overtakes_first_copy(state, request),
+                (Message::Produce(request), _) => {
+                    !overtakes_first_copy(state, request)
+                        && !self.awaits_same_sequence(state, request)
+                }
+                (Message::EndTxn(request), _) if self.follows_registration(state, request) => false,
                 (_, Some(broker)) => coordinator(broker).is_some_and(|recipient| {
                     !self.holds_requests(recipient)
                         && recipient.epoch >= known_coordinator(state, message)
@@ -30,6 +40,11 @@ impl System {
                 (_, None) => true,
             },
             Start(producer) => self.may_start(state, producer),
+            // `assume.no_late_write` would lose the verification response, and the batch would block the next with its sequence number.
+            GiveUp(producer, _) if self.rules.assume.no_late_write => {
+                self.rules.clients.of(producer) == Client::Flushing
+                    || !awaits_verification(state, producer)
+            }
             Elect(broker) => state.log.leader != broker,
             // A deposed coordinator's crash or clock changes nothing that its resignation does not.
             CrashCoordinator(broker) | StepClockBack(broker) => {
@@ -44,6 +59,39 @@ impl System {
             }
             _ => true,
         }
+    }
+
+    /// Whether another transaction's batch with the same sequence number awaits verification. The model's verification responses
+    /// name a batch by that number, so the second waits. The partition could append at most one of the two anyway.
+    #[inline]
+    fn awaits_same_sequence(&self, state: &Actors, request: &Produce) -> bool {
+        if self.rules.clients.of(request.correlation.producer) == Client::Flushing {
+            return false;
+        }
+        let mut parked = state.partitions[usize::from(request.partition.0)]
+            .parked
+            .iter();
+        parked.any(|parked| {
+            matches!(parked.request, ParkedRequest::Produce(other)
+                if (other.identity, other.sequence) == (request.identity, request.sequence)
+                    && other.ghost != request.ghost)
+        })
+    }
+
+    /// Whether librdkafka's EndTxn is still behind the AddPartitionsToTxn whose response its abort did not wait for.
+    fn follows_registration(&self, state: &Actors, end: &EndTxn) -> bool {
+        self.rules.clients.include(Client::Librdkafka)
+            && state.network.iter().any(|message| {
+                matches!(message, Message::AddPartitionsToTxn(add)
+                    if add.ghost == end.ghost && self.precedes_end_txn(state, add))
+            })
+    }
+
+    /// Whether this request reaches the coordinator before the EndTxn of its transaction, because the two share a connection.
+    /// Only librdkafka has both in flight. A resent request means that a connection has broken, which allows any order.
+    pub(super) fn precedes_end_txn(&self, state: &Actors, request: &AddPartitionsToTxn) -> bool {
+        self.rules.clients.of(request.correlation.producer) == Client::Librdkafka
+            && !spent(self, state, Fault::ResendRequest)
     }
 
     /// Whether requests for the coordinator wait instead of getting this broker's NOT_COORDINATOR.
@@ -105,6 +153,17 @@ impl System {
             partition.known_coordinator = newest;
         }
     }
+}
+
+/// Whether a batch of this producer awaits verification.
+fn awaits_verification(state: &Actors, producer: ProducerIndex) -> bool {
+    let mut parked = state
+        .partitions
+        .iter()
+        .flat_map(|partition| &partition.parked);
+    parked.any(|parked| {
+        matches!(parked.request, ParkedRequest::Produce(batch) if batch.correlation.producer == producer)
+    })
 }
 
 /// Whether a transaction on the partition is decided and not complete.

@@ -36,7 +36,7 @@ impl System {
     }
 
     /// The deliveries, then each actor's timers.
-    pub(super) fn offer_base_actions(&self, world: &Actors, offer: &mut impl FnMut(BaseAction)) {
+    pub(crate) fn offer_base_actions(&self, world: &Actors, offer: &mut impl FnMut(BaseAction)) {
         let budgets = &world.budgets;
         for message in world.network.iter().dedup() {
             self.offer_deliveries(world, *message, offer);

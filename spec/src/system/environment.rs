@@ -75,8 +75,9 @@ impl System {
             (Fault::LoseMarker, Some(LoseMarker(marker))) => self.may_be_unsent(world, marker),
             (_, _) => false,
         };
-        let mut faults = action.faults().into_iter().flatten();
-        faults.all(|fault| world.budgets.has(fault) || is_free(fault))
+        let is_affordable = |fault| world.budgets.has(fault) || is_free(fault);
+        let [first, second] = action.faults();
+        first.is_none_or(is_affordable) && second.is_none_or(is_affordable)
     }
 
     fn allows_variation(&self, world: &Actors, base: &BaseAction, variation: Variation) -> bool {

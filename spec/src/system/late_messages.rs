@@ -47,20 +47,29 @@ impl System {
             sender(ghost)
                 .is_some_and(|(producer, txn)| producer.outcome[usize::from(txn)] != Outcome::Open)
         };
+        // After an abort without a flush, EndTxn still waits for the batches in flight.
+        let is_late_batch = |ghost| {
+            let is_awaited = sender(ghost)
+                .is_some_and(|(producer, txn)| producer.txn == txn && producer.is_draining());
+            is_ending(ghost) && !is_awaited
+        };
         let (kind, is_late) = match message {
             Message::EndTxn(request) => (Late::CoordinatorRequest, is_finished(request.ghost)),
+            Message::AddPartitionsToTxn(request) if self.precedes_end_txn(state, request) => {
+                return None;
+            }
             Message::AddPartitionsToTxn(request) | Message::AddOffsetsToTxn(request) => {
                 (Late::CoordinatorRequest, is_ending(request.ghost))
             }
-            Message::Produce(request) => (Late::Write, is_ending(request.ghost)),
+            Message::Produce(request) => (Late::Write, is_late_batch(request.ghost)),
             Message::TxnOffsetCommit(request) => (Late::Write, is_ending(request.ghost)),
             // The write that waits for this response would be appended now.
             Message::VerifyAnswer { .. } => {
-                let ghost = match awaiting_write(state, message)? {
-                    ParkedRequest::Produce(request) => request.ghost,
-                    ParkedRequest::TxnOffsetCommit(request) => request.ghost,
+                let is_late = match awaiting_write(state, message)? {
+                    ParkedRequest::Produce(request) => is_late_batch(request.ghost),
+                    ParkedRequest::TxnOffsetCommit(request) => is_ending(request.ghost),
                 };
-                (Late::Write, is_ending(ghost))
+                (Late::Write, is_late)
             }
             Message::WriteTxnMarkers(marker) => {
                 let logged = state.log.committed[usize::from(marker.transactional_id.0)];

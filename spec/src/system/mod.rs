@@ -53,7 +53,7 @@ use crate::actors::Context;
 use crate::actors::manager::Manager;
 use crate::actors::producer::{ProducerContext, Workload};
 use crate::protocol::types::{PartitionIndex, ProducerIndex, TransactionVersion};
-use crate::rules::ProtocolRules;
+use crate::rules::{Client, ProtocolRules};
 use crate::scenario::{Entry, Granularity, RuleSet, Scenario};
 
 /// A scenario under rules: a [`stateright::Model`].
@@ -118,9 +118,14 @@ impl System {
         version: TransactionVersion,
         manager: Manager,
     ) -> ProducerContext<'_> {
+        let client = self.rules.clients.of(producer);
         ProducerContext {
             rules: &self.rules,
-            version,
+            client,
+            version: match client {
+                Client::Flushing | Client::Java => version,
+                Client::Librdkafka => TransactionVersion::Tv1,
+            },
             workload: self.workload(producer),
             offsets: self.offsets_index(),
             tagged: self.scenario.granularity == Granularity::E2,

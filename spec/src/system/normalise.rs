@@ -50,7 +50,7 @@ impl System {
         };
         let mut outbox = Outbox::default();
         self.run(&Action::Step(action), state, effects, &mut outbox);
-        state.network.append(&mut outbox.out.messages);
+        state.send(&outbox.out.messages);
         true
     }
 

@@ -19,6 +19,7 @@ impl Digest {
     /// Not known: the part has changed. No fingerprint is zero.
     const UNKNOWN: Self = Self { low: 0, high: 0 };
 
+    #[inline(never)]
     fn of<T: Hash>(value: &T) -> Self {
         let bits = Fingerprint::of(value).bits();
         Self {
@@ -116,6 +117,7 @@ impl<T: Ord> Ord for Part<T> {
 }
 
 impl<T: Hash> Hash for Part<T> {
+    #[inline]
     fn hash<H: Hasher>(&self, state: &mut H) {
         let known = self.digest != Digest::UNKNOWN;
         let digest = if known {

@@ -17,7 +17,9 @@ impl System {
     #[inline]
     pub(super) fn broken_by_precedence(&self, state: &Actors, action: &Action, out: &Out) -> u32 {
         let order = &self.rules.precedence;
-        if *order != Precedence::KAFKA
+        // Only a response can be needlessly fatal, and this test is cheaper than comparing the orders.
+        if out.messages.iter().any(Message::is_answer_to_producer)
+            && *order != Precedence::KAFKA
             && let Action::Step(action) = action
             && let Some(kafkas) = self.first_refusal(state, action, &Precedence::KAFKA)
             && self.first_refusal(state, action, order) != Some(kafkas)

@@ -39,7 +39,8 @@ pub(crate) struct FaultEffects {
 clone_in_place!(FaultEffects {
     values: [timed_out, has_stale_cache, ghost_has_thrown, is_plain],
     lists: [],
-    others: [paused, deposed_group],
+    others: [paused],
+    options: [deposed_group],
 });
 
 impl FaultEffects {

@@ -3,7 +3,8 @@
 use super::System;
 use crate::actors::producer::Workload;
 use crate::protocol::fault::Fault;
-use crate::protocol::types::TransactionVersion;
+use crate::protocol::types::{ProducerIndex, TransactionVersion};
+use crate::rules::Client;
 use crate::scenario::Granularity;
 
 impl System {
@@ -49,6 +50,14 @@ impl System {
     #[doc(hidden)]
     pub fn fixed_assumptions(&self) -> Vec<&'static str> {
         self.assumptions(false)
+    }
+
+    /// Whether a transactional producer uses this client.
+    fn uses(&self, client: Client) -> bool {
+        let mut producers = (0..).map(ProducerIndex).zip(&self.scenario.workloads);
+        producers.any(|(producer, workload)| {
+            workload.transactional_id.is_some() && self.rules.clients.of(producer) == client
+        })
     }
 
     fn assumptions(&self, is_editable: bool) -> Vec<&'static str> {
@@ -139,11 +148,19 @@ impl System {
                 ),
             ),
             (
-                has(Fault::GiveUp) && !self.rules.allow.abort_in_flight,
+                self.uses(Client::Flushing) && !self.rules.allow.abort_in_flight,
+                liftable!("An application flushes before it aborts", "client java"),
+            ),
+            (
+                self.uses(Client::Flushing) || self.uses(Client::Java),
                 liftable!(
-                    "An application does not abort while its batches are in flight",
-                    "rule: allow.abort_in_flight=on"
+                    "The producer is Kafka's Java client, which sends no EndTxn before AddPartitionsToTxn has succeeded",
+                    "client librdkafka"
                 ),
+            ),
+            (
+                self.uses(Client::Librdkafka),
+                "librdkafka uses TV1 on every broker. It recovers from an abortable error by an abort and an epoch bump (KIP-360), and stops if its transactional ID has expired.",
             ),
             (
                 self.rules.two_phase && scenario.uses_two_phase_commit(),

@@ -89,7 +89,7 @@ impl System {
             return false;
         }
         world.ghost_broken |= self.broken_by_precedence(before, action, &outbox.out);
-        world.network.append(&mut outbox.out.messages);
+        world.send(&outbox.out.messages);
         self.settle(world, effects);
         self.monitor(before, action.base(), world);
         if self.rules.allow.older_coordinator {

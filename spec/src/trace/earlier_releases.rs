@@ -1,26 +1,19 @@
-//! Traces of releases whose idempotent producer was not Kafka's. A trace names its rule set, but not the release that wrote it.
+//! Traces of releases whose producer differed from today's. A trace names its rule set, but not the release that wrote it.
 
 use super::{Expect, TraceFile};
 use crate::rules::Setting;
 
 impl TraceFile {
-    /// This trace with the rule that its release implied, if only that makes it replay as it expects.
+    /// This trace with the rules that its release implied, if only they make it replay as it expects.
     pub(super) fn with_released_rules(self) -> Self {
-        let world = self.system();
-        let mut workloads = world.scenario.workloads.iter();
-        let has_idempotent = workloads.any(|it| it.transactional_id.is_none());
-        if !has_idempotent || world.rules.client.drain_before_bump || self.is_as_expected() {
+        let implied = self.implied_rules();
+        if implied.is_empty() || self.is_as_expected() {
             return self;
         }
-        // The rule was on by default, and turning it off removed every wait.
-        let mut settings = self.scenario.settings().iter();
-        let implied = match settings.any(|it| it.rule.key == "client.drain_before_bump") {
-            true => "client.error_latch=off",
-            false => "client.drain_before_bump=on",
-        };
-        let implied = Setting::read(implied).expect("a rule of the model");
+        let read = |rule| Setting::read(rule).expect("a rule of the model");
+        let implied = Vec::from_iter(implied.into_iter().map(read));
         let released = Self {
-            scenario: self.scenario.with_settings(&[implied]),
+            scenario: self.scenario.with_settings(&implied),
             ..self.clone()
         };
         if released.is_as_expected() {
@@ -28,6 +21,27 @@ impl TraceFile {
         } else {
             self
         }
+    }
+
+    fn implied_rules(&self) -> Vec<&'static str> {
+        let world = self.system();
+        let is_set = |key| self.scenario.settings().iter().any(|it| it.rule.key == key);
+        let mut implied = Vec::new();
+        let mut workloads = world.scenario.workloads.iter();
+        let has_idempotent = workloads.any(|it| it.transactional_id.is_none());
+        if has_idempotent && !world.rules.client.drain_before_bump {
+            // The rule was on by default, and turning it off removed every wait.
+            implied.push(match is_set("client.drain_before_bump") {
+                true => "client.error_latch=off",
+                false => "client.drain_before_bump=on",
+            });
+        }
+        // `--rules fencepost` included the repairs of our own producer.
+        let is_ours = self.scenario.is_on_fencepost();
+        if is_ours && world.rules.allow.abort_in_flight && !is_set("repair.late_failure_bumps") {
+            implied.push("repair.late_failure_bumps=on");
+        }
+        implied
     }
 
     fn is_as_expected(&self) -> bool {

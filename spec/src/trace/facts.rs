@@ -10,6 +10,7 @@ use crate::actors::group::Group;
 use crate::actors::partition::{Partition, Record, RecordKind};
 use crate::actors::producer::{Outcome, Producer};
 use crate::properties::Id;
+use crate::protocol::short_list::ShortList;
 use crate::system::Actors;
 use std::fmt::{self, Display};
 
@@ -351,7 +352,7 @@ impl FactList {
                 Wording::Displayed => in_flight(message).as_message(),
             })
             .collect();
-        lines.sort_unstable();
+        lines.sort_short();
         for same in lines.chunk_by(|a, b| a == b) {
             self.add("network", &same[0], same.len());
         }

@@ -7,6 +7,7 @@ mod assumptions;
 mod bare_actor_model;
 mod blind_spots;
 mod catalogue;
+mod clients;
 mod cluster;
 mod digests;
 mod extended;

@@ -5,9 +5,10 @@ use std::path::Path;
 
 const README: &str = include_str!("../../README.md");
 
+/// The files that `text` links to, without anchors.
 fn link_targets(text: &str) -> impl Iterator<Item = &str> {
     let after_labels = text.split("](").skip(1);
-    after_labels.map(|it| it.split_once(')').expect("a closed link").0)
+    after_labels.map(|it| it.split_once([')', '#']).expect("a closed link").0)
 }
 
 fn root() -> &'static Path {

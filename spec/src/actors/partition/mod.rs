@@ -122,7 +122,7 @@ clone_in_place!(Partition {
     ],
     lists: [log, parked, verification, aborted, unreplicated, waiting],
     lists_of_others: [producers],
-    others: [snapshot, follower],
+    options: [snapshot, follower],
 });
 
 /// Which of a partition's operations are separate steps in a scenario.

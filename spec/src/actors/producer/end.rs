@@ -2,10 +2,11 @@
 //!
 //! SOURCE: KIP-98; KAFKA-5449 (EndTxn after every acknowledgement); KIP-939 (prepare, take-over).
 
-use super::{InFlight, Outcome, Phase, Producer, ProducerContext};
+use super::{InFlight, Item, Outcome, Phase, Producer, ProducerContext};
 use crate::actors::{Out, Step};
 use crate::protocol::message::{Message, RequestKind};
 use crate::protocol::types::*;
+use crate::rules::Client;
 
 impl Producer {
     /// Whether the application may end its transaction now.
@@ -18,17 +19,7 @@ impl Producer {
             && ctx.workload.transactional_id.is_some()
             && (self.ends_unregistered(ctx)
                 || (sent && !ctx.workload.two_phase)
-                || !self.unwritten_batches(ctx).is_empty())
-    }
-
-    /// Whether the application may abort without waiting for its batches.
-    pub(crate) fn may_abort_in_flight(&self, ctx: &ProducerContext<'_>) -> bool {
-        !self.in_flight.is_empty()
-            && ctx.rules.allow.abort_in_flight
-            && self.phase == Phase::InTransaction
-            && self.request.is_none()
-            && !self.has_aborted()
-            && ctx.workload.transactional_id.is_some()
+                || (ctx.workload.may_race_with_sender() && !self.unwritten_batches(ctx).is_empty()))
     }
 
     /// The application ends the transaction.
@@ -42,9 +33,7 @@ impl Producer {
             if result == TransactionResult::Commit || !self.may_abort_in_flight(ctx) {
                 return Step::NotEnabled;
             }
-            self.set_outcome(Outcome::AbortAsked);
-            self.phase = Phase::Ending(result);
-            self.item = 0;
+            self.abort_in_flight(ctx, out);
             return Step::Handled;
         }
         if self.ends_unregistered(ctx) {
@@ -64,22 +53,26 @@ impl Producer {
     /// partition.
     pub fn unwritten_batches(&self, ctx: &ProducerContext<'_>) -> Vec<Message> {
         let waits = ctx.rules.client.end_waits_for_registration;
-        if waits
-            || self.resent
-            || self.version != TransactionVersion::Tv2
-            || !ctx.workload.may_race_with_sender()
-        {
-            return Vec::new();
-        }
-        let is_first = |batch: &InFlight| batch.copies == 1 && !batch.answered;
-        let nothing_written =
-            usize::from(self.item) == self.in_flight.len() && self.in_flight.iter().all(is_first);
-        if !nothing_written {
+        // A commit of any other script first waits for the sender. An abort before its offset commit does not.
+        let may_race = ctx.workload.may_race_with_sender()
+            || (ctx.client == Client::Java && self.may_abort_in_flight(ctx));
+        if waits || !may_race || !self.has_only_first_batches(ctx) {
             return Vec::new();
         }
         let mut batches = Out::default();
         (0..self.in_flight.len()).for_each(|at| self.emit_batch(ctx, at, &mut batches));
         batches.messages.into_vec()
+    }
+
+    /// Whether every write of this TV2 transaction so far is a batch that has been sent once and has no response.
+    pub(super) fn has_only_first_batches(&self, ctx: &ProducerContext<'_>) -> bool {
+        if self.resent || self.version != TransactionVersion::Tv2 {
+            return false;
+        }
+        let done = ctx.workload.items.iter().take(self.item.into());
+        let writes = done.filter(|item| **item != Item::FetchOffset).count();
+        let is_first = |batch: &InFlight| batch.copies == 1 && !batch.answered;
+        writes == self.in_flight.len() && self.in_flight.iter().all(is_first)
     }
 
     /// An EndTxn that overtook its batches got a retriable error. The sender has seen them by now, so the race cannot recur.
@@ -122,7 +115,10 @@ impl Producer {
     /// SeaTunnel's bug: it reads the transaction as not started before AddPartitionsToTxn returns.
     fn ends_unregistered(&self, ctx: &ProducerContext<'_>) -> bool {
         let registering = self.request == Some(RequestKind::AddPartitionsToTxn);
-        registering && !ctx.rules.client.end_waits_for_registration && self.registered.is_empty()
+        // In a scenario that names a client, this rule stands only for the Java producer's race under TV2.
+        let has_bug =
+            !ctx.rules.client.end_waits_for_registration && !ctx.rules.clients.are_named();
+        registering && has_bug && self.registered.is_empty()
     }
 
     /// KIP-939: whether everything is flushed, so that the application may prepare.
@@ -211,7 +207,12 @@ impl Producer {
         self.next_txn(ctx, out);
     }
 
-    fn send_end(&mut self, ctx: &ProducerContext<'_>, result: TransactionResult, out: &mut Out) {
+    pub(super) fn send_end(
+        &mut self,
+        ctx: &ProducerContext<'_>,
+        result: TransactionResult,
+        out: &mut Out,
+    ) {
         // `TransactionManager.nextRequest` drops the EndTxn of an empty transaction.
         if !ctx.workload.writes() {
             return self.end_locally(ctx, result, out);

@@ -2,7 +2,7 @@
 //!
 //! SOURCE: KIP-360; `TransactionManager.handleFailedBatch`.
 
-use super::{InFlight, Phase, Producer, ProducerContext};
+use super::{Phase, Producer, ProducerContext};
 use crate::actors::{Out, Step};
 use crate::protocol::message::RequestKind;
 use crate::protocol::types::*;
@@ -27,7 +27,7 @@ impl Producer {
             return Step::Handled;
         }
         if self.has_missed_bump(ctx) {
-            self.expire_during_abort(ctx, batch, out);
+            self.give_up_during_abort(ctx, batch, out);
             return Step::Handled;
         }
         self.needs_bump |=
@@ -36,38 +36,7 @@ impl Producer {
         Step::Handled
     }
 
-    /// Kafka's TV1 producer decides on an epoch bump when the application calls abort, so a later failure gets none.
-    pub(super) fn has_missed_bump(&self, ctx: &ProducerContext<'_>) -> bool {
-        self.is_draining()
-            && self.version == TransactionVersion::Tv1
-            && !ctx.rules.repair.late_failure_bumps
-    }
-
-    fn expire_during_abort(&mut self, ctx: &ProducerContext<'_>, batch: InFlight, out: &mut Out) {
-        self.fail_without_bump(ctx, batch, out);
-        // For a retried batch, `maybeResolveSequences` demands the bump that nothing has queued. The producer waits for it in
-        // INITIALIZING, whatever the response to EndTxn, so the application cannot begin again.
-        let was_retried = batch.copies > 1 || batch.answered;
-        if was_retried && self.txn + 1 < ctx.workload.transactions {
-            self.finish(Phase::Fatal);
-        }
-    }
-
-    /// `adjustSequencesDueToFailedBatch` frees the sequence numbers of the failed batches, although they may have been written.
-    pub(super) fn fail_without_bump(
-        &mut self,
-        ctx: &ProducerContext<'_>,
-        batch: InFlight,
-        out: &mut Out,
-    ) {
-        for failed in self.in_flight.iter().chain([&batch]) {
-            let next = &mut self.next_sequence[usize::from(failed.partition.0)];
-            *next = failed.sequence.min(*next);
-        }
-        self.fail_transaction(ctx, out);
-    }
-
-    /// The same for TxnOffsetCommit: only an abort may follow.
+    /// Gives up a TxnOffsetCommit: only an abort may follow.
     fn give_up_staging(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) -> Step {
         self.ghost_gave_up = true;
         self.request = None;

@@ -3,6 +3,7 @@
 //! Pure, like the other actors. The application's script is a [`Workload`]; where it has a choice
 //! (commit or abort, give up, crash), the choice is an action of its own.
 
+mod abort;
 pub(crate) mod actor;
 mod end;
 mod errors;
@@ -20,7 +21,7 @@ pub use workload::{Item, Workload};
 use crate::protocol::clone_in_place::clone_in_place;
 use crate::protocol::message::{Correlation, RequestKind};
 use crate::protocol::types::*;
-use crate::rules::ProtocolRules;
+use crate::rules::{Client, ProtocolRules};
 use serde::{Deserialize, Serialize};
 
 /// The client's state.
@@ -211,7 +212,9 @@ clone_in_place!(Producer {
 pub struct ProducerContext<'a> {
     /// The rules.
     pub rules: &'a ProtocolRules,
-    /// The finalized `transaction.version` now.
+    /// The producer's library.
+    pub client: Client,
+    /// The version of a transaction that begins now: the finalized `transaction.version`, if the client supports it.
     pub version: TransactionVersion,
     /// The script.
     pub workload: &'a Workload,
@@ -274,11 +277,6 @@ impl Producer {
     /// Whether EndTxn is in flight. Any remaining batch has not been sent.
     fn is_ending(&self) -> bool {
         matches!(self.phase, Phase::Ending(_)) && self.request.is_some()
-    }
-
-    /// Whether the application has called abort, and EndTxn waits for the batches in flight.
-    fn is_draining(&self) -> bool {
-        self.phase == Phase::Ending(TransactionResult::Abort) && self.request.is_none()
     }
 
     /// Whether the instance was started.

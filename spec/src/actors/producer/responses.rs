@@ -6,6 +6,7 @@ use crate::actors::{Out, Step};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::*;
 use crate::protocol::types::*;
+use crate::rules::Client;
 
 impl Producer {
     /// Whether this response matches an outstanding request.
@@ -211,7 +212,7 @@ impl Producer {
         }
     }
 
-    fn registered_now(&mut self, ctx: &ProducerContext<'_>, kind: RequestKind) {
+    pub(super) fn registered_now(&mut self, ctx: &ProducerContext<'_>, kind: RequestKind) {
         match kind {
             RequestKind::AddPartitionsToTxn => {
                 if let Some(super::Item::Send(p)) = self.current_item(ctx) {
@@ -293,6 +294,9 @@ impl Producer {
                 self.record_rejection();
                 self.idempotent_batch_rejected(ctx, batch.partition, out);
             }
+            ErrorClass::Abortable if is_fatal_for_librdkafka(ctx, error) => {
+                self.finish(Phase::Fatal);
+            }
             ErrorClass::Abortable => self.batch_failed(ctx, at, out),
             ErrorClass::Fine => {
                 self.in_flight.remove(at);
@@ -313,7 +317,7 @@ impl Producer {
         self.record_rejection();
         if ctx.workload.transactional_id.is_none() {
             self.idempotent_batch_expired(ctx, batch.partition, out);
-        } else if self.has_missed_bump(ctx) {
+        } else if ctx.client != Client::Librdkafka && self.has_missed_bump(ctx) {
             self.fail_without_bump(ctx, batch, out);
         } else {
             self.needs_bump |= self.version == TransactionVersion::Tv1;
@@ -352,6 +356,15 @@ impl Producer {
         self.resent = true;
         self.emit_request(ctx, out);
     }
+}
+
+/// Whether librdkafka stops at a Produce error that the Java producer survives with an abort (`rd_kafka_handle_Produce_error`).
+fn is_fatal_for_librdkafka(ctx: &ProducerContext<'_>, error: ErrorCode) -> bool {
+    // A broker with this repair returns UNKNOWN_PRODUCER_ID for a reused sequence number, which lets librdkafka abort.
+    let is_out_of_order = error == ErrorCode::OutOfOrderSequenceNumber
+        && !ctx.rules.repair.reused_sequence_is_rejected;
+    ctx.client == Client::Librdkafka
+        && (is_out_of_order || error == ErrorCode::InvalidProducerEpoch)
 }
 
 fn is_batch(

@@ -275,7 +275,7 @@ impl Producer {
             sequence,
             identity,
             payload,
-            attempt: u8::from(ctx.tagged),
+            attempt: self.first_batch_attempt(ctx),
             copies: 1,
             answered: false,
             transactional: ctx.workload.transactional_id.is_some() && !plain,

@@ -23,6 +23,16 @@ pub(super) enum Bumps {
     Always,
 }
 
+/// How the producer differs from the Java client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Client {
+    Java,
+    /// Whether the producer may abort, as librdkafka does, without waiting for the response to a coordinator request.
+    Pipelining,
+    /// Whether the producer fails on the fence's error, as KafkaJS does, so that a new leader closes its retired connections.
+    WithoutRetries,
+}
+
 /// The budget of each fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Faults {
@@ -55,6 +65,7 @@ pub struct Scenario {
     pub pool_size: u8,
     pub(super) layout: Layout,
     pub(super) bumps: Bumps,
+    pub(super) client: Client,
     pub(super) faults: Faults,
 }
 
@@ -115,6 +126,7 @@ const RETRIES: Scenario = Scenario {
     pool_size: 1,
     layout: Layout::Shared,
     bumps: Bumps::Never,
+    client: Client::Java,
     faults: Faults {
         timeouts: 2,
         ..TIMEOUT
@@ -176,6 +188,19 @@ pub const CATALOGUE: &[Entry] = &[
         "Fencepost's connection fence: on either of two shards, the leadership leaves a node and returns while a TV1 request to it is delayed.",
         Scenario {
             shards: 2,
+            client: Client::WithoutRetries,
+            faults: Faults {
+                elections: 2,
+                ..TIMEOUT
+            },
+            ..RETRIES
+        },
+    ),
+    Entry::holding(
+        "connections-pipeline",
+        "Fencepost's connection fence: a TV1 producer sends its abort behind another request, and both are delayed. The leadership may leave and return.",
+        Scenario {
+            client: Client::Pipelining,
             faults: Faults {
                 elections: 2,
                 ..TIMEOUT

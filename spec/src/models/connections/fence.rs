@@ -1,31 +1,82 @@
 //! The connection fence. It reads only what one node knows, and nothing of it is stored or replicated.
 
 use super::Connections;
+use super::catalogue::Client;
 use super::request::{Api, Class};
 use super::rules::Retires;
-use super::state::{Node, State};
+use super::state::{Connection, Node, Retired, State};
 use crate::protocol::types::TransactionResult;
 
 impl Connections {
-    /// Whether the leader would serve this request on the connection with this index. Otherwise it closes the connection.
+    /// Whether the leader would serve this request on the connection with this index. Otherwise it returns a retriable error.
     pub fn admits(&self, state: &State, index: usize, api: Api, epoch: u8) -> bool {
         let connection = &state.connections[index];
-        if connection.predates_term {
+        !self.is_retired(
+            state,
+            &self.after_arrival(state, connection, api, epoch),
+            api,
+            epoch,
+        )
+    }
+
+    /// Whether the connection with this index is retired for a request that is no retry.
+    #[doc(hidden)]
+    pub fn retires(&self, state: &State, index: usize, api: Api) -> bool {
+        self.is_retired(state, &state.connections[index], api, state.epoch())
+    }
+
+    /// Passes a request through the fence, and returns whether it is served.
+    pub(super) fn pass(&self, state: &mut State, index: usize, api: Api, epoch: u8) -> bool {
+        state.connections[index] = self.after_arrival(state, &state.connections[index], api, epoch);
+        if self.is_retired(state, &state.connections[index], api, epoch) {
+            state.connections[index].rejected[api.fingerprint()] = Some(Retired::default());
             return false;
+        }
+        self.record(state, index, api, epoch);
+        true
+    }
+
+    /// A retry renews a retired connection: it then counts as one that was accepted at the rejection.
+    fn after_arrival(
+        &self,
+        state: &State,
+        connection: &Connection,
+        api: Api,
+        epoch: u8,
+    ) -> Connection {
+        let since_rejection = match self.rules.only_retry_renews {
+            true => connection.rejected[api.fingerprint()],
+            false => connection.rejected.into_iter().flatten().next(),
+        };
+        match since_rejection {
+            Some(retired) if self.is_retired(state, connection, api, epoch) => Connection {
+                retired,
+                predates_term: false,
+                rejected: Default::default(),
+                is_usual: false,
+                ..*connection
+            },
+            Some(_) | None => *connection,
+        }
+    }
+
+    fn is_retired(&self, state: &State, connection: &Connection, api: Api, epoch: u8) -> bool {
+        if connection.predates_term {
+            return true;
         }
         let known = state.shards[connection.node.shard].fence_epoch;
         if epoch < known || (epoch > known && self.rules.new_epoch_resets) {
-            return true;
+            return false;
         }
         let is_addition = matches!(api, Api::AddPartitionsToTxn | Api::AddOffsetsToTxn);
         if is_addition && !self.rules.fences_additions {
-            return true;
+            return false;
         }
-        !connection.retired[api.class() as usize]
+        connection.retired[api.class() as usize]
     }
 
     /// Retires the connections that an admitted request supersedes.
-    pub(super) fn record(&self, state: &mut State, index: usize, api: Api, epoch: u8) {
+    fn record(&self, state: &mut State, index: usize, api: Api, epoch: u8) {
         let node = state.connections[index].node;
         let known = state.shards[node.shard].fence_epoch;
         // Sequence numbers already make the late copy of a retried batch harmless.
@@ -70,9 +121,22 @@ impl Connections {
     pub(super) fn begin_term(&self, state: &mut State, leader: Node) {
         let retires = self.rules.election_retires.applies(state.has_led(leader));
         clear(state, state.leader(leader.shard));
-        if retires && self.rules.election_closes && state.has_led(leader) {
-            // The client notices this before it learns of the new leader.
-            state.connections.retain(|it| it.node != leader);
+        for connection in state.connections_to(state.leader(leader.shard)) {
+            connection.rejected = Default::default();
+        }
+        if retires && state.has_led(leader) {
+            match self.scenario.client {
+                // The client notices this before it learns of the new leader.
+                Client::WithoutRetries if self.rules.election_closes => {
+                    state.connections.retain(|it| it.node != leader)
+                }
+                Client::WithoutRetries => {}
+                Client::Java | Client::Pipelining => {
+                    let is_kept = state.connections_to(leader).any(|it| !it.is_abandoned());
+                    state.producer.ghost_allowed_retries +=
+                        u8::from(is_kept) * self.scenario.pool_size;
+                }
+            }
         }
         for connection in state.connections_to(leader) {
             connection.predates_term = retires;
@@ -90,6 +154,9 @@ impl Connections {
                     Retires::Others => other != index,
                     Retires::Older => other < index,
                 };
+                for since_rejection in connection.rejected.iter_mut().flatten() {
+                    since_rejection[class as usize] = true;
+                }
             }
         }
     }
@@ -107,7 +174,10 @@ fn set_usual(state: &mut State, index: usize) {
 /// Drops what a leader knows about the producer.
 fn clear(state: &mut State, node: Node) {
     for connection in state.connections_to(node) {
-        connection.retired = [false; 3];
+        connection.retired = Retired::default();
+        for since_rejection in connection.rejected.iter_mut().flatten() {
+            *since_rejection = Retired::default();
+        }
         connection.is_usual = false;
     }
     state.shards[node.shard].has_usual_connection = false;

@@ -1,8 +1,8 @@
 //! The connections of a TV1 producer, and the fence with which Fencepost's broker keeps a late request out of later transactions.
 //!
 //! A TV1 request does not name its transaction. If it stalls and its client continues on another connection, Kafka applies it to
-//! whichever transaction is open when it arrives. The fence *retires* the connections on which such a request may wait, and closes
-//! a retired connection instead of serving it. `fence.rs` has the rule.
+//! whichever transaction is open when it arrives. The fence *retires* the connections on which such a request may wait, and rejects
+//! a request on a retired connection with a retriable error. The retry *renews* the connection. `fence.rs` has the rule.
 //!
 //! A request takes effect in one step; the [protocol model](crate::system) has the steps between.
 //!

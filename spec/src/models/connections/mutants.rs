@@ -98,9 +98,16 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "N12",
-        description: "A node that leads again closes a retired connection only when a request arrives on it, which fails KafkaJS's commit.",
+        description: "A node that leads again leaves KafkaJS's retired connections open, and rejects its next commit.",
         scenario: "connections-elections",
         violates: S7,
         edit: |rules| rules.election_closes = false,
+    },
+    Mutant {
+        id: "N13",
+        description: "Any request after a rejected one renews its connection, although a client may have sent both before it left.",
+        scenario: "connections-pipeline",
+        violates: S1,
+        edit: |rules| rules.only_retry_renews = false,
     },
 ];

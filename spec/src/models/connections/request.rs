@@ -48,6 +48,19 @@ impl Api {
         }
     }
 
+    /// A different number below six for each. It stands for the content by which the fence recognizes a retry.
+    #[doc(hidden)]
+    pub fn fingerprint(self) -> usize {
+        match self {
+            Self::AddPartitionsToTxn => 0,
+            Self::Produce => 1,
+            Self::AddOffsetsToTxn => 2,
+            Self::TxnOffsetCommit => 3,
+            Self::EndTxn(TransactionResult::Commit) => 4,
+            Self::EndTxn(TransactionResult::Abort) => 5,
+        }
+    }
+
     /// Kafka's name for it.
     pub fn name(self) -> &'static str {
         match self {

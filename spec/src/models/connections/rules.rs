@@ -41,8 +41,10 @@ pub(super) struct Rules {
     pub abort_retires_writes: When,
     /// A new leader retires all its connections. The sign is that it may have led before.
     pub election_retires: When,
-    /// A node that leads again closes them at once, so that no client sends a request on a retired one.
+    /// A node that leads again closes those of a client that does not retry an error.
     pub election_closes: bool,
+    /// Only the retry of a rejected request renews a connection, and no other request that follows it.
+    pub only_retry_renews: bool,
     /// What one epoch has retired, the next may use.
     pub new_epoch_resets: bool,
     /// A request with an earlier epoch changes nothing in the fence.
@@ -60,6 +62,7 @@ impl Rules {
         abort_retires_writes: When::Suspected,
         election_retires: When::Suspected,
         election_closes: true,
+        only_retry_renews: true,
         new_epoch_resets: true,
         ignores_old_epochs: true,
         follower_redirects: true,

@@ -21,6 +21,9 @@ impl fmt::Display for Node {
     }
 }
 
+/// Whether a connection is retired, by [`Class`].
+pub(super) type Retired = [bool; 3];
+
 /// A connection that its broker has accepted and not closed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Connection {
@@ -29,11 +32,14 @@ pub struct Connection {
     /// Its broker.
     pub node: Node,
     pub(super) in_flight: Option<Request>,
+    /// A request that was sent behind that one.
+    pub(super) queued: Option<Request>,
     /// The client's pool that has it, or `None` once the client has left it.
     pub(super) pool: Option<u8>,
-    /// By [`Class`].
-    pub(super) retired: [bool; 3],
+    pub(super) retired: Retired,
     pub(super) predates_term: bool,
+    /// By [`Api::fingerprint`]: for a rejected request, what has been retired since its rejection.
+    pub(super) rejected: [Option<Retired>; 6],
     /// Whether it carried the transaction's first coordinator request or, before that, the last EndTxn.
     pub(super) is_usual: bool,
 }
@@ -61,10 +67,11 @@ pub(super) struct Producer {
     /// Those whose commit was acknowledged.
     pub acknowledged: u8,
     pub is_rejected: bool,
-    /// How often the fence has closed a connection on the current request.
-    pub disconnects: u8,
-    /// How often it may: once for each spare connection of a pool, and once more for each connection after a timeout.
-    pub ghost_allowed_disconnects: u8,
+    /// How often the fence has rejected the current request.
+    pub retries: u8,
+    /// How often it may: once for each spare connection of a pool, and once more for each connection after a timeout
+    /// or, if the client retries, an election.
+    pub ghost_allowed_retries: u8,
 }
 
 /// A state of the connections model.
@@ -99,7 +106,7 @@ impl State {
             shards: [shard; 2],
             producer: Producer {
                 next: Some(Api::AddPartitionsToTxn),
-                ghost_allowed_disconnects: scenario.pool_size - 1,
+                ghost_allowed_retries: scenario.pool_size - 1,
                 ..Producer::default()
             },
             log: Log::default(),
@@ -187,9 +194,9 @@ impl State {
                 "A producer that was not fenced gets INVALID_TXN_STATE.",
             ),
             (
-                producer.disconnects > producer.ghost_allowed_disconnects,
+                producer.retries > producer.ghost_allowed_retries,
                 Id::S7,
-                "The broker disconnects a producer without a cause, which fails a client that does not retry.",
+                "The broker rejects a request without a cause, which fails a client that does not retry.",
             ),
             (
                 self.is_finished && log.is_ongoing(),
@@ -214,7 +221,7 @@ impl State {
         let (producer, log) = (&self.producer, &self.log);
         add("P", "epoch", log.epoch.to_string());
         add("P", "acknowledged commits", list(producer.acknowledged));
-        add("P", "disconnects", producer.disconnects.to_string());
+        add("P", "retries", producer.retries.to_string());
         if producer.is_rejected {
             add("P", "error", "INVALID_TXN_STATE".to_owned());
         }

@@ -2,7 +2,7 @@
 
 use super::Connections;
 use super::action::Action;
-use super::catalogue::{Bumps, Layout};
+use super::catalogue::{Bumps, Client, Layout};
 use super::request::{Api, Class, Request};
 use super::state::{Connection, Node, State};
 use crate::protocol::types::TransactionResult::{Abort, Commit};
@@ -22,6 +22,14 @@ impl Connections {
                 continue;
             }
             is_waiting = true;
+            // The transaction is open by then. An abort behind AddPartitionsToTxn can fail without any late request.
+            if self.scenario.client == Client::Pipelining
+                && request.api == Api::AddOffsetsToTxn
+                && connection.queued.is_none()
+            {
+                let api = Api::EndTxn(Abort);
+                actions.push(Action::Send(connection.id, Request { api, ..request }));
+            }
             if state.faults.timeouts > 0 {
                 actions.push(Action::TimeOut(connection.id));
             }
@@ -97,7 +105,7 @@ impl Connections {
                 state.faults.abandoned_writes -= 1;
                 self.leave(&mut state, index_of(id));
                 state.producer.next = Some(Api::EndTxn(Abort));
-                state.producer.disconnects = 0;
+                state.producer.retries = 0;
                 state.producer.needs_bump = self.scenario.bumps == Bumps::AfterAbandonedWrite;
             }
             Action::Elect(node) => {
@@ -116,6 +124,10 @@ impl Connections {
     fn send(&self, state: &mut State, id: u8, request: Request) {
         let (node, pool) = self.route(state, request.api);
         match state.index_of(id) {
+            Some(index) if state.connections[index].in_flight.is_some() => {
+                state.connections[index].queued = Some(request);
+                state.producer.retries = 0;
+            }
             Some(index) => state.connections[index].in_flight = Some(request),
             None => state.connections.push(Connection {
                 id,
@@ -132,27 +144,28 @@ impl Connections {
     }
 
     fn receive(&self, state: &mut State, index: usize, request: Request) {
-        let Connection { node, pool, .. } = state.connections[index];
-        let is_awaited = pool.is_some();
+        let Connection {
+            node, pool, queued, ..
+        } = state.connections[index];
         let is_leader = node == state.leader(node.shard);
-        if is_leader && !self.admits(state, index, request.api, request.epoch) {
-            state.connections.remove(index);
-            state.producer.disconnects += u8::from(is_awaited);
-            return;
-        }
-        if is_leader {
-            self.record(state, index, request.api, request.epoch);
-        }
+        let is_fenced = is_leader && !self.pass(state, index, request.api, request.epoch);
         // A forwarded request would reach the leader as if on a new connection.
-        let is_served = is_leader || !self.rules.follower_redirects;
+        let is_served = !is_fenced && (is_leader || !self.rules.follower_redirects);
         let succeeds = is_served && state.log.apply(request);
-        if !is_awaited {
+        state.connections[index].in_flight = queued;
+        state.connections[index].queued = None;
+        if queued.is_some() {
+            // The producer waits only for its abort.
+            return;
+        }
+        if pool.is_none() {
             state.connections.remove(index);
             return;
         }
-        state.connections[index].in_flight = None;
         if succeeds {
             self.advance(state, request.api);
+        } else if is_fenced {
+            state.producer.retries += 1;
         } else if is_served {
             state.producer.is_rejected = true;
         } else {
@@ -163,7 +176,7 @@ impl Connections {
     /// The producer handles a successful response.
     fn advance(&self, state: &mut State, api: Api) {
         let producer = &mut state.producer;
-        producer.disconnects = 0;
+        producer.retries = 0;
         producer.next = match api {
             Api::AddPartitionsToTxn => Some(Api::Produce),
             Api::Produce => Some(Api::AddOffsetsToTxn),
@@ -186,7 +199,7 @@ impl Connections {
     fn leave(&self, state: &mut State, index: usize) {
         state.connections[index].pool = None;
         // If the request arrives before its retry, it retires the whole pool.
-        state.producer.ghost_allowed_disconnects += self.scenario.pool_size;
+        state.producer.ghost_allowed_retries += self.scenario.pool_size;
         let shard = state.connections[index].node.shard;
         find_leader(state, shard);
     }

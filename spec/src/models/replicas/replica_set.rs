@@ -44,11 +44,26 @@ pub struct Follower<L> {
 }
 
 /// The followers of a partition. The caller owns the leader's log.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Debug, PartialEq, Eq, Hash)]
 pub(super) struct ReplicaSet<L> {
     pub leader: u8,
     /// Sorted by number.
     pub followers: Vec<Follower<L>>,
+}
+
+impl<L: Clone> Clone for ReplicaSet<L> {
+    fn clone(&self) -> Self {
+        Self {
+            leader: self.leader,
+            followers: self.followers.clone(),
+        }
+    }
+
+    /// Reuses the allocation, unlike a derived `Clone`.
+    fn clone_from(&mut self, source: &Self) {
+        self.leader = source.leader;
+        self.followers.clone_from(&source.followers);
+    }
 }
 
 impl<L: Log> ReplicaSet<L> {

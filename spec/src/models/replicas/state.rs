@@ -44,6 +44,23 @@ impl State {
         }
     }
 
+    /// Copies everything but the actors.
+    pub(super) fn copy_replicas(&mut self, source: &Self) {
+        let Self {
+            world: _,
+            faults,
+            data,
+            txn,
+            txn_leader,
+            ghost_excused,
+        } = source;
+        self.faults = *faults;
+        self.data.clone_from(data);
+        self.txn.clone_from(txn);
+        self.txn_leader.clone_from(txn_leader);
+        self.ghost_excused = *ghost_excused;
+    }
+
     /// The followers of data partition 0. There are none once no election can expose them.
     #[doc(hidden)]
     pub fn data_followers(&self) -> &[Follower<Partition>] {

@@ -15,9 +15,8 @@ use crate::system::Actors;
 impl Replicas {
     /// The actions that may be enabled, in a fixed order.
     pub(super) fn candidates(&self, state: &State, actions: &mut Vec<Action>) {
-        let mut steps = Vec::new();
-        self.system.base_candidates(&state.world, &mut steps);
-        actions.extend(steps.into_iter().map(Action::Step));
+        let mut offer = |step| actions.push(Action::Step(step));
+        self.system.offer_base_actions(&state.world, &mut offer);
         let topic = self.scenario.topic;
         let add = |number, event| {
             if state.faults.after(event).is_some() {
@@ -41,20 +40,22 @@ impl Replicas {
         next: &mut State,
         note: impl FnOnce(Cell),
     ) -> bool {
-        next.clone_from(state);
         let is_enabled = match *action {
             Action::Step(step) => {
                 let is_enabled =
                     self.system
                         .take_base_into(&state.world, &step, &mut next.world, note);
                 if is_enabled {
+                    next.copy_replicas(state);
                     self.replicate(state, step, next);
                 }
                 is_enabled
             }
-            Action::Replica(topic, number, event) => self
-                .replica_step(state, topic, (number, event), next)
-                .is_some(),
+            Action::Replica(topic, number, event) => {
+                next.clone_from(state);
+                self.replica_step(state, topic, (number, event), next)
+                    .is_some()
+            }
         };
         if is_enabled {
             self.retain_exemptions(state, next);

@@ -1,7 +1,7 @@
 //! Scenarios with a fault that is a [variation](Fault::is_variation).
 
 use super::RuleSet::*;
-use super::{Build, Entry, Profile, RuleSet};
+use super::{Build, Entry, Profile, RuleSet, clients};
 use crate::actors::producer::Workload;
 use crate::protocol::fault::Fault;
 use crate::protocol::property_id::Id::*;
@@ -20,6 +20,10 @@ pub const EXTENDED: &[Entry] = &[
     LATE_LOAD,
     OFFSETS_FAIL_OVER,
     UNEXPECTED_ERROR,
+    clients::LIBRDKAFKA_LOST_RESPONSE,
+    clients::LIBRDKAFKA_LATE_WRITE,
+    clients::LIBRDKAFKA_EARLY_ABORT,
+    clients::JAVA_ABORT,
 ];
 
 pub(super) const THROWS: &[(RuleSet, extended::Id)] =

@@ -2,6 +2,7 @@
 
 mod arbitrary_client;
 mod batches;
+mod clients;
 mod elections;
 mod epochs;
 mod extended;

@@ -7,6 +7,7 @@ use crate::protocol::fault::Fault;
 use crate::protocol::message::RequestKind;
 use crate::protocol::property_id::Id::*;
 use crate::scenario::Scenario;
+use crate::scenario::entry::Producers;
 
 pub(super) const SMOKE: Entry = Entry {
     name: "smoke",
@@ -117,7 +118,8 @@ pub(super) const SENDER_RACE: Entry = Entry {
     says: "The producer's sender thread pauses while the application sends a record and ends its transaction.",
     profile: Profile::Default,
     runs: &[(Tv2, &[S1, S2, S4, S7])],
-    build: Build::PausedSender(|_| {
-        Scenario::plain(vec![Workload::sending(&[0, 1], 2).in_flight(2)], 2)
-    }),
+    build: Build::With(
+        |_| Scenario::plain(vec![Workload::sending(&[0, 1], 2).in_flight(2)], 2),
+        Producers::DEFAULT.with_pausing_sender(),
+    ),
 };

@@ -3,6 +3,7 @@
 use crate::actors::producer::{Item, Workload};
 use crate::protocol::message::RequestKind;
 use crate::protocol::types::*;
+use crate::rules::Client;
 use crate::scenario::seed::Seed;
 use crate::spelling;
 use crate::syntax::request_word;
@@ -11,7 +12,9 @@ use crate::syntax::request_word;
 pub(super) type Wrong = (String, String);
 
 /// The clauses allowed in a producer's line.
-const CLAUSES: [&str; 12] = [
+const CLAUSES: [&str; 14] = [
+    "client java",
+    "client librdkafka",
     "id 0",
     "no id",
     "2 transactions",
@@ -102,14 +105,29 @@ fn identity(text: &str) -> Result<Identity, Wrong> {
     }
 }
 
-/// What a producer does: `id 0, 2 transactions, send p0, commit offset`.
-pub(super) fn workload(value: &str) -> Result<Workload, Wrong> {
+fn named_client(name: &str) -> Result<Client, Wrong> {
+    let mut clients = Client::NAMED.into_iter();
+    clients
+        .find(|client| client.name() == Some(name))
+        .ok_or_else(|| {
+            (
+                format!("the model has no client `{name}`"),
+                "`client java`, or `client librdkafka`, which confluent-kafka is built on"
+                    .to_owned(),
+            )
+        })
+}
+
+/// What a producer does, and with which library: `client java, id 0, 2 transactions, send p0, commit offset`.
+pub(super) fn workload(value: &str) -> Result<(Workload, Client), Wrong> {
     let mut workload = Workload::sending(&[], 1);
+    let mut client = Client::Flushing;
     let mut rewinds = false;
     for clause in split(value) {
         let lower = clause.to_ascii_lowercase();
         let words: Vec<_> = lower.split_whitespace().collect();
         match words.as_slice() {
+            ["client", name] => client = named_client(name)?,
             ["id", id] => workload.transactional_id = Some(TransactionalId(number(id)?)),
             ["no", "id"] | ["idempotent"] => workload.transactional_id = None,
             [n, "transaction" | "transactions"] => workload.transactions = number(n)?,
@@ -141,16 +159,26 @@ pub(super) fn workload(value: &str) -> Result<Workload, Wrong> {
             ));
         }
     }
-    Ok(workload)
+    let is_plain_transactional =
+        workload.transactional_id.is_some() && !workload.two_phase && workload.takes_over.is_none();
+    if client == Client::Librdkafka && !is_plain_transactional {
+        return Err((
+            "the model's librdkafka needs a transactional ID, and has no two-phase commit"
+                .to_owned(),
+            "a script such as `client librdkafka, 2 transactions, send p0`".to_owned(),
+        ));
+    }
+    Ok((workload, client))
 }
 
 /// A workload as [`workload`] reads it.
-pub(super) fn script(workload: &Workload) -> String {
+pub(super) fn script(workload: &Workload, client: Client) -> String {
     let several = |n: u8, what: &str| format!("{n} {what}{}", if n == 1 { "" } else { "s" });
-    let mut clauses = vec![match workload.transactional_id {
+    let mut clauses = Vec::from_iter(client.name().map(|name| format!("client {name}")));
+    clauses.push(match workload.transactional_id {
         Some(id) => format!("id {}", id.0),
         None => "no id".to_owned(),
-    }];
+    });
     clauses.push(several(workload.transactions, "transaction"));
     clauses.extend(workload.steps().iter().map(|item| match item {
         Item::Send(p) => format!("send p{}", p.0),
@@ -248,7 +276,7 @@ mod tests {
 
     #[test]
     fn only_its_own_clause_makes_an_application_keep_its_position() {
-        let keeps = |script: &str| workload(script).map(|workload| workload.keeps_position());
+        let keeps = |script: &str| workload(script).map(|(workload, _)| workload.keeps_position());
         assert_eq!(
             keeps("1 input, fetch offset, commit offset, rewind after abort"),
             Ok(true)

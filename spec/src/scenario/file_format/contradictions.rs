@@ -92,6 +92,7 @@ fn replaced_clauses(lines: &[Field<'_>]) -> Vec<String> {
             let subject = match Vec::from_iter(clause.split(' '))[..] {
                 ["id", _] | ["no", "id"] | ["idempotent"] => "id",
                 [_, "transaction" | "transactions"] => "transactions",
+                ["client", _] => "client",
                 [_, "in", "flight"] => "in flight",
                 [_, "input" | "inputs"] => "inputs",
                 ["takes", ..] => "takeover",

@@ -8,8 +8,8 @@ use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::property_id::extended::{Id, PROPERTIES};
 use crate::protocol::short_list::ShortList;
 use crate::protocol::types::IsolationLevel;
-use crate::rules::{NoSetting, Setting};
-use crate::scenario::entry::Definition;
+use crate::rules::{Client, Clients, NoSetting, Setting};
+use crate::scenario::entry::{Definition, Producers};
 use crate::scenario::fixes::{TRUNK, TV2_FIXED, Variant, fix_routing};
 use crate::scenario::known_violations::on_trunk;
 use crate::scenario::lookup::find;
@@ -33,7 +33,7 @@ impl Definition {
             // The rule set that adds nothing to it.
             scenario: entry.scenario(RuleSet::Tv2),
             variant: entry.variant(),
-            sender_pauses: entry.sender_pauses(),
+            producers: entry.producers(),
             settings: entry.settings().to_vec(),
             like: entry.origin(),
             combination: None,
@@ -87,6 +87,7 @@ impl Definition {
     /// The starting point: the scenario that `like` names, or only the producers.
     fn base(fields: &[Field<'_>], last: usize) -> Result<Self, Unreadable> {
         let mut workloads = Vec::new();
+        let mut clients = Clients::DEFAULT;
         for name in ["P", "Q", "R", "S"] {
             let Some(it) = fields.iter().rfind(|it| it.key == name) else {
                 continue;
@@ -96,13 +97,16 @@ impl Definition {
                 what,
                 expected,
             };
-            if usize::from(producer(name).map_err(wrong)?.0) != workloads.len() {
+            let index = producer(name).map_err(wrong)?;
+            if usize::from(index.0) != workloads.len() {
                 return Err(wrong((
                     format!("{name} is defined, but the preceding producer is not"),
                     "P, then Q, R and S".to_owned(),
                 )));
             }
-            workloads.push(clauses::workload(it.value).map_err(wrong)?);
+            let (workload, client) = clauses::workload(it.value).map_err(wrong)?;
+            workloads.push(workload);
+            clients = clients.with(index, client);
         }
         let like = fields.iter().rfind(|it| it.key == "like");
         let mut draft = match like {
@@ -135,7 +139,7 @@ impl Definition {
                 runs: Vec::new(),
                 scenario: Scenario::plain(Vec::new(), 1),
                 variant: Variant::Release,
-                sender_pauses: false,
+                producers: Producers::DEFAULT,
                 settings: Vec::new(),
                 like: None,
                 combination: None,
@@ -144,6 +148,11 @@ impl Definition {
         };
         if !workloads.is_empty() {
             draft.workloads(workloads);
+            draft.producers.clients = clients;
+        }
+        // librdkafka's abort drops a request that it would otherwise retry, so a request that waits instead would hide errors.
+        if clients.include(Client::Librdkafka) {
+            draft.scenario.blocking = false;
         }
         if draft.runs.is_empty() {
             let two_phase = draft.scenario.workloads.iter().any(|w| w.two_phase);
@@ -205,10 +214,7 @@ impl Definition {
 
     /// Selects the rules of our broker under these rule sets, with the known violations whose cause they do not remove.
     pub(super) fn select_fencepost(&mut self, sets: Vec<RuleSet>) {
-        let known = |set| {
-            let origin = find(self.like?)?;
-            (!fencepost::repairs(origin, set)).then(|| origin.known_violations(set))
-        };
+        let known = |set| Some(fencepost::known_violations(find(self.like?)?, set));
         self.runs = sets
             .into_iter()
             .map(|set| (set, known(set).unwrap_or_default()))

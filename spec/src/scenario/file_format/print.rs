@@ -3,6 +3,7 @@
 use super::clauses::{script, started};
 use crate::protocol::fault::Budgets;
 use crate::protocol::types::{IsolationLevel, ProducerIndex};
+use crate::rules::Client;
 use crate::scenario::{Entry, Granularity, RuleSet, Scenario};
 use crate::syntax::request_word;
 use std::fmt::{self, Write};
@@ -34,21 +35,28 @@ impl Entry {
             }
         }
         writeln!(text)?;
-        for (i, workload) in (0..).zip(&scenario.workloads) {
-            writeln!(text, "{}: {}", ProducerIndex(i), script(workload))?;
+        let producers = self.producers();
+        for (producer, workload) in (0..).map(ProducerIndex).zip(&scenario.workloads) {
+            let client = producers.clients.of(producer);
+            writeln!(text, "{producer}: {}", script(workload, client))?;
         }
         body(text, &scenario)?;
-        let verified = self
-            .settings()
-            .iter()
-            .any(|it| it.rule.key == "verification");
-        if !scenario.verification && !verified {
-            writeln!(text, "rule: verification=off")?;
+        if scenario.blocking && producers.clients.include(Client::Librdkafka) {
+            writeln!(text, "retriable: held")?;
         }
-        let race = "client.end_waits_for_registration";
-        let is_set = self.settings().iter().any(|it| it.rule.key == race);
-        if self.sender_pauses() && !self.is_fixed() && !self.is_on_fencepost() && !is_set {
-            writeln!(text, "rule: {race}=off")?;
+        let implied = [
+            (!scenario.verification, "verification", "off"),
+            (
+                producers.sender_pauses && !self.is_fixed(),
+                "client.end_waits_for_registration",
+                "off",
+            ),
+            (producers.has_no_late_writes, "assume.no_late_write", "on"),
+        ];
+        for (is_implied, key, value) in implied {
+            if is_implied && self.settings().iter().all(|it| it.rule.key != key) {
+                writeln!(text, "rule: {key}={value}")?;
+            }
         }
         self.settings()
             .iter()

@@ -10,6 +10,7 @@
 
 use super::{ClientSet, FaultCombination, Faults};
 use crate::protocol::property_id::{self, extended::Id};
+use crate::protocol::short_list::ShortList;
 use crate::scenario::RuleSet;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -100,7 +101,9 @@ pub fn print(table: &Table<Id>) -> String {
     let mut text = String::new();
     // By faults first: a pair has one line.
     let mut rows: Vec<_> = table.iter().collect();
-    rows.sort_by_key(|((combination, rules), _)| (combination.faults, combination.cast, *rules));
+    rows.sort_short_by_key(|((combination, rules), _)| {
+        (combination.faults, combination.cast, *rules)
+    });
     let (mut faults, mut cast) = (None, None);
     for ((combination, rules), found) in rows {
         if faults != Some(combination.faults) {

@@ -17,6 +17,7 @@ pub use self::{ClientSet as Cast, FaultCombination as Strike};
 
 use super::entry::{Definition, Entry, RuleSet};
 use crate::protocol::fault::Fault;
+use crate::protocol::short_list::ShortList;
 use std::sync::LazyLock;
 
 impl FaultCombination {
@@ -38,7 +39,7 @@ impl FaultCombination {
             runs: self.rules().iter().map(run).collect(),
             scenario: self.scenario(),
             variant: super::fixes::Variant::Release,
-            sender_pauses: false,
+            producers: super::entry::Producers::DEFAULT,
             settings: Vec::new(),
             like: None,
             combination: Some(self),
@@ -50,7 +51,7 @@ impl FaultCombination {
 /// Every fault alone, and every pair.
 fn singles_and_pairs() -> Vec<Faults> {
     let mut sets = [1, 2].map(|size| Faults::every().subsets(size)).concat();
-    sets.sort();
+    sets.sort_short();
     sets
 }
 

@@ -30,7 +30,7 @@ const ANY: &[RuleSet] = &RuleSet::ALL;
 /// Until the upgrade the old rules apply.
 const OLD: &[RuleSet] = &[Tv1, Upgrade];
 
-/// The model is coarser than Kafka here: docs/internals/assumptions.md, "Abstractions".
+/// The model is coarser than Kafka here: spec/README.md, "Abstractions".
 const SWAPPED: &str =
     "two verification responses for one batch are swapped, which is impossible in Kafka";
 const RETRY_AFTER_FAIL_OVER: &str = "a retried InitProducerId is fenced after a failover";

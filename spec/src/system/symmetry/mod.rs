@@ -16,6 +16,7 @@ use crate::protocol::fault::Fault;
 use crate::protocol::message::*;
 use crate::protocol::short_list::ShortList;
 use crate::protocol::types::*;
+use crate::rules::Clients;
 use crate::scenario::Scenario;
 use itertools::Itertools;
 
@@ -36,6 +37,7 @@ impl System {
         self.scenario
             .renamings()
             .filter(|renaming| !renaming.is_identity() && renaming.keeps(&self.scenario))
+            .filter(|renaming| renaming.keeps_clients(self.rules.clients))
             .filter(|renaming| renaming.state(&start) == start)
             .collect()
     }
@@ -116,6 +118,11 @@ impl Renaming {
             .iter()
             .all(|(partition, _)| self.partition(*partition) == *partition);
         keeps_scripts && keeps_readers
+    }
+
+    fn keeps_clients(&self, clients: Clients) -> bool {
+        let mut producers = (0..self.producers.len() as u8).map(ProducerIndex);
+        producers.all(|old| clients.of(old) == clients.of(self.producer(old)))
     }
 
     fn script(&self, script: &Workload) -> Workload {

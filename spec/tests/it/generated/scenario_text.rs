@@ -91,7 +91,26 @@ impl ScenarioText {
     pub(crate) fn generate(random: &mut Random) -> Self {
         let mut drafts = std::iter::repeat_with(|| Self::draft(random)).take(100);
         let accepted = drafts.find(|it| it.entry().is_some());
-        accepted.expect("the parser accepts most scenarios")
+        let text = accepted.expect("the parser accepts most scenarios");
+        // This takes no random number, so the scenarios of a seed stay the same otherwise.
+        match text.to_string().len() % 12 {
+            0 => text.with_client("java"),
+            1 => text.with_client("librdkafka"),
+            _ => text,
+        }
+    }
+
+    /// Gives P a client if its script allows that, and repairs those of its defects that need no fault.
+    fn with_client(self, client: &str) -> Self {
+        let mut named = self.clone();
+        named.0[0].1.push(format!("client {client}"));
+        named
+            .0
+            .push(line("rule", "repair.abort_waits_for_registration=on"));
+        named
+            .0
+            .push(line("rule", "client.end_waits_for_registration=on"));
+        if named.entry().is_some() { named } else { self }
     }
 
     /// A scenario that a search can usually finish: at most two producers, and one or two faults that occur once.

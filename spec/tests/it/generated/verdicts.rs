@@ -7,6 +7,7 @@ use crate::search::checks;
 use fencepost_search::{Checks, Options, Random, run_bfs, run_liveness};
 use fencepost_spec::actor_model::ActorSystem;
 use fencepost_spec::properties::{Id, Kind};
+use fencepost_spec::rules::Client;
 use fencepost_spec::scenario::{Entry, Granularity, KEYS, RuleSet, Scenario, Seed, named};
 use fencepost_spec::system::{Fault, System};
 use std::collections::BTreeSet;
@@ -97,7 +98,9 @@ fn nothing_is_violated_without_faults(effort: Effort) {
 
 fn tv2_fixed_violates_only_what_is_waived(effort: Effort) {
     let oracle = |text: &ScenarioText| {
-        let mut worlds = worlds(text.with("rules: tv2-fixed;routing: shared"));
+        // librdkafka has TV1's defects on any broker.
+        let mut worlds = worlds(text.with("rules: tv2-fixed;routing: shared"))
+            .filter(|world| !world.rules.clients.include(Client::Librdkafka));
         worlds.try_for_each(|world| holds_unless_waived(world, effort.states))
     };
     for_all(effort.seed, effort.cases * 3 / 2, oracle);
