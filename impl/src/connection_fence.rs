@@ -2,9 +2,10 @@
 //!
 //! A TV1 request does not name its transaction, but a broker can tell that it was sent after an earlier request in two cases: it
 //! follows that request on the same connection, or its connection was accepted later. Every other connection may have a request that
-//! the client has long since retried. The fence *retires* those connections, and the broker closes one instead of serving it.
+//! the client has long since retried. The fence *retires* those connections, and the broker rejects a request on one with a
+//! retriable error. Only a client that still has the connection can repeat the request there, so the retry *renews* the connection.
 //!
-//! `docs/internals/connection-fence.md` explains each clause. N01 to N12 are their mutants in the model.
+//! `docs/internals/connection-fence.md` explains each clause. N01 to N13 are their mutants in the model.
 
 use std::collections::BTreeMap;
 
@@ -16,10 +17,20 @@ use crate::types::{
 const MAX_BYTES: usize = 64 << 20;
 /// An estimate for one producer, without its transactional ID.
 const ENTRY_BYTES: usize = 200;
+/// The most rejected requests that may await their retry on one connection.
+const MAX_REJECTED: usize = 256;
 
 /// The position of a connection in the order of acceptance. The default precedes every connection.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct ConnectionOrder(u64);
+struct ConnectionOrder(u64);
+
+/// What the fence knows of one connection. The default is older than every other.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Connection {
+    order: ConnectionOrder,
+    /// The fingerprint of each rejected request, and the order of a connection that was accepted at that moment.
+    rejected: BTreeMap<u64, ConnectionOrder>,
+}
 
 /// The TV1 requests that act on a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,14 +48,14 @@ pub enum RequestKind {
 /// What the fence needs of a request, whose sender must be authorized for the transactional ID.
 #[derive(Clone, Copy, Debug)]
 pub struct Request<'a> {
-    /// The connection on which it arrived.
-    pub connection: ConnectionOrder,
     /// Its transactional ID.
     pub transactional_id: &'a TransactionalId,
     /// Its producer ID and epoch.
     pub producer: ProducerIdAndEpoch,
     /// Its API.
     pub kind: RequestKind,
+    /// Equal for a request and its retry, and different for any two requests that a client has in flight on one connection.
+    pub fingerprint: u64,
 }
 
 /// What the broker does with a request.
@@ -53,7 +64,9 @@ pub struct Request<'a> {
 pub enum Verdict {
     /// Pass it to the state machines.
     Serve,
-    /// Close its connection, and apply nothing.
+    /// Respond with a retriable error, and apply nothing.
+    Reject,
+    /// Close its connection, whose client has left too many rejected requests without a retry.
     Close,
 }
 
@@ -111,13 +124,13 @@ impl Entry {
     }
 
     /// `barrier` retires every connection but the request's own.
-    fn record(&mut self, request: Request<'_>, barrier: Barrier) {
-        match request.kind {
+    fn record(&mut self, kind: RequestKind, connection: ConnectionOrder, barrier: Barrier) {
+        match kind {
             // Sequence numbers already make the late copy of a retried batch harmless.
             RequestKind::Produce => {}
             RequestKind::AddToTxn => match self.began {
                 Beginning::Unknown | Beginning::Presumed(_) => {
-                    self.began = Beginning::On(request.connection);
+                    self.began = Beginning::On(connection);
                 }
                 Beginning::On(_) => {}
             },
@@ -127,16 +140,14 @@ impl Entry {
                 // disconnect librdkafka after each abort (N06). A reconnect between transactions, as after an idle period, is none.
                 let has_moved = match self.began {
                     Beginning::Unknown => true,
-                    Beginning::Presumed(first) | Beginning::On(first) => {
-                        first != request.connection
-                    }
+                    Beginning::Presumed(first) | Beginning::On(first) => first != connection,
                 };
                 if result == TransactionResult::Abort && has_moved {
                     self.offsets = barrier;
                     self.records = barrier;
                 }
                 self.coordinator = barrier;
-                self.began = Beginning::Presumed(request.connection);
+                self.began = Beginning::Presumed(connection);
             }
         }
     }
@@ -155,13 +166,14 @@ pub struct ConnectionFence {
 
 impl ConnectionFence {
     /// Numbers a connection. Call it when the connection opens, and not at its first transactional request, which may be late.
-    pub fn accept(&mut self) -> ConnectionOrder {
-        self.accepted += 1;
-        ConnectionOrder(self.accepted)
+    pub fn accept(&mut self) -> Connection {
+        Connection {
+            order: self.next_order(),
+            rejected: BTreeMap::new(),
+        }
     }
 
     /// Retires every connection so far for every producer.
-    #[doc(hidden)]
     pub fn retire_all(&mut self) {
         self.common = self.barrier(None);
         self.producers.clear();
@@ -169,15 +181,43 @@ impl ConnectionFence {
     }
 
     /// Decides whether a request is served and, if so, retires the connections that it supersedes.
-    pub fn admit(&mut self, request: Request<'_>, now: Timestamp) -> Verdict {
+    pub fn admit(
+        &mut self,
+        connection: &mut Connection,
+        request: Request<'_>,
+        now: Timestamp,
+    ) -> Verdict {
         if self.bytes > MAX_BYTES {
-            // Evicting a producer would admit its late requests. This costs each one a reconnect instead.
+            // Evicting a producer would admit its late requests. This costs each one a retry instead.
             self.retire_all();
         }
-        if self.common.retires(request.connection) {
+        if self.serve(connection.order, request, now) {
+            return Verdict::Serve;
+        }
+        // Any other request may have been sent behind the rejected one, before its client left the connection (N13).
+        if let Some(&order) = connection.rejected.get(&request.fingerprint) {
+            // The retry may be late too. It shows only that the client still had the connection at the rejection.
+            connection.order = order;
+            connection.rejected.clear();
+            if self.serve(order, request, now) {
+                return Verdict::Serve;
+            }
+        }
+        if connection.rejected.len() == MAX_REJECTED {
             return Verdict::Close;
         }
-        let barrier = self.barrier(Some(request.connection));
+        connection
+            .rejected
+            .insert(request.fingerprint, self.next_order());
+        Verdict::Reject
+    }
+
+    /// Records a request and returns true, unless its connection is retired for it.
+    fn serve(&mut self, connection: ConnectionOrder, request: Request<'_>, now: Timestamp) -> bool {
+        if self.common.retires(connection) {
+            return false;
+        }
+        let barrier = self.barrier(Some(connection));
         let epoch = request.producer.producer_epoch;
         let key = (
             request.producer.producer_id,
@@ -185,9 +225,9 @@ impl ConnectionFence {
         );
         let entry = match self.producers.get_mut(&key) {
             // The epoch fences it, and its sender should receive that error (N10).
-            Some(entry) if epoch < entry.epoch => return Verdict::Serve,
+            Some(entry) if epoch < entry.epoch => return true,
             Some(entry) if epoch == entry.epoch => entry,
-            Some(_) | None if request.kind == RequestKind::Produce => return Verdict::Serve,
+            Some(_) | None if request.kind == RequestKind::Produce => return true,
             // Flink begins each epoch on a pooled producer's old connection (N09).
             Some(entry) => {
                 *entry = Entry::new(epoch, now);
@@ -198,12 +238,12 @@ impl ConnectionFence {
                 self.producers.entry(key).or_insert(Entry::new(epoch, now))
             }
         };
-        if entry.barrier(request.kind).retires(request.connection) {
-            return Verdict::Close;
+        if entry.barrier(request.kind).retires(connection) {
+            return false;
         }
-        entry.record(request, barrier);
+        entry.record(request.kind, connection, barrier);
         entry.last_used = now;
-        Verdict::Serve
+        true
     }
 
     /// Removes the producers that have been idle for longer than `max_idle_ms`, which no request's delay may exceed.
@@ -211,6 +251,11 @@ impl ConnectionFence {
         self.producers
             .retain(|_, entry| now.millis_since(entry.last_used) <= max_idle_ms);
         self.bytes = self.producers.keys().map(|(_, id)| size(id)).sum();
+    }
+
+    fn next_order(&mut self) -> ConnectionOrder {
+        self.accepted += 1;
+        ConnectionOrder(self.accepted)
     }
 
     fn barrier(&self, except: Option<ConnectionOrder>) -> Barrier {
@@ -232,32 +277,32 @@ mod tests {
 
     fn commit(
         fence: &mut ConnectionFence,
-        connection: ConnectionOrder,
+        connection: &mut Connection,
         id: &TransactionalId,
         producer_id: i64,
     ) -> Verdict {
         let request = Request {
-            connection,
             transactional_id: id,
             producer: ProducerIdAndEpoch {
                 producer_id: ProducerId::new(producer_id),
                 producer_epoch: ProducerEpoch::ZERO,
             },
             kind: RequestKind::EndTxn(TransactionResult::Commit),
+            fingerprint: producer_id as u64,
         };
-        fence.admit(request, Timestamp::from_millis(0))
+        fence.admit(connection, request, Timestamp::from_millis(0))
     }
 
     #[test]
     fn a_connection_is_retired_for_one_producer_until_that_expires() {
         let mut fence = ConnectionFence::default();
-        let (first, second) = (fence.accept(), fence.accept());
+        let (first, second) = (&mut fence.accept(), &mut fence.accept());
         let [id, other] = ["a", "b"].map(TransactionalId::new);
         assert_eq!(commit(&mut fence, first, &id, 1), Verdict::Serve);
         assert_eq!(commit(&mut fence, second, &other, 1), Verdict::Serve);
         assert_eq!(commit(&mut fence, second, &id, 2), Verdict::Serve);
         fence.expire(10, Timestamp::from_millis(10));
-        assert_eq!(commit(&mut fence, second, &id, 1), Verdict::Close);
+        assert_eq!(commit(&mut fence, second, &id, 1), Verdict::Reject);
         fence.expire(10, Timestamp::from_millis(11));
         assert_eq!((fence.producers.len(), fence.bytes), (0, 0));
     }
@@ -265,17 +310,35 @@ mod tests {
     #[test]
     fn a_full_table_shrinks_without_admitting_a_late_request() {
         let mut fence = ConnectionFence::default();
-        let late = fence.accept();
+        let late = &mut fence.accept();
         let id = TransactionalId::new(&"x".repeat(32_000));
         let capacity = MAX_BYTES / size(&id);
         for producer_id in 0..2 * capacity as i64 {
-            let is_served = (0..2).any(|_| {
-                let connection = fence.accept();
-                commit(&mut fence, connection, &id, producer_id) == Verdict::Serve
-            });
-            assert!(is_served, "one reconnect suffices");
+            let connection = &mut fence.accept();
+            let is_served =
+                (0..2).any(|_| commit(&mut fence, connection, &id, producer_id) == Verdict::Serve);
+            assert!(is_served, "one retry suffices");
             assert!(fence.producers.len() <= capacity + 1);
         }
-        assert_eq!(commit(&mut fence, late, &id, 0), Verdict::Close);
+        assert_eq!(commit(&mut fence, late, &id, 0), Verdict::Reject);
+    }
+
+    #[test]
+    fn a_connection_is_closed_once_too_many_requests_await_their_retry() {
+        let mut fence = ConnectionFence::default();
+        let connection = &mut fence.accept();
+        fence.retire_all();
+        let id = TransactionalId::new("a");
+        for producer_id in 0..MAX_REJECTED as i64 {
+            assert_eq!(
+                commit(&mut fence, connection, &id, producer_id),
+                Verdict::Reject
+            );
+        }
+        assert_eq!(
+            commit(&mut fence, &mut connection.clone(), &id, 1000),
+            Verdict::Close
+        );
+        assert_eq!(commit(&mut fence, connection, &id, 0), Verdict::Serve);
     }
 }

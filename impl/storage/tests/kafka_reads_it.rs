@@ -23,6 +23,9 @@ use fencepost_storage::{Entry, Metadata, Options, PartitionId, RealDisk, Storage
 use uuid::Uuid;
 
 const KAFKA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/kafka");
+/// With its version, because Maven would otherwise choose one.
+const BUILD_CLASSPATH: &str =
+    "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath";
 
 /// Where Kafka's jars are; none where the tools to find them are missing. Found once for all tests.
 fn classpath() -> Option<&'static str> {
@@ -41,7 +44,7 @@ fn find_classpath() -> Option<String> {
     fs::create_dir_all(&target).unwrap();
     let fresh = target.join(format!("classpath.{}", std::process::id()));
     let mut maven = Command::new("mvn");
-    maven.args(["-q", "-B", "dependency:build-classpath", "-f"]);
+    maven.args(["-q", "-B", BUILD_CLASSPATH, "-f"]);
     maven.arg(Path::new(KAFKA).join("pom.xml"));
     maven.arg(format!("-Dmdep.outputFile={}", fresh.display()));
     match maven.output() {

@@ -18,7 +18,12 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
     let transactional_id = TransactionalId::new(&request.transactional_id);
     let claim = claim(request.producer_id.0, request.producer_epoch);
     if transaction.is_ok() {
-        cx.admit_tv1(&transactional_id, claim, RequestKind::AddToTxn)?;
+        cx.admit_tv1(
+            &transactional_id,
+            claim,
+            RequestKind::AddToTxn,
+            &request.group_id,
+        )?;
     }
     cx.submit_to_coordinator(Request::AddOffsetsToTxn(AddOffsetsToTxn {
         version: cx.version(),

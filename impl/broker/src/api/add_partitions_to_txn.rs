@@ -66,7 +66,7 @@ fn submit(
 ) -> Result<TopicIndexes, RequestError> {
     let version = cx.version();
     let is_client = version < BATCHED_VERSION;
-    let topics = transaction
+    let topics: TopicIndexes = transaction
         .topics
         .into_iter()
         .map(|it| (it.name, it.partitions))
@@ -96,7 +96,11 @@ fn submit(
     let transactional_id = TransactionalId::new(&transaction.transactional_id);
     let claim = claim(transaction.producer_id.0, transaction.producer_epoch);
     if is_client && verdict.is_ok() {
-        cx.admit_tv1(&transactional_id, claim, RequestKind::AddToTxn)?;
+        let lowest = topics
+            .iter()
+            .map(|(name, indexes)| (name, indexes.iter().min()))
+            .min();
+        cx.admit_tv1(&transactional_id, claim, RequestKind::AddToTxn, lowest)?;
     }
     cx.submit_to_coordinator(Request::AddPartitionsToTxn(AddPartitionsToTxn {
         form: match (is_client, transaction.verify_only) {

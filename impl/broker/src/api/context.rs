@@ -67,6 +67,8 @@ pub(super) struct Operations<'a> {
     pending: &'a mut Pending,
     queue: &'a mut Queue,
     outcomes: Vec<Option<Outcome>>,
+    /// The connection fence's error, which every further operation gets.
+    fenced: Option<ResponseError>,
 }
 
 impl<'a> Operations<'a> {
@@ -82,6 +84,7 @@ impl<'a> Operations<'a> {
             pending,
             queue,
             outcomes: Vec::new(),
+            fenced: None,
         }
     }
 }
@@ -106,16 +109,20 @@ impl RequestContext<'_> {
     }
 
     /// Passes an authorized TV1 request through the connection fence. Call it before submitting any operation.
+    ///
+    /// `content` tells it from other requests of its API in flight. A retry may list its partitions in another order.
     pub(super) fn admit_tv1(
         &mut self,
         id: &TransactionalId,
         claim: Claim,
         kind: RequestKind,
+        content: impl Hash,
     ) -> Result<(), RequestError> {
-        match &mut self.fence {
-            Some(fence) => fence.admit(id, claim, kind, self.now),
-            None => Ok(()),
+        if let Some(fence) = &mut self.fence {
+            let content = (self.head.api_key, content);
+            self.operations.fenced = fence.admit(id, claim, kind, content, self.now)?;
         }
+        Ok(())
     }
 
     /// The ID, host and port of each live broker that has the client's listener.
@@ -216,6 +223,9 @@ impl RequestContext<'_> {
         at: Option<&TopicPartition>,
         work: impl FnOnce(RequestId) -> Work,
     ) {
+        if let Some(error) = self.operations.fenced {
+            return self.reject(error);
+        }
         if let Some(error) = self.hooks.reject(self.head.api_key, at) {
             return self.reject(error);
         }

@@ -23,7 +23,12 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
     let claim = claim(request.producer_id.0, request.producer_epoch);
     let result = transaction_result(request.committed);
     if version < TV2_VERSION && verdict.is_ok() {
-        cx.admit_tv1(&transactional_id, claim, RequestKind::EndTxn(result))?;
+        cx.admit_tv1(
+            &transactional_id,
+            claim,
+            RequestKind::EndTxn(result),
+            request.committed,
+        )?;
     }
     cx.submit_to_coordinator(Request::EndTxn(EndTxn {
         version,

@@ -134,8 +134,8 @@ pub(crate) fn handle(
                 head: &head,
                 host: state.connections.host(connection),
                 fence: has_fence.then(|| RequestFence {
-                    connection: state.connections.order(connection),
-                    fence: &mut state.connections.fence,
+                    connections: &mut state.connections,
+                    connection,
                     coordinator: &state.coordinator,
                     fenced: state.config.fenced_requests.clone(),
                 }),

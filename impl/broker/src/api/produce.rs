@@ -4,7 +4,9 @@ use fencepost::connection_fence::RequestKind;
 use fencepost::coordinator::Claim;
 use fencepost::error_code::ErrorCode;
 use fencepost::partition::{Acks, CheckedRecords, Event, ProduceBatch, TransactionSupport};
-use fencepost::types::{ProducerEpoch, ProducerId, Timestamp, TopicPartition, TransactionalId};
+use fencepost::types::{
+    ProducerEpoch, ProducerId, Sequence, Timestamp, TopicPartition, TransactionalId,
+};
 use itertools::Itertools;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::ProduceResponse;
@@ -93,7 +95,13 @@ pub(super) fn handle(
             producer_id: Some(producer_id),
             producer_epoch: Some(epoch),
         };
-        cx.admit_tv1(id, claim, RequestKind::Produce)?;
+        let first_sequence = |it: &Admitted| it.records.batch().header().producer?.base_sequence;
+        let lowest = batches
+            .iter()
+            .flatten()
+            .map(|it| (&it.at, first_sequence(it).map(Sequence::get)))
+            .min();
+        cx.admit_tv1(id, claim, RequestKind::Produce, lowest)?;
     }
     let rejections = batches.into_iter().map(|batch| match batch {
         Ok(Admitted { at, acks, records }) => {

@@ -74,7 +74,14 @@ pub(super) fn handle(
             if verdict.is_ok()
                 && !TransactionSupport::of_txn_offset_commit(version).supports_epoch_bump()
             {
-                cx.admit_tv1(&transactional_id, producer, RequestKind::TxnOffsetCommit)?;
+                let lowest = offsets.iter().map(|it| (&it.partition, it.offset)).min();
+                let content = (&request.group_id, lowest);
+                cx.admit_tv1(
+                    &transactional_id,
+                    producer,
+                    RequestKind::TxnOffsetCommit,
+                    content,
+                )?;
             }
             cx.submit_to_group(&request.group_id, |id, group| {
                 let commit = TxnOffsetCommit {

@@ -291,8 +291,8 @@ impl Member {
         for event in self.clients.opened() {
             leader.step(event, self.clock);
         }
-        // A connection may still deliver a request whose retry another leader has served (mutants N07 and N08). It stays open
-        // until a TV1 request arrives, because aiokafka dies if it is disconnected during the FindCoordinator that awaits this election.
+        // A connection may still deliver a request whose retry another leader has served (mutants N07 and N08). It stays open,
+        // because aiokafka dies if it is disconnected during the FindCoordinator that awaits this election.
         let retires = self.may_have_led && self.config.connection_fence;
         if retires {
             leader.node.retire_connections();
@@ -301,10 +301,8 @@ impl Member {
         self.nodes.leader = Some(leader);
         if retires {
             // KafkaJS would fail the commit that finds its connection retired (N12).
-            self.dispatcher().close_where(
-                |client| !client.software.retries_after_disconnect(),
-                LEADS_AGAIN,
-            );
+            self.dispatcher()
+                .close_where(|client| !client.software.retries_end_txn(), LEADS_AGAIN);
         }
         self.shards.elected(&mut self.nodes, self.clock.elapsed);
         info!(

@@ -241,7 +241,7 @@ impl Metrics {
             fenced_requests: add(
                 all,
                 "fencepost_fenced_connections",
-                "Connections that were closed because their TV1 request may have belonged to an earlier transaction",
+                "TV1 requests that the connection fence rejected, because they may have belonged to an earlier transaction",
                 Counter::default(),
             ),
             journal_bytes: add(

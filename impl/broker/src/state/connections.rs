@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
 
 use bytes::Bytes;
-use fencepost::connection_fence::{ConnectionFence, ConnectionOrder};
+use fencepost::connection_fence::{self, ConnectionFence, Verdict};
+use fencepost::types::Timestamp;
 use fencepost_storage::Position;
 
 use super::checks::Request;
@@ -86,7 +87,7 @@ impl From<Output> for Outgoing {
 #[derive(Debug, Default)]
 struct Connection {
     host: Option<IpAddr>,
-    order: ConnectionOrder,
+    in_fence: connection_fence::Connection,
     is_busy: bool,
     /// Requests that still arrive are discarded.
     is_closing: bool,
@@ -108,7 +109,7 @@ impl Connections {
     pub(crate) fn opened(&mut self, id: ConnectionId, host: IpAddr) {
         let connection = self.open.entry(id).or_default();
         connection.host = Some(host);
-        connection.order = self.fence.accept();
+        connection.in_fence = self.fence.accept();
     }
 
     pub(crate) fn closed(&mut self, id: ConnectionId) {
@@ -119,12 +120,18 @@ impl Connections {
         self.open.get(&id)?.host
     }
 
-    /// A connection that closed while its batch was being validated counts as the oldest.
-    pub(crate) fn order(&self, id: ConnectionId) -> ConnectionOrder {
-        let connection = self.open.get(&id);
-        connection
-            .map(|connection| connection.order)
-            .unwrap_or_default()
+    /// Passes a request through the connection fence.
+    pub(super) fn admit(
+        &mut self,
+        id: ConnectionId,
+        request: connection_fence::Request<'_>,
+        now: Timestamp,
+    ) -> Verdict {
+        match self.open.get_mut(&id) {
+            Some(connection) => self.fence.admit(&mut connection.in_fence, request, now),
+            // A connection that closed while its batch was being validated counts as the oldest.
+            None => self.fence.admit(&mut Default::default(), request, now),
+        }
     }
 
     pub(crate) fn enqueue(&mut self, id: ConnectionId, request: Request) {

@@ -1,14 +1,16 @@
 //! Applies the [connection fence](fencepost::connection_fence) to the TV1 requests of a node.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use fencepost::connection_fence::{
-    ConnectionFence, ConnectionOrder, Request, RequestKind, Verdict,
-};
+use fencepost::connection_fence::{Request, RequestKind, Verdict};
 use fencepost::coordinator::{Claim, Coordinator};
 use fencepost::types::{ProducerIdAndEpoch, Timestamp, TransactionalId};
+use kafka_protocol::ResponseError;
+use tracing::debug;
 
+use super::connections::{ConnectionId, Connections};
 use crate::protocol::rejection::RequestError;
 
 /// How long the fence remembers an idle producer. TCP gives up on a stalled connection long before that.
@@ -26,24 +28,26 @@ impl FencedRequests {
 
 /// The fence, borrowed for one request.
 pub(crate) struct RequestFence<'a> {
-    pub(crate) fence: &'a mut ConnectionFence,
-    pub(crate) connection: ConnectionOrder,
+    pub(crate) connections: &'a mut Connections,
+    pub(crate) connection: ConnectionId,
     pub(crate) coordinator: &'a Coordinator,
     pub(crate) fenced: FencedRequests,
 }
 
 impl RequestFence<'_> {
-    /// Fails if the request may belong to an earlier transaction.
+    /// Returns a retriable error if the request may belong to an earlier transaction. `content` tells it from the producer's other
+    /// requests in flight, and is the same in its retry.
     pub(crate) fn admit(
         &mut self,
         id: &TransactionalId,
         claim: Claim,
         kind: RequestKind,
+        content: impl Hash,
         now: Timestamp,
-    ) -> Result<(), RequestError> {
+    ) -> Result<Option<ResponseError>, RequestError> {
         let (Some(producer_id), Some(producer_epoch)) = (claim.producer_id, claim.producer_epoch)
         else {
-            return Ok(());
+            return Ok(None);
         };
         let producer = ProducerIdAndEpoch {
             producer_id,
@@ -51,16 +55,27 @@ impl RequestFence<'_> {
         };
         // Such a request gets Kafka's error, and must neither use memory nor displace the real epoch.
         if !self.may_be_current(id, producer, kind) {
-            return Ok(());
+            return Ok(None);
         }
+        let mut hasher = DefaultHasher::new();
+        (producer_id, producer_epoch, content).hash(&mut hasher);
         let request = Request {
-            connection: self.connection,
             transactional_id: id,
             producer,
             kind,
+            fingerprint: hasher.finish(),
         };
-        match self.fence.admit(request, now) {
-            Verdict::Serve => Ok(()),
+        match self.connections.admit(self.connection, request, now) {
+            Verdict::Serve => Ok(None),
+            Verdict::Reject => {
+                self.fenced.0.fetch_add(1, Ordering::Relaxed);
+                debug!(
+                    producer = producer_id.get(),
+                    ?kind,
+                    "rejecting a request that may be late"
+                );
+                Ok(Some(retriable_error(kind)))
+            }
             Verdict::Close => {
                 self.fenced.0.fetch_add(1, Ordering::Relaxed);
                 Err(RequestError::RetiredConnection(producer_id.get()))
@@ -83,5 +98,15 @@ impl RequestFence<'_> {
             stored.producer_id == producer.producer_id
                 && stored.producer_epoch == Some(producer.producer_epoch)
         })
+    }
+}
+
+/// Kafka returns these while a coordinator loads, so clients retry them on the same connection and take the request as not applied.
+fn retriable_error(kind: RequestKind) -> ResponseError {
+    match kind {
+        RequestKind::Produce => ResponseError::NotEnoughReplicas,
+        RequestKind::AddToTxn | RequestKind::TxnOffsetCommit | RequestKind::EndTxn(_) => {
+            ResponseError::CoordinatorLoadInProgress
+        }
     }
 }

@@ -35,8 +35,8 @@ impl Software {
         }
     }
 
-    /// Whether the client repeats a transactional request after its connection has closed. KafkaJS fails the transaction.
-    pub(crate) fn retries_after_disconnect(self) -> bool {
+    /// Whether the client repeats an EndTxn after a retriable error. KafkaJS fails the transaction.
+    pub(crate) fn retries_end_txn(self) -> bool {
         match self {
             Self::PossiblyKafkaJs => false,
             Self::FranzGo | Self::Other => true,

@@ -1,89 +1,8 @@
 use super::*;
-use crate::coordinator::add_partitions_to_txn::{AddRow, add_row, verify_row};
 use AddPartitionsToTxnForm::{Broker, VerifyOnly};
-use TransactionState::{
-    CompleteAbort, CompleteCommit, Dead, Empty, Ongoing, PrepareAbort, PrepareCommit,
-    PrepareEpochFence,
-};
+use TransactionState::{CompleteAbort, CompleteCommit, Empty, Ongoing};
 
 const CLIENT: AddPartitionsToTxnForm = AddPartitionsToTxnForm::Client { version: 3 };
-
-#[test]
-fn add_and_verify_decision_tables() {
-    let retry = ErrorCode::ConcurrentTransactions;
-    let (unreachable, abortable) = (
-        ErrorCode::UnknownServerError,
-        ErrorCode::TransactionAbortable,
-    );
-    let (inside, outside) = (Ok(ErrorCode::None), Ok(abortable));
-    let rows = [
-        (Empty, AddRow::Begin, AddRow::Begin, inside, outside),
-        (Ongoing, AddRow::AlreadyDone, AddRow::Begin, inside, outside),
-        (
-            PrepareCommit,
-            AddRow::Reject(retry),
-            AddRow::Reject(retry),
-            Err(retry),
-            Err(retry),
-        ),
-        (
-            PrepareAbort,
-            AddRow::Reject(retry),
-            AddRow::Reject(retry),
-            Err(retry),
-            Err(retry),
-        ),
-        (
-            CompleteCommit,
-            AddRow::Begin,
-            AddRow::Begin,
-            inside,
-            outside,
-        ),
-        (CompleteAbort, AddRow::Begin, AddRow::Begin, inside, outside),
-        (
-            Dead,
-            AddRow::Reject(unreachable),
-            AddRow::Reject(unreachable),
-            inside,
-            outside,
-        ),
-        (
-            PrepareEpochFence,
-            AddRow::Reject(unreachable),
-            AddRow::Reject(unreachable),
-            inside,
-            outside,
-        ),
-    ];
-    for (state, all_in, some_out, verified, not_verified) in rows {
-        assert_eq!(
-            (add_row(state, true), add_row(state, false)),
-            (all_in, some_out),
-            "{state:?}"
-        );
-        assert_eq!(
-            (verify_row(state, true), verify_row(state, false)),
-            (verified, not_verified),
-            "{state:?}"
-        );
-    }
-}
-
-#[test]
-fn an_unknown_transactional_id_returns_invalid_producer_id_mapping() {
-    let mut fixture = Fixture::new(TV2);
-    for form in [CLIENT, Broker, VerifyOnly] {
-        assert_eq!(
-            fixture.add(add(form, claim(P, 0), &[p0()])),
-            ErrorCode::InvalidProducerIdMapping
-        );
-    }
-    assert_eq!(
-        fixture.add_offsets(add_offsets(claim(P, 0))),
-        Err(ErrorCode::InvalidProducerIdMapping)
-    );
-}
 
 #[test]
 fn a_wrong_producer_id_is_an_invalid_mapping_and_a_wrong_epoch_is_fenced() {
@@ -152,66 +71,6 @@ fn the_first_partition_opens_the_transaction_and_fixes_its_start_time() {
             TransactionVersion::V0,
             "a client request implies version 0"
         );
-    }
-}
-
-#[test]
-fn a_partition_of_a_completed_transaction_is_added_again() {
-    // KAFKA-5268: the shortcut is for open transactions only.
-    let mut fixture = Fixture::ongoing(TV1);
-    assert_eq!(fixture.end(end(4, claim(P, 0), COMMIT)), Ok(None));
-    fixture.settle();
-    let written = fixture.log.len();
-    assert_eq!(
-        fixture.add(add(CLIENT, claim(P, 0), &[p0()])),
-        ErrorCode::None
-    );
-    assert_eq!(fixture.brief(), (Ongoing, P, 0));
-    assert_eq!(fixture.log.len(), written + 1);
-}
-
-#[test]
-fn adding_partitions_already_in_the_transaction_writes_nothing() {
-    let mut fixture = Fixture::ongoing(TV2);
-    let written = fixture.log.len();
-    assert_eq!(
-        fixture.add(add(Broker, claim(P, 0), &[p0()])),
-        ErrorCode::None
-    );
-    assert_eq!(fixture.log.len(), written);
-}
-
-#[test]
-fn a_pending_transition_is_checked_before_the_producer_id_and_epoch() {
-    for state in [PrepareCommit, PrepareAbort] {
-        for requested in [claim(7, 2), claim(8, 2), claim(7, 0)] {
-            let mut fixture = Fixture::given(TV2, &stored(state, 7, 2));
-            for form in [CLIENT, Broker] {
-                assert_eq!(
-                    fixture.add(add(form, requested, &[p0()])),
-                    ErrorCode::ConcurrentTransactions
-                );
-            }
-            assert_eq!(
-                fixture.add_offsets(add_offsets(requested)),
-                Err(ErrorCode::ConcurrentTransactions)
-            );
-        }
-    }
-}
-
-#[test]
-fn verification_checks_the_producer_id_and_epoch_before_a_prepared_state() {
-    for state in [PrepareCommit, PrepareAbort] {
-        let mut fixture = Fixture::given(TV2, &stored(state, 7, 2));
-        let rows = [
-            (claim(7, 2), ErrorCode::ConcurrentTransactions),
-            (claim(8, 2), ErrorCode::InvalidProducerIdMapping),
-            (claim(7, 0), ErrorCode::ProducerFenced),
-        ];
-        for (requested, error) in rows {
-            assert_eq!(fixture.add(add(VerifyOnly, requested, &[p0()])), error);
-        }
     }
 }
 

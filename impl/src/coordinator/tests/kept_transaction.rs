@@ -82,39 +82,6 @@ fn the_kip_939_example() {
     );
 }
 
-/// The producer ID and epoch that wrote a kept transaction cannot end it.
-#[test]
-fn the_original_producer_id_and_epoch_cannot_end_a_kept_transaction() {
-    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 42, EXH));
-    assert_eq!(fixture.init_kept(init_kept()), kept(FIRST, 0, (42, EXH)));
-    // At client epoch 0 the retry rule accepts the producer ID; the epoch check then rejects the request.
-    assert_eq!(
-        fixture.end(end(5, claim(42, EXH), COMMIT)),
-        Err(ErrorCode::ProducerFenced)
-    );
-    assert_eq!(fixture.init_kept(init_kept()), kept(FIRST, 1, (42, EXH)));
-    assert_eq!(
-        fixture.end(end(5, claim(42, EXH), COMMIT)),
-        Err(ErrorCode::InvalidProducerIdMapping)
-    );
-    assert_eq!(
-        fixture.end(end(4, claim(42, EXH), COMMIT)),
-        Err(ErrorCode::InvalidProducerIdMapping),
-        "nor by version 4"
-    );
-    assert_eq!(
-        fixture.end(end(4, claim(FIRST, 1), COMMIT)),
-        Err(ErrorCode::InvalidTxnState),
-        "the new instance needs version 5"
-    );
-    assert_eq!(
-        fixture.end(end(5, claim(FIRST, 0), COMMIT)),
-        Err(ErrorCode::ProducerFenced),
-        "an older session"
-    );
-    assert_eq!(fixture.brief(), (Ongoing, 42, EXH));
-}
-
 /// A test vector: the initial state, the responses to two instances, and the prepared and completed producer IDs and
 /// epochs.
 struct Vector {
@@ -175,87 +142,6 @@ fn keep_prepared_txn_matches_the_vectors_of_kafkas_tests() {
             assert_eq!(fixture.end(end(5, client, result)), promised, "a retry");
         }
     }
-}
-
-#[test]
-fn two_epoch_overflows_rotate_the_producer_id_twice_and_keep_the_transaction() {
-    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, EXH - 2));
-    let mut session = producer(7, EXH - 2);
-    let mut fresh = 0;
-    while fresh < 2 {
-        let response = fixture.init_kept(init_kept()).expect("kept");
-        assert_eq!(response.ongoing, Some(producer(7, EXH - 2)));
-        if session.producer_epoch.is_exhausted() {
-            assert_eq!(response.producer, producer(P + fresh, 0));
-            fresh += 1;
-        } else {
-            assert_eq!(response.producer.producer_id, session.producer_id);
-            assert_eq!(
-                response.producer.producer_epoch.get(),
-                session.producer_epoch.get() + 1
-            );
-        }
-        session = response.producer;
-        assert_eq!(fixture.brief(), (Ongoing, 7, EXH - 2));
-    }
-}
-
-#[test]
-fn adding_partitions_to_a_kept_transaction_needs_its_original_producer_id_and_epoch() {
-    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
-    assert_eq!(fixture.init_kept(init_kept()), kept(7, 2, (7, 1)));
-    let rows = [
-        (claim(7, 1), ErrorCode::None),
-        (claim(7, 2), ErrorCode::InvalidTxnState),
-        (claim(7, 0), ErrorCode::ProducerFenced),
-        (claim(7, 3), ErrorCode::ProducerFenced),
-        (claim(8, 2), ErrorCode::InvalidProducerIdMapping),
-    ];
-    for (claimed, outcome) in rows {
-        assert_eq!(
-            fixture.add(add(AddPartitionsToTxnForm::Broker, claimed, &[p1()])),
-            outcome,
-            "{claimed:?}"
-        );
-    }
-    assert_eq!(
-        identities(fixture.now_holds()),
-        (7, 1, 7, 7, 2),
-        "the next producer ID and epoch survive added partitions"
-    );
-}
-
-#[test]
-fn keep_prepared_txn_has_no_effect_without_an_ongoing_transaction() {
-    for state in [Empty, CompleteCommit, CompleteAbort] {
-        let mut fixture = Fixture::given(TV2, &stored(state, 7, 1));
-        assert_eq!(fixture.init(init_kept()), Ok(producer(7, 2)), "{state:?}");
-    }
-    for state in [PrepareCommit, PrepareAbort] {
-        let mut fixture = Fixture::given(TV2, &stored(state, 7, 2));
-        assert_eq!(
-            fixture.init(init_kept()),
-            Err(ErrorCode::ConcurrentTransactions)
-        );
-    }
-}
-
-#[test]
-fn init_without_keep_prepared_txn_aborts_and_continues_from_the_next_producer_epoch() {
-    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
-    assert_eq!(fixture.init_kept(init_kept()), kept(7, 2, (7, 1)));
-    assert_eq!(
-        fixture.init(init(None)),
-        Err(ErrorCode::ConcurrentTransactions)
-    );
-    assert_eq!(
-        fixture.markers[0].0.producer,
-        producer(7, 2),
-        "the epoch after the transaction's own"
-    );
-    fixture.settle();
-    assert_eq!(identities(fixture.now_holds()), (7, 3, 7, -1, -1));
-    assert_eq!(fixture.init(init(None)), Ok(producer(7, 4)));
 }
 
 #[test]

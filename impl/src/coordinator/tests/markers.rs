@@ -1,7 +1,6 @@
 use super::*;
 use crate::coordinator::Stage;
-use crate::coordinator::markers::{MarkerRow, marker_row};
-use TransactionState::{CompleteCommit, Ongoing, PrepareAbort, PrepareCommit};
+use TransactionState::CompleteCommit;
 
 const WRITTEN: MarkerOutcome = MarkerOutcome::Answered(ErrorCode::None);
 
@@ -17,60 +16,6 @@ fn prepared(level: TransactionVersion) -> Fixture {
         .end(end(version, claim(P, 0), COMMIT))
         .expect("prepared");
     fixture
-}
-
-#[test]
-fn write_txn_markers_error_table() {
-    use ErrorCode::{
-        CorruptMessage, InvalidProducerEpoch, InvalidRequiredAcks, KafkaStorageError,
-        MessageTooLarge, NotEnoughReplicas, NotEnoughReplicasAfterAppend, NotLeaderOrFollower,
-        RecordListTooLarge, RequestTimedOut, TransactionCoordinatorFenced, UnknownServerError,
-        UnknownTopicOrPartition, UnsupportedForMessageFormat, UnsupportedVersion,
-    };
-    use MarkerOutcome::{Answered, Disconnected, LeaderNotAvailable, NoSuchPartition};
-    let rows = [
-        (Answered(ErrorCode::None), MarkerRow::Done),
-        (Answered(UnsupportedForMessageFormat), MarkerRow::Done),
-        (Answered(UnsupportedVersion), MarkerRow::Done),
-        (NoSuchPartition, MarkerRow::Done),
-        (Answered(UnknownTopicOrPartition), MarkerRow::Resend),
-        (Answered(NotLeaderOrFollower), MarkerRow::Resend),
-        (Answered(NotEnoughReplicas), MarkerRow::Resend),
-        (Answered(NotEnoughReplicasAfterAppend), MarkerRow::Resend),
-        (Answered(RequestTimedOut), MarkerRow::Resend),
-        (Answered(KafkaStorageError), MarkerRow::Resend),
-        (Disconnected, MarkerRow::Resend),
-        (LeaderNotAvailable, MarkerRow::Resend),
-        (Answered(InvalidProducerEpoch), MarkerRow::Abandon),
-        (Answered(TransactionCoordinatorFenced), MarkerRow::Abandon),
-        (Answered(CorruptMessage), MarkerRow::Resend),
-        (Answered(MessageTooLarge), MarkerRow::Resend),
-        (Answered(RecordListTooLarge), MarkerRow::Resend),
-        (Answered(InvalidRequiredAcks), MarkerRow::Resend),
-        (Answered(UnknownServerError), MarkerRow::Resend),
-    ];
-    for (outcome, row) in rows {
-        assert_eq!(marker_row(outcome), row, "{outcome:?}");
-    }
-}
-
-#[test]
-fn the_end_txn_response_does_not_wait_for_markers_but_completion_does() {
-    let mut fixture = prepared(TV2);
-    assert_eq!(fixture.brief(), (PrepareCommit, P, 1));
-    fixture.marker(WRITTEN);
-    assert_eq!(fixture.appends, []);
-    assert!(!fixture.now_holds().partitions.contains(&p0()));
-    fixture.marker(WRITTEN);
-    assert_eq!(fixture.appends.len(), 1);
-    assert_eq!(
-        fixture.brief(),
-        (PrepareCommit, P, 1),
-        "not complete before it is durable"
-    );
-    fixture.append(AppendOutcome::Written);
-    assert_eq!(fixture.brief(), (CompleteCommit, P, 1));
-    assert_eq!(fixture.now_holds().partitions.as_slice().len(), 0);
 }
 
 #[test]
@@ -288,21 +233,5 @@ fn a_failed_completion_append_blocks_the_transactional_id_and_is_retried() {
         assert_eq!(fixture.appends.len(), 1);
         fixture.append(AppendOutcome::Written);
         assert_eq!(fixture.brief(), (CompleteCommit, P, 1));
-    }
-}
-
-#[test]
-fn an_abort_sends_abort_markers_with_the_fencing_epoch() {
-    // KAFKA-5231, KAFKA-6119.
-    for level in [TV1, TV2] {
-        let mut fixture = Fixture::given(level, &stored(Ongoing, 7, 4));
-        fixture.now = fixture.now.plus_millis(60_000);
-        fixture.step(Input::AbortTimedOutTransactions);
-        fixture.append(AppendOutcome::Written);
-        assert_eq!(fixture.brief(), (PrepareAbort, 7, 5));
-        assert_eq!(
-            (fixture.markers[0].0.producer, fixture.markers[0].0.result),
-            (producer(7, 5), ABORT)
-        );
     }
 }

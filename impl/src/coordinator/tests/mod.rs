@@ -1,4 +1,7 @@
 //! Tests of the coordinator through its one entry point.
+//!
+//! They cover what the model leaves out: times, sizes, old request versions, invalid requests and several transactional IDs.
+//! `conformance/refinement` compares every other input with the model, in every state.
 
 mod add_partitions_to_txn;
 mod describe;

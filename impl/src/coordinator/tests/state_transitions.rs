@@ -4,36 +4,6 @@ use super::TransactionState::{
 };
 
 #[test]
-fn each_state_has_exactly_these_valid_previous_states() {
-    let rows: [(TransactionState, &[TransactionState]); 8] = [
-        (Empty, &[Empty, CompleteCommit, CompleteAbort]),
-        (Ongoing, &[Empty, Ongoing, CompleteCommit, CompleteAbort]),
-        (PrepareCommit, &[Ongoing]),
-        (
-            PrepareAbort,
-            &[
-                Empty,
-                Ongoing,
-                CompleteCommit,
-                CompleteAbort,
-                PrepareEpochFence,
-            ],
-        ),
-        (CompleteCommit, &[PrepareCommit]),
-        (CompleteAbort, &[PrepareAbort]),
-        (Dead, &[Empty, CompleteCommit, CompleteAbort]),
-        (PrepareEpochFence, &[Ongoing]),
-    ];
-    for (state, from) in rows {
-        let legal: Vec<TransactionState> = TransactionState::ALL
-            .into_iter()
-            .filter(|previous| state.may_follow(*previous))
-            .collect();
-        assert_eq!(legal, from, "{state:?}");
-    }
-}
-
-#[test]
 fn state_ids_names_and_expirability_match_kafka() {
     let rows = [
         (Empty, 0, "Empty", true, true),

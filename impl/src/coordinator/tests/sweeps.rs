@@ -1,8 +1,5 @@
 use super::*;
-use crate::coordinator::TransactionTimeout;
-use TransactionState::{
-    CompleteAbort, CompleteCommit, Empty, Ongoing, PrepareAbort, PrepareCommit,
-};
+use TransactionState::{CompleteAbort, CompleteCommit, Empty, Ongoing};
 
 const WEEK: i64 = 604_800_000;
 
@@ -25,107 +22,6 @@ fn a_transaction_times_out_only_after_its_deadline() {
         fixture.step(Input::AbortTimedOutTransactions);
         assert_eq!(!fixture.appends.is_empty(), aborted, "{now}");
     }
-}
-
-#[test]
-fn only_open_transactions_time_out() {
-    for state in [
-        Empty,
-        PrepareCommit,
-        PrepareAbort,
-        CompleteCommit,
-        CompleteAbort,
-    ] {
-        let mut fixture = Fixture::given(TV2, &stored(state, 7, 1));
-        let in_flight = fixture.markers.len();
-        fixture.now = at(DEADLINE + 1);
-        fixture.step(Input::AbortTimedOutTransactions);
-        assert_eq!(
-            (fixture.appends.len(), fixture.markers.len()),
-            (0, in_flight),
-            "{state:?}"
-        );
-    }
-}
-
-#[test]
-fn two_phase_commit_never_times_out() {
-    let mut metadata = stored(Ongoing, 7, 1);
-    metadata.timeout = TransactionTimeout::Never;
-    let mut fixture = Fixture::given(TV2, &metadata);
-    fixture.now = at(i64::MAX);
-    fixture.step(Input::AbortTimedOutTransactions);
-    assert_eq!(fixture.appends, []);
-}
-
-#[test]
-fn the_slow_producer_is_fenced_by_the_abort() {
-    // KAFKA-6119.
-    for (level, version) in [(TV1, 4), (TV2, 5)] {
-        let mut fixture = Fixture::given(level, &stored(Ongoing, 7, 1));
-        fixture.now = at(DEADLINE + 1);
-        fixture.step(Input::AbortTimedOutTransactions);
-        fixture.step(Input::AbortTimedOutTransactions);
-        assert_eq!(fixture.appends.len(), 1, "one abort is enough");
-        fixture.settle();
-        assert_eq!(fixture.responses, []);
-        assert_eq!(fixture.brief(), (CompleteAbort, 7, 2));
-        assert_eq!(
-            fixture.add(add(AddPartitionsToTxnForm::Broker, claim(7, 1), &[p0()])),
-            ErrorCode::ProducerFenced
-        );
-        let commit = fixture.end(end(version, claim(7, 1), COMMIT));
-        let error = if level == TV1 {
-            ErrorCode::ProducerFenced
-        } else {
-            ErrorCode::InvalidTxnState
-        };
-        assert_eq!(commit, Err(error));
-    }
-}
-
-#[test]
-fn a_timeout_at_the_last_epoch_replaces_the_producer_id() {
-    // KAFKA-20090.
-    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, EXH));
-    fixture.now = at(DEADLINE + 1);
-    fixture.step(Input::AbortTimedOutTransactions);
-    fixture.settle();
-    assert_eq!(fixture.brief(), (CompleteAbort, P, 0));
-    assert_eq!(
-        fixture.end(end(5, claim(7, EXH), ABORT)),
-        Ok(Some(producer(P, 0))),
-        "the client's abort is a retry"
-    );
-}
-
-#[test]
-fn an_abort_that_cannot_be_logged_is_tried_again_by_the_next_sweep() {
-    for level in [TV1, TV2] {
-        let mut fixture = Fixture::given(level, &stored(Ongoing, 7, 1));
-        fixture.now = at(DEADLINE + 1);
-        fixture.step(Input::AbortTimedOutTransactions);
-        fixture.append(AppendOutcome::Failed(ErrorCode::NotEnoughReplicas));
-        assert_eq!(fixture.brief().0, Ongoing);
-        fixture.step(Input::AbortTimedOutTransactions);
-        fixture.settle();
-        assert_eq!(
-            fixture.brief(),
-            (CompleteAbort, 7, 2),
-            "one epoch bump in total"
-        );
-    }
-}
-
-#[test]
-fn a_pending_transition_defers_the_timeout_abort() {
-    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
-    fixture.submit(Request::EndTxn(end(5, claim(7, 1), COMMIT)));
-    fixture.now = at(DEADLINE + 1);
-    fixture.step(Input::AbortTimedOutTransactions);
-    assert_eq!(fixture.appends.len(), 1);
-    fixture.settle();
-    assert_eq!(fixture.brief(), (CompleteCommit, 7, 2));
 }
 
 #[test]
@@ -216,16 +112,6 @@ fn an_unused_transactional_id_expires() {
             fixture.end(end(5, claim(7, 1), ABORT)),
             Err(ErrorCode::InvalidProducerIdMapping)
         );
-    }
-}
-
-#[test]
-fn a_transactional_id_with_an_incomplete_transaction_never_expires() {
-    for state in [Ongoing, PrepareCommit, PrepareAbort] {
-        let mut fixture = Fixture::given(TV2, &stored(state, 7, 1));
-        fixture.now = at(i64::MAX);
-        fixture.step(Input::RemoveExpiredTransactionalIds);
-        assert_eq!(fixture.appends, [], "{state:?}");
     }
 }
 

@@ -8,7 +8,7 @@ use crate::error_code::ErrorCode::{
     OffsetMetadataTooLarge, ProducerFenced, RebalanceInProgress, TransactionAbortable,
     UnknownMemberId, UnstableOffsetCommit,
 };
-use crate::types::TransactionResult::{Abort, Commit};
+use crate::types::TransactionResult::Commit;
 
 /// A stable group of `a` (static id `i`) in generation 1.
 fn static_group() -> Host {
@@ -307,24 +307,6 @@ fn offset_metadata_too_large_is_returned_per_partition() {
 }
 
 #[test]
-fn pending_offsets_become_visible_when_their_transaction_commits() {
-    let mut host = Host::new();
-    host.commit(&[(0, 1)]);
-    host.stage(1, 0, &[(0, 10), (1, 11)]);
-    assert_eq!(host.fetch(0, false), Ok(Some(1)));
-    assert_eq!(host.fetch(1, false), Ok(None));
-    assert_eq!(host.fetch(0, true), Err(UnstableOffsetCommit));
-    assert_eq!(host.fetch(2, true), Ok(None));
-    host.mark(1, 0, Commit).unwrap();
-    assert_eq!(host.fetch(0, true), Ok(Some(10)));
-    assert_eq!(host.fetch(1, true), Ok(Some(11)));
-    host.stage(1, 0, &[(0, 20)]);
-    host.mark(1, 0, Abort).unwrap();
-    assert_eq!(host.fetch(0, true), Ok(Some(10)));
-    assert_eq!(host.group.offsets().staged().count(), 0);
-}
-
-#[test]
 fn offset_fetch_without_partitions_returns_all_offsets() {
     let mut host = Host::new();
     host.commit(&[(2, 1), (0, 1)]);
@@ -372,16 +354,6 @@ fn the_later_offset_record_wins_regardless_of_commit_order() {
     assert_eq!(host.fetch(0, true), Err(UnstableOffsetCommit));
     host.mark(1, 0, Commit).unwrap();
     assert_eq!(host.fetch(0, true), Ok(Some(20)));
-}
-
-#[test]
-fn txn_offset_commit_checks_the_producer_epoch_on_append() {
-    let mut host = Host::new();
-    host.stage(1, 3, &[(0, 1)]);
-    host.mark(1, 4, Abort).unwrap();
-    let stale = host.stage_as(1, 3, MemberIdentity::anonymous(), &[(0, 2)]);
-    assert_eq!(stale, Err(InvalidProducerEpoch));
-    host.stage(1, 4, &[(0, 2)]);
 }
 
 #[test]

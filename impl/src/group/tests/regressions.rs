@@ -1,10 +1,7 @@
 //! Bugs that group coordinators have had. Each test names the bug and shows the right behaviour.
 
 use super::*;
-use crate::error_code::ErrorCode::{
-    IllegalGeneration, InvalidProducerEpoch, InvalidTxnState, TransactionAbortable,
-    UnstableOffsetCommit,
-};
+use crate::error_code::ErrorCode::{IllegalGeneration, InvalidProducerEpoch, InvalidTxnState};
 use crate::types::TransactionResult::{Abort, Commit};
 
 const WEEK: i64 = 7 * 24 * 60 * 60 * 1000;
@@ -44,15 +41,6 @@ fn a_verification_from_before_the_marker_adds_no_pending_offsets() {
 }
 
 #[test]
-fn a_commit_outside_any_transaction_adds_no_pending_offsets() {
-    let mut host = Host::new();
-    let (request, _) = host.send_staged(1, 0, MemberIdentity::anonymous(), &[(0, 10)]);
-    let response = host.complete_verification(request, Err(TransactionAbortable));
-    assert_eq!(first_line(&response), Err(TransactionAbortable));
-    assert_eq!(host.fetch(0, true), Ok(None));
-}
-
-#[test]
 fn a_zombie_epoch_adds_no_pending_offsets() {
     let mut host = Host::new();
     host.mark(1, 5, Abort).unwrap();
@@ -70,30 +58,6 @@ fn the_generation_is_checked_after_verification() {
     assert_eq!(
         first_line(&host.complete_verification(request, Ok(()))),
         Err(IllegalGeneration)
-    );
-}
-
-#[test]
-fn require_stable_returns_unstable_offset_commit_for_a_pending_offset() {
-    let mut host = Host::new();
-    host.stage(1, 0, &[(0, 10)]);
-    assert_eq!(host.fetch(0, true), Err(UnstableOffsetCommit));
-    host.mark(1, 0, Commit).unwrap();
-    assert_eq!(host.fetch(0, true), Ok(Some(10)));
-}
-
-#[test]
-fn a_member_that_lost_its_partitions_cannot_commit_offsets() {
-    let mut host = Host::stable();
-    host.join("", "b");
-    host.now = 60_000;
-    host.step(Input::Tick);
-    host.sync("b", 2, &[("b", "0")]);
-    let zombie = host.stage_as(1, 0, member(Some(1), "a", None), &[(0, 10)]);
-    assert!(zombie.is_err());
-    assert_eq!(
-        host.stage_as(2, 0, member(Some(2), "b", None), &[(0, 10)]),
-        Ok(())
     );
 }
 

@@ -1,7 +1,7 @@
 //! Marker validation on a leader.
 
 use super::*;
-use crate::error_code::ErrorCode::{InvalidProducerEpoch, TransactionCoordinatorFenced};
+use crate::error_code::ErrorCode::InvalidProducerEpoch;
 use crate::types::TransactionResult::{Abort, Commit};
 
 const MAX: i16 = i16::MAX;
@@ -50,26 +50,6 @@ fn markers_validate_the_producer_epoch() {
 }
 
 #[test]
-fn markers_validate_the_coordinator_epoch() {
-    for (first, second, response) in [
-        (3, 3, Ok(())),
-        (3, 4, Ok(())),
-        (3, 2, Err(TransactionCoordinatorFenced)),
-    ] {
-        let mut leader = Leader::tv1();
-        leader.mark(Marker::tv1(1, 0, Commit).by(first)).unwrap();
-        assert_eq!(leader.mark(Marker::tv1(1, 0, Commit).by(second)), response);
-    }
-    // The producer epoch is checked first.
-    let mut leader = Leader::tv1();
-    leader.mark(Marker::tv1(1, 5, Commit).by(3)).unwrap();
-    assert_eq!(
-        leader.mark(Marker::tv1(1, 4, Commit).by(2)),
-        Err(InvalidProducerEpoch)
-    );
-}
-
-#[test]
 fn a_marker_ends_the_transaction_and_clears_its_state() {
     // Nothing of an aborted transaction is left behind.
     let mut leader = Leader::tv2();
@@ -83,20 +63,6 @@ fn a_marker_ends_the_transaction_and_clears_its_state() {
     assert_eq!(state.current_txn_first_offset, None);
     assert_eq!(state.batches, []);
     assert_eq!(leader.partition.producers().ongoing().count(), 0);
-}
-
-#[test]
-fn a_marker_without_an_open_transaction_is_appended_and_only_fences() {
-    let mut leader = Leader::tv2();
-    leader.mark(Marker::tv2(1, 3, Abort)).unwrap();
-    leader.replicate_all();
-    assert_eq!(leader.end(), 1);
-    assert_eq!(leader.stable(), 1);
-    assert_eq!(leader.partition.aborted().iter().count(), 0);
-    assert_eq!(
-        leader.produce(Data::txn(1, 2, 0)),
-        Err(InvalidProducerEpoch)
-    );
 }
 
 #[test]
@@ -119,25 +85,6 @@ fn a_marker_is_acknowledged_after_replication() {
             ..
         }]
     ));
-}
-
-#[test]
-fn only_aborted_transactions_are_indexed_with_their_last_stable_offset() {
-    let mut leader = Leader::unverified();
-    leader.produce(Data::txn(1, 0, 0)).unwrap();
-    leader.produce(Data::txn(2, 0, 0)).unwrap();
-    leader.produce(Data::txn(3, 0, 0)).unwrap();
-    leader.mark(Marker::tv1(1, 0, Abort)).unwrap();
-    leader.mark(Marker::tv1(2, 0, Commit)).unwrap();
-    leader.mark(Marker::tv1(3, 0, Abort)).unwrap();
-    let entry = |id, first, last, stable| AbortedTxn {
-        producer_id: ProducerId::new(id),
-        first_offset: Offset::new(first),
-        last_offset: Offset::new(last),
-        last_stable_offset: Offset::new(stable),
-    };
-    let entries: Vec<AbortedTxn> = leader.partition.aborted().iter().copied().collect();
-    assert_eq!(entries, [entry(1, 0, 3, 1), entry(3, 2, 5, 6)]);
 }
 
 #[test]

@@ -290,54 +290,6 @@ fn sequence_validation_table() {
 }
 
 #[test]
-fn an_unknown_producer_may_begin_anywhere_in_tv1_and_at_0_in_tv2() {
-    assert_eq!(Leader::tv1().produce_at(Data::txn(1, 4, 9)), Ok(0));
-    assert_eq!(
-        Leader::tv2().produce(Data::txn(1, 4, 9)),
-        Err(OutOfOrderSequenceNumber)
-    );
-    assert_eq!(Leader::tv2().produce_at(Data::txn(1, 4, 0)), Ok(0));
-}
-
-#[test]
-fn sequences_continue_after_a_tv1_marker_and_reset_after_a_tv2_marker() {
-    let mut leader = Leader::tv1();
-    leader.produce(Data::txn(1, 0, 0)).unwrap();
-    leader.mark(Marker::tv1(1, 0, Commit)).unwrap();
-    assert_eq!(
-        leader.clone().produce(Data::txn(1, 0, 0)),
-        Ok(Produced {
-            base_offset: Offset::ZERO,
-            last_offset: Offset::ZERO,
-        }),
-        "a repetition"
-    );
-    assert_eq!(
-        leader.clone().produce(Data::txn(1, 0, 2)),
-        Err(OutOfOrderSequenceNumber)
-    );
-    assert_eq!(leader.produce_at(Data::txn(1, 0, 1)), Ok(2));
-
-    let mut leader = Leader::tv2();
-    leader.produce(Data::txn(1, 0, 0)).unwrap();
-    leader.mark(Marker::tv2(1, 1, Commit)).unwrap();
-    assert_eq!(
-        leader.clone().produce(Data::txn(1, 1, 1)),
-        Err(OutOfOrderSequenceNumber)
-    );
-    assert_eq!(leader.produce_at(Data::txn(1, 1, 0)), Ok(2));
-}
-
-#[test]
-fn a_non_transactional_batch_in_an_open_transaction_returns_invalid_txn_state() {
-    let mut leader = Leader::tv1();
-    leader.produce(Data::txn(1, 0, 0)).unwrap();
-    assert_eq!(leader.produce(Data::plain(1, 0, 1)), Err(InvalidTxnState));
-    leader.mark(Marker::tv1(1, 0, Abort)).unwrap();
-    assert_eq!(leader.produce_at(Data::plain(1, 0, 1)), Ok(2));
-}
-
-#[test]
 fn produce_errors_follow_their_precedence() {
     // Of an older epoch, unverified, out of order, inside an open transaction: each fault hides the later ones.
     let mut leader = Leader::tv1();

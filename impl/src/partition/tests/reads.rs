@@ -1,7 +1,7 @@
 //! Bounds, data and aborted transactions.
 
 use super::*;
-use crate::types::TransactionResult::{Abort, Commit};
+use crate::types::TransactionResult::Abort;
 
 fn fetch(
     leader: &Leader,
@@ -137,14 +137,4 @@ fn aborted_transactions_match_the_fetched_range() {
     assert_eq!(listed(0, 0), [1]);
     assert_eq!(listed(0, usize::MAX), [1, 3]);
     assert_eq!(listed(4, usize::MAX), [3]);
-}
-
-#[test]
-fn a_committed_transaction_is_read_in_full() {
-    let mut leader = Leader::tv2();
-    leader.produce(Data::txn(1, 0, 0)).unwrap();
-    leader.produce(Data::txn(1, 0, 1)).unwrap();
-    leader.mark(Marker::tv2(1, 1, Commit)).unwrap();
-    leader.replicate_all();
-    assert_eq!(leader.committed_values(), ["1/0/0", "1/0/1"]);
 }

@@ -6,6 +6,7 @@ use bytes::Bytes;
 
 use super::*;
 use crate::node::{ConnectionId, Reply, Request};
+use crate::protocol::split;
 use crate::security::session::Session;
 
 const ID: &str = "payments";
@@ -102,34 +103,87 @@ const TABLE: &[(&[Step], &[Api])] = &[
     (&[Election, Hours(26)], ALL),
 ];
 
-fn is_closed(broker: &mut Fixture, connection: ConnectionId, frame: Bytes) -> bool {
+/// Whether the request gets the fence's error.
+fn is_rejected(broker: &mut Fixture, connection: ConnectionId, frame: Bytes) -> bool {
+    let fenced = broker.node.state.config.fenced_requests.clone();
+    let before = fenced.count();
+    let error = match split(frame.clone()).unwrap().0.api_key == ApiKey::Produce as i16 {
+        true => NotEnoughReplicas,
+        false => CoordinatorLoadInProgress,
+    };
     let request = Request::new(frame, Session::anonymous());
     broker.step(Event::Request {
         connection,
         request,
     });
-    broker.take_reply(connection) == Some(Reply::Close)
+    let reply = broker.take_reply(connection);
+    let is_counted = fenced.count() > before;
+    if is_counted {
+        let code = error.code().to_be_bytes();
+        let has_error = matches!(&reply, Some(Reply::Frame(it)) if it[8..].windows(2).any(|bytes| bytes == code));
+        assert!(has_error, "{reply:?}");
+    }
+    is_counted
+}
+
+/// A broker after this history, its producer, and a connection from before the history.
+fn after(history: &[Step], has_fence: bool) -> (Fixture, ProducerId, ConnectionId) {
+    let mut broker = Fixture::in_memory(|config| config.connection_fence = has_fence);
+    broker.create_topic("t", 1);
+    let producer = broker.init_producer(ID);
+    let (stalled, mut current) = (broker.connect(), broker.connect());
+    for step in history {
+        match *step {
+            Send(api) => assert!(!is_rejected(&mut broker, current, api.frame(3, producer))),
+            Reconnect => current = broker.connect(),
+            CoordinatorElsewhere => broker.operate(FaultCommand::Resign),
+            Election => broker.node.retire_connections(),
+            Hours(count) => (0..count).for_each(|_| broker.skip(HOUR_MS)),
+        }
+    }
+    (broker, producer, stalled)
 }
 
 /// Whether the request is rejected on a connection from before the history, and on one from after it.
 fn verdicts(history: &[Step], has_fence: bool, api: Api, version: i16) -> [bool; 2] {
     [true, false].map(|is_late| {
-        let mut broker = Fixture::in_memory(|config| config.connection_fence = has_fence);
-        broker.create_topic("t", 1);
-        let producer = broker.init_producer(ID);
-        let (stalled, mut current) = (broker.connect(), broker.connect());
-        for step in history {
-            match *step {
-                Send(api) => assert!(!is_closed(&mut broker, current, api.frame(3, producer))),
-                Reconnect => current = broker.connect(),
-                CoordinatorElsewhere => broker.operate(FaultCommand::Resign),
-                Election => broker.node.retire_connections(),
-                Hours(count) => (0..count).for_each(|_| broker.skip(HOUR_MS)),
-            }
-        }
+        let (mut broker, producer, stalled) = after(history, has_fence);
         let connection = if is_late { stalled } else { broker.connect() };
-        is_closed(&mut broker, connection, api.frame(version, producer))
+        is_rejected(&mut broker, connection, api.frame(version, producer))
     })
+}
+
+/// Requests that one client may have in flight together.
+fn distinct_requests(producer: ProducerId) -> Vec<Bytes> {
+    let mut next = transactional(producer.0, 0);
+    next.producer = Some(batch_producer(producer.0, 0, 1));
+    let next = produce("t", 0, &next.write().unwrap()).with_transactional_id(Some(name(ID)));
+    let mut frames = Vec::from_iter(ALL.iter().map(|api| api.frame(3, producer)));
+    frames.extend([
+        frame(3, &next),
+        frame(3, &add_partition(ID, producer, "t", 1)),
+        frame(3, &add_offsets(ID, producer, "h")),
+        frame(3, &commit_txn_offset(ID, producer, "h", "t")),
+        frame(3, &commit_txn_offset(ID, producer, "g", "u")),
+    ]);
+    frames
+}
+
+#[test]
+fn only_the_retry_of_a_rejected_request_renews_its_connection() {
+    for retried in 0..distinct_requests(ProducerId(0)).len() {
+        let (mut broker, producer, stalled) = after(&[Election], true);
+        let frames = distinct_requests(producer);
+        for (number, frame) in frames.iter().enumerate() {
+            assert!(is_rejected(&mut broker, stalled, frame.clone()), "{number}");
+        }
+        for frame in frames.iter().cycle().skip(retried).take(frames.len()) {
+            assert!(
+                !is_rejected(&mut broker, stalled, frame.clone()),
+                "{retried}"
+            );
+        }
+    }
 }
 
 #[test]

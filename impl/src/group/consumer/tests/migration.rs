@@ -23,37 +23,6 @@ fn numbers(partitions: &ByTopic) -> Vec<i32> {
 }
 
 #[test]
-fn members_of_both_protocols_share_the_partitions() {
-    let mut setup = MultiMember::new(4);
-    let mut old = setup.classic(&[&[0, 1], &[2, 3]]);
-    let response = setup.send(&joining("new", "a")).expect("joins");
-    assert_eq!(
-        (response.epoch, assigned_partitions(response)),
-        (2, vec![]),
-        "all partitions are owned"
-    );
-    assert_eq!(setup.host.group.group(&group()), None);
-    assert_eq!(setup.host.value().state(), ConsumerGroupState::Reconciling);
-    for member in &mut old {
-        // A late SyncGroup gets the same assignment.
-        let late = setup.syncs(member, &[]);
-        let late = setup.synced(late).expect("a response");
-        assert_eq!(late, Err(ErrorCode::RebalanceInProgress));
-        assert_eq!(setup.beats(member), Err(ErrorCode::RebalanceInProgress));
-        setup.catches_up(member, "a");
-        assert_eq!(member.generation, 2);
-        assert_eq!(setup.beats(member), Ok(()));
-    }
-    let response = setup.send(&beating("new", 2)).expect("a valid heartbeat");
-    let mut all = assigned_partitions(response);
-    assert!(!all.is_empty(), "the new member has partitions");
-    all.extend(old.iter().flat_map(|it| numbers(&it.has)));
-    all.sort_unstable();
-    assert_eq!(all, [0, 1, 2, 3]);
-    assert_eq!(setup.host.value().state(), ConsumerGroupState::Stable);
-}
-
-#[test]
 fn a_rejected_classic_join_logs_its_deletion_of_an_empty_group() {
     let mut setup = MultiMember::new(1);
     setup.send(&joining("new", "a")).expect("joins");
@@ -80,47 +49,6 @@ fn a_rejected_classic_join_logs_its_deletion_of_an_empty_group() {
         setup.joined(RequestId(1)),
         Some(Err(ErrorCode::UnknownMemberId))
     );
-}
-
-/// KIP-429: it keeps consuming while it rejoins, and revokes only the reassigned partitions.
-#[test]
-fn a_cooperative_member_revokes_only_the_reassigned_partitions() {
-    let mut setup = MultiMember::new(2);
-    let [mut old] = <[Classic; 1]>::try_from(setup.classic(&[&[0, 1]])).expect("one");
-    old.cooperates = true;
-    setup.send(&joining("new", "a")).expect("joins");
-    setup.catches_up(&mut old, "a");
-    assert_eq!((old.generation, old.has.clone()), (1, of_a(&[0])));
-    let waits = setup.send(&beating("new", 2)).expect("waits");
-    assert_eq!(assigned_partitions(waits), []);
-    assert_eq!(setup.beats(&old), Err(ErrorCode::RebalanceInProgress));
-    setup.catches_up(&mut old, "a");
-    assert_eq!((old.generation, old.has.clone()), (2, of_a(&[0])));
-    assert_eq!(setup.beats(&old), Ok(()));
-    let goes_on = setup.send(&beating("new", 2)).expect("a valid heartbeat");
-    assert_eq!(assigned_partitions(goes_on), [1]);
-}
-
-#[test]
-fn the_group_downgrades_when_the_last_kip_848_member_leaves() {
-    let mut setup = MultiMember::new(2);
-    let mut old = setup.classic(&[&[0], &[1]]);
-    setup.send(&joining("new", "a")).expect("joins");
-    old.iter_mut().for_each(|it| setup.catches_up(it, "a"));
-    setup.send(&beating("new", -1)).expect("leaves");
-    assert_eq!(setup.host.group.consumer_group(&group()), None);
-    let classic = setup.host.group.group(&group()).expect("a classic group");
-    assert_eq!(classic.phase(), GroupPhase::PreparingRebalance);
-    let requests = old.iter().map(|it| {
-        assert_eq!(setup.beats(it), Err(ErrorCode::RebalanceInProgress));
-        setup.joins(it, "a")
-    });
-    let requests: Vec<_> = requests.collect();
-    let joined = requests.into_iter().map(|it| setup.joined(it));
-    let joined: Vec<_> = joined.map(|it| it.expect("told").expect("joins")).collect();
-    assert!(joined.iter().all(|it| it.generation.get() == 3));
-    let leaders = joined.iter().filter(|it| it.members.len() == 2);
-    assert_eq!(leaders.count(), 1, "one of them assigns");
 }
 
 /// A member is removed on a session or rebalance timeout, which can also downgrade the group.

@@ -1,4 +1,4 @@
-//! Consumer groups: each rule by name, then random histories.
+//! Consumer groups: random histories, and the rules that the suite's `consumer` cases do not reach.
 
 mod assignors;
 mod events;
@@ -6,7 +6,6 @@ mod members;
 mod migration;
 mod mixed;
 mod multi_member;
-mod offsets;
 mod records;
 
 use std::collections::BTreeSet;
@@ -110,24 +109,6 @@ impl Host {
         let mut beat = beating(member, epoch);
         beat.owned = Some(owned);
         self.send(&beat).expect("a valid heartbeat")
-    }
-
-    /// Heartbeats and follows the assignments until none changes.
-    fn settle(&mut self) {
-        for _ in 0..20 {
-            let before = self.group.consumer_group(&GroupId::new(G)).cloned();
-            for member in self.members() {
-                let has = self.member(&member).current.assigned.clone();
-                let has = has
-                    .into_iter()
-                    .map(|(topic, it)| (topic, it.into_keys().collect()));
-                self.beat(&member, has.collect());
-            }
-            if self.group.consumer_group(&GroupId::new(G)).cloned() == before {
-                return;
-            }
-        }
-        panic!("the group does not converge");
     }
 
     fn value(&self) -> &ConsumerGroup {
