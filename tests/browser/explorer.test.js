@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, afterEach, before, beforeEach, test } from 'node:test';
 import { launch, start } from './processes.js';
@@ -24,17 +24,11 @@ async function stop() {
 /** Goes to an address and waits for the steps. */
 async function open(address) {
     await page.goto(new URL(address, server.url).href);
-    await fullTrace();
+    await drawn();
 }
 
 async function drawn() {
-    await page.waitForSelector('main:not(.waiting) .steps [aria-current]');
-}
-
-/** Leaves the cause of a counterexample for its steps. */
-async function fullTrace() {
-    await drawn();
-    await page.click('#show-trace');
+    await page.waitForSelector('main:not(.waiting) #chart [aria-current]');
 }
 
 async function picture(name) {
@@ -47,27 +41,27 @@ async function picture(name) {
 const text = (selector) => page.locator(selector).innerText();
 const count = (selector) => page.locator(selector).count();
 const step = () => text('#where');
-const isAt = (place) => page.waitForFunction(
-    (wanted) => document.getElementById('where').textContent === wanted, place);
+const texts = (selector) => page.locator(selector).allInnerTexts();
+const isAt = (place) => page.waitForFunction((wanted) => document.getElementById('where').textContent === wanted
+    && !document.querySelector('main.waiting'), place);
+const box = (selector) => page.locator(selector).first().boundingBox();
+const style = (selector, property) => page.locator(selector).first().evaluate(
+    (element, name) => getComputedStyle(element)[name], property);
+/** A row of the drawing, at the selected step. */
+const log = (name) => `.log[data-log="${name}"]:visible`;
+const cells = async (name) => (await texts(`${log(name)} .slot`)).map((cell) => cell.replace(/\s+/g, ' ').trim());
 
-/** No word of the chart lies on another name, on the steps' numbers or past the edge, or is level with an arrow. */
-async function wordsAreReadable() {
-    const wrong = await page.evaluate(() => {
-        const chart = document.querySelector('#chart svg');
-        const box = (element) => element.getBBox();
-        const right = (element) => box(element).x + box(element).width;
-        const numbers = Math.max(...[...chart.querySelectorAll('.number')].map(right));
-        const words = [...chart.querySelectorAll('.step text:not(.number)')];
-        const covering = words.filter((word) => box(word).x < numbers || right(word) > chart.width.baseVal.value);
-        const names = [...chart.querySelectorAll('.names text')];
-        const touching = names.filter((name) => names.some((other) => other !== name
-            && box(other).y === box(name).y && box(other).x >= box(name).x && box(other).x < right(name)));
-        const arrows = [...chart.querySelectorAll('.arrow')].map(box);
-        const crossed = words.filter((word) => arrows.some(
-            (arrow) => arrow.y + arrow.height > box(word).y && arrow.y < box(word).y + box(word).height));
-        return [...covering, ...touching, ...crossed].map((word) => word.textContent);
-    });
-    assert.deepEqual(wrong, []);
+/** The matches of a selector are wholly inside their pane, and on the screen. */
+async function areInView(selector, pane) {
+    const outside = await page.locator(selector).evaluateAll((parts, paneSelector) => {
+        const view = document.querySelector(paneSelector).getBoundingClientRect();
+        return parts.length === 0 ? ['nothing matches'] : parts.filter((part) => {
+            const own = part.getBoundingClientRect();
+            return own.height === 0 || own.top < view.top - 1 || own.bottom > Math.min(view.bottom, innerHeight) + 1
+                || own.right > view.right + 1;
+        }).map((part) => part.textContent);
+    }, pane);
+    assert.deepEqual(outside, [], `${selector} in ${page.url()}`);
 }
 
 const LAPTOPS = [{ width: 1024, height: 700 }, { width: 1440, height: 900 }, { width: 1280, height: 800 }];
@@ -106,10 +100,9 @@ async function fitsLaptops(name, parts) {
 }
 
 async function modelFitsLaptops(name) {
-    const panes = await page.locator('#cause').isVisible()
-        ? { '#cause': { minWidth: 700, minHeight: 100 } }
-        : { '#chart': { minWidth: 700, minHeight: 200, scrolls: true }, '.change': { minHeight: 180 }, '.state': { minWidth: 480 } };
-    await fitsLaptops(name, { header: { maxHeight: 150 }, '.steps': { minWidth: 250, minHeight: 500 }, ...panes });
+    await fitsLaptops(name, {
+        header: { maxHeight: 150 }, '#chart': { minWidth: 430, minHeight: 280 }, '#state': { minWidth: 570, minHeight: 420 },
+    });
 }
 
 before(async () => {
@@ -185,10 +178,9 @@ test('the tour leads from stop to stop to the last one', async () => {
         assert.match(trace.split('\n\n')[1].split('\n').slice(at - 2, at).join('\n'), discussed[stop - 1]);
         assert.ok(await count('[data-step]:visible') > 0);
         await modelFitsLaptops(`tour-${stop}`);
-        await fullTrace();
         await page.keyboard.press('End');
         await page.waitForSelector('#last:disabled');
-        await wordsAreReadable();
+        await areInView('#chart [aria-current]', '#chart');
         await picture(`tour-${stop}-end`);
         if (stop === stops) {
             break;
@@ -199,37 +191,75 @@ test('the tour leads from stop to stop to the last one', async () => {
     assert.equal(await count('.guide a[rel=next]'), 0);
 });
 
-test('the overflow example is a table of tuples, each of which opens its state', async () => {
-    await page.goto(new URL('/tour/10', server.url).href);
-    await drawn();
-    assert.equal(await text('#show-cause'), 'Producer IDs');
-    const row = page.locator('#cause tr', { hasText: 'PrepareCommit' });
-    assert.match(await row.innerText(), /PrepareCommit\s+42\/32767\s+73\s+85\/0$/);
-    await modelFitsLaptops('overflow');
-    assert.equal(await row.getAttribute('class'), 'current');
-    await page.click('#cause tr:has-text("CompleteCommit")');
+test('a producer ID is seen to move from NextProducerId to PrevProducerId', async () => {
+    await open('/tour/10');
+    const entries = log('transactions');
+    assert.match((await cells('transactions')).at(-1), /Prepare Commit 85\/0 42\/32767 73$/);
+    await page.keyboard.press('End');
     await isAt('Step 13 of 13');
-    await drawn();
-    await page.click('#show-cause');
-    await row.click();
+    assert.match((await cells('transactions')).at(-1), /Complete Commit 85\/0 73$/);
+    // 73 moves to the bottom, and 85 to the middle. Each keeps its shape.
+    assert.equal(await count(`${entries} .move`), 2);
+    const [next, previous] = ['73/32766', '73'].map((id) => `${entries} [data-id]:text-is("${id}")`);
+    assert.ok((await box(next)).y < (await box(previous)).y);
+    assert.equal(await style(next, 'borderRadius'), await style(previous, 'borderRadius'));
+    assert.notEqual(await style(next, 'borderRadius'), await style(`${entries} [data-id]:text-is("42")`, 'borderRadius'));
+    await modelFitsLaptops('overflow');
+    await page.click(`${entries} .cell.commit`);
     await isAt('Step 9 of 13');
-    const log = await text('.actors section:has(h3:text-is("log"))');
-    for (const fact of [/ ProducerId\/ProducerEpoch[^]*?42\/32767/, /NextProducerEpoch[^]*?85\/0/, /PrevProducerId\S+\s+73\//]) {
-        assert.match(log, fact);
-    }
-    assert.match(await page.locator('#chart').textContent(), /PrepareCommit 42\/32767 \[p0\],\s+PrevProducerId\s+73,\s+NextProducerId\s+85\/0/);
-    await picture('overflow-state');
 });
 
-test('the record that violates a property is marked', async () => {
-    await open('/tour/3');
-    await page.keyboard.press('End');
-    const marked = page.locator('.actors .blamed');
-    await marked.waitFor();
-    assert.equal(await marked.count(), 1);
-    assert.match(await marked.innerText(), /offset \d+\s+data .* of P1/);
-    const colour = (selector) => page.locator(selector).first().evaluate((element) => getComputedStyle(element).color);
-    assert.notEqual(await colour('.change li'), await colour('.change .violated'));
+test('a split transaction has a commit marker in one row and an abort marker in the other', async () => {
+    await open('/at/uncommitted-load/tv2/none/S3');
+    assert.deepEqual(await cells('p0'), ['0 T1 record 1/0 ✓ delivered', '1 T1 ✓ commit 1/1']);
+    assert.deepEqual(await cells('p1'), ['0 T1 record 1/0 ✗ skipped', '1 T1 ✗ abort 1/1']);
+    assert.match((await cells('transactions')).slice(-2).join(), /Prepare Commit ∅ lost,.*Prepare Abort$/);
+    assert.notEqual(await style('.marker.commit:visible', 'backgroundColor'), await style('.marker.abort:visible', 'backgroundColor'));
+    assert.match(await text('.transaction.wrong:visible'), /only part of the transaction/);
+    await page.click('#back');
+    await page.waitForSelector('#last:enabled');
+    assert.deepEqual(await cells('p1'), ['0 T1 record 1/0 … open']);
+    assert.equal(await count('.wrong:visible'), 0);
+});
+
+test('a hanging transaction lies between the last stable offset and the high watermark', async () => {
+    await open('/trace/kafka/L1_leaderless_tv2.trace');
+    const x = async (part) => (await box(`${log('p0')} ${part}`)).x;
+    assert.ok(await x('.stable') < await x('.cell.hanging') && await x('.cell.hanging') < await x('.watermark'));
+    assert.match(await text(log('p0')), /last stable offset 2[^]*high watermark 3\s+no marker\s+∞ consumers are blocked at offset 2/);
+    const [first, second] = [0, 1].map((colour) => `${log('p0')} .record[data-colour="${colour}"]`);
+    assert.notEqual(await style(first, 'borderColor'), await style(second, 'borderColor'));
+});
+
+test('a lost commit shows what the application was told, and the delayed request from its sending', async () => {
+    await open('/at/retry/tv1/none/S1');
+    assert.match(await text('.transaction.wrong:visible'), /T2[^]*✓ committed\s+≠\s+p0 offset 2\s+✗ skipped/);
+    const [sending, arrival, arrow] = [await box('.step.fault'), await box('[data-sent] .message'), await box('.delay path')];
+    assert.match(await text('[data-sent] .message'), /T1 EndTxn/);
+    assert.ok(arrow.y > sending.y && arrow.y < sending.y + sending.height, 'it starts where the request is resent');
+    assert.ok(Math.abs(arrow.y + arrow.height - arrival.y - arrival.height) < 10, 'it ends where the request arrives');
+    assert.notEqual(await style('.step.fault', 'backgroundColor'), await style('.step.defect', 'backgroundColor'));
+    assert.deepEqual(await texts('#chart .tag'), ['⚡ fault', '◆ defect']);
+    const unselected = await style('.step.defect', 'backgroundColor');
+    await page.click('.step.defect');
+    await page.waitForSelector('.step.defect[aria-current]');
+    assert.equal(await style('.step.defect', 'backgroundColor'), unselected);
+});
+
+test('the decisive steps and the whole drawing of each saved Kafka trace are in view', async () => {
+    const names = await readdir(new URL('../traces/kafka', import.meta.url));
+    assert.ok(names.length > 20);
+    for (const name of names) {
+        await open(`/trace/kafka/${name}`);
+        await areInView('.step:is(.fault, .defect, .violation, [data-sent], [aria-current])', '#chart');
+        await areInView('.drawing, #variables[open] summary', '#state');
+    }
+});
+
+test('the followers of a partition are rows below their leader', async () => {
+    await open('/trace/kafka/S2_replicas_compaction_tv2.trace?step=34');
+    assert.match(await text('.follower:visible'), /^replica 1\s+outside the ISR\s+0\s+T1\s+record\s+1\/0$/);
+    assert.match((await cells('p0'))[1], /abort 1\/1 ∅ gone$/);
 });
 
 test('a bug is found by its KAFKA number, and every badge has a target', async () => {
@@ -242,7 +272,7 @@ test('a bug is found by its KAFKA number, and every badge has a target', async (
 
 test('the start page opens with the tour and the defects, which a ticket finds', async () => {
     await page.goto(server.url);
-    assert.equal(await count('main tbody tr:visible'), 26);
+    assert.equal(await count('main tbody tr:visible'), 27);
     assert.match(await text('#defects tbody tr:first-child'), /^Lost commit/);
     await fitsLaptops('start', { '.tour': { maxHeight: 200 }, '#filter': {}, '#defects': { minHeight: 250 } });
     for (const section of ['scenarios', 'properties', 'mutants', 'traces']) {
@@ -259,7 +289,7 @@ test('the start page opens with the tour and the defects, which a ticket finds',
     await drawn();
     assert.match(await text('.about'), /^Unreplicated load/);
     await modelFitsLaptops('defect');
-    await page.locator('#cause [data-step] .dot').first().click();
+    await page.locator('.step.fault').first().click();
     await page.waitForSelector('#last:enabled');
     await modelFitsLaptops('defect-step');
 });
@@ -314,23 +344,27 @@ test('the filter matches common terms, and reports an empty result', async () =>
 
 test('a trace of the journal model opens', async () => {
     await open('/trace/journal/S1_j01_power_cut_tv2.trace');
-    assert.match(await text('nav.steps ol'), /loses power/);
-    assert.match(await text('.change'), /Violated: [^(]*\(S1\)/);
+    assert.match(await text('#chart'), /loses power/);
+    assert.match(await text('.step[aria-current]'), /Violated: [^(]*\(S1\)/);
+    assert.match(await text('.transaction.wrong:visible'), /✓ committed/);
 });
 
-test('a counterexample opens on its cause, one click from the full trace', async () => {
-    await page.goto(new URL('/at/leaderless/tv2/none/S1', server.url).href);
-    await drawn();
-    assert.ok(await page.locator('#cause').isVisible());
+test('a counterexample shows its cause above the chart and the state', async () => {
+    await open('/at/leaderless/tv2/none/S1');
     assert.match(await text('#cause'), /Cause: A marker is dropped.*KAFKA-20734/);
     await modelFitsLaptops('cause');
-    await page.click('#cause text.fault');
-    await page.waitForSelector('nav.steps [aria-current]:has-text("no leader")');
-    assert.ok(await page.locator('#chart').isVisible());
+    await page.click('.tag.fault');
+    await page.waitForSelector('#chart [aria-current]:has-text("no leader")');
 });
 
-test('a downloaded page steps through the trace on its own', async () => {
+test('a downloaded page has the same drawing, and steps through the trace on its own', async () => {
     await open('/at/leaderless/tv2/none/S1');
+    const seen = async () => [await step(), await text('.drawing'), await style('.record:visible', 'backgroundColor')];
+    const atTheEnd = await seen();
+    await page.click('.tag.fault');
+    await page.waitForSelector('#last:enabled');
+    await drawn();
+    const atTheFault = await seen();
     const [download] = await Promise.all([page.waitForEvent('download'), page.click('#download-html')]);
     assert.equal(download.suggestedFilename(), 'S1_leaderless_tv2.html');
     const html = await readFile(await download.path(), 'utf8');
@@ -338,12 +372,11 @@ test('a downloaded page steps through the trace on its own', async () => {
     await page.context().setOffline(true);
     await page.setContent(html);
     assert.match(await text('#cause'), /KAFKA-20734/);
-    await page.click('#full summary');
-    await page.click('#next');
-    assert.match(await text('article:visible'), /^Step 2 of \d+\s+P -> coordinator: InitProducerId/);
-    await page.click('#cause text.fault');
-    assert.match(await text('article:visible'), /no leader/);
-    await fitsLaptops('download', {});
+    assert.deepEqual(await seen(), atTheEnd);
+    await page.click('.tag.fault');
+    assert.deepEqual(await seen(), atTheFault);
+    assert.notDeepEqual(atTheFault, atTheEnd);
+    await modelFitsLaptops('download');
 });
 
 test('a small screen shows the whole width', async () => {
@@ -366,7 +399,6 @@ test('a small screen shows the whole width', async () => {
 test('keyboard shortcuts go to either end, and are documented', async () => {
     await open('/explore/smoke/tv2/none/');
     await isAt('Step 0 of 0');
-    await wordsAreReadable();
     // One step alone can follow.
     await page.click('#forth');
     await isAt('Step 1 of 1');
@@ -384,64 +416,41 @@ test('keyboard shortcuts go to either end, and are documented', async () => {
     assert.ok(!await page.locator('#keys').isVisible());
 });
 
-test('a counterexample is walked back and forth', async () => {
+test('Back and Next go through the key steps, or on request through all', async () => {
     await open('/at/late/tv1/M08/S1');
     const last = Number((await step()).split(' of ')[1]);
-    const steps = () => count('#chart [data-step]');
-    assert.ok(last > 10);
-    assert.equal(await count('nav.steps ol li'), last + 1);
-    assert.equal(await steps(), last);
-    assert.match(await text('.change'), /Violated: [^(]*\(S1\)/);
-    assert.match(await text('.actors section.violated'), /S1\s+Once a commit is acknowledged/);
+    const key = await page.locator('.step.key').evaluateAll((rows) => rows.map((row) => row.dataset.step));
+    assert.ok(key.length > 5 && key.length < last * 0.7, `${key}`);
+    assert.match(await text('.step[aria-current]'), /Violated: [^(]*\(S1\)/);
     // Where several steps can follow, the reader chooses one.
-    assert.equal(await page.locator('#forth').isDisabled(), await count('nav.steps ul li') !== 1);
-
+    assert.equal(await page.locator('#forth').isDisabled(), await count('#actions li') !== 1);
     await page.click('#back');
-    await isAt(`Step ${last - 1} of ${last}`);
-    assert.equal(await steps(), last - 1);
-    assert.doesNotMatch(await text('.change'), /Violated: /);
-    assert.equal(await count('.actors section.violated div:not(.gone)'), 0);
-    await page.keyboard.press('ArrowLeft');
-    await isAt(`Step ${last - 2} of ${last}`);
-    await page.keyboard.press('ArrowRight');
-    await page.click('#forth');
-    await isAt(`Step ${last} of ${last}`);
-    assert.equal(await steps(), last);
-
-    await page.click('nav.steps ol li:first-child a');
+    await isAt(`Step ${key.at(-2)} of ${last}`);
+    await page.keyboard.press('Home');
     await isAt(`Step 0 of ${last}`);
-    assert.equal(await steps(), 0);
     assert.ok(await page.locator('#back').isDisabled());
     await picture('first-state');
+    await page.keyboard.press('ArrowRight');
+    await isAt(`Step ${key[1]} of ${last}`);
+    assert.ok(key[1] > 1);
+
+    await page.check('#all');
+    await drawn();
+    assert.equal(await count('.step:visible'), last + 1);
+    await page.keyboard.press('ArrowLeft');
+    await isAt(`Step ${key[1] - 1} of ${last}`);
+    assert.deepEqual(await texts('.lanes span'), ['Producer P', 'Coordinator', 'Partition p0', 'Partition p1']);
 });
 
-test('the chart has a lane for each actor, the markers and the last stable offset', async () => {
-    await open('/at/late/tv1/M08/S1');
-    const names = await page.locator('#chart .names text').allTextContents();
-    for (const lane of ['Producer P', 'Coordinator', 'Partition p0', 'Partition p1']) {
-        assert.ok(names.includes(lane), `${lane} in ${names}`);
-    }
-    assert.ok(names.some((name) => /^last stable \d+$/.test(name)));
-    assert.ok(await count('#chart .arrow.marker') > 0);
-    assert.match((await page.locator('#chart text.stable').allTextContents()).join(), /high watermark \d+/);
-    assert.match((await page.locator('#chart text.broken').allTextContents()).join(), /Violated: [^(]*\(S1\)/);
-    await page.locator('#chart [data-step="20"] .dot').click();
-    await page.waitForFunction(() => document.getElementById('where').textContent.startsWith('Step 20 '));
-    assert.equal(await count('#chart [data-step]'), 20);
-    await picture('marker');
-});
-
-test('the state shows what the last step changed', async () => {
+test('an enabled action is taken, and the variables show what it changed', async () => {
     await open('/explore/smoke/tv2/none/#/steps/0');
-    assert.match(await text('.change'), /Initial state/);
-    assert.equal(await count('.actors .changed'), 0);
-    await page.click('nav.steps ul li a');
+    await page.click('#variables summary');
+    assert.equal(await count('.actors .changed:visible'), 0);
+    await page.click('#actions a');
     await isAt('Step 1 of 1');
-    assert.match(await text('.change'), /P phase: Unstarted -> Initializing/);
-    const changed = page.locator('.actors .changed', { hasText: 'phase' });
-    assert.match(await changed.innerText(), /Unstarted\s+Initializing/);
-    assert.match((await page.locator('.actors .new').allInnerTexts()).join(),
-        /→ coordinator: init producer id \(from P/);
+    const changed = (await texts('.actors .changed:visible')).join();
+    assert.match(changed, /phase\s+Initializing/);
+    assert.match(changed, /→ coordinator: init producer id \(from P/);
     await page.goBack();
     await isAt('Step 0 of 0');
 });
@@ -450,85 +459,79 @@ test('a saved trace opens from the start page', async () => {
     await page.goto(server.url);
     await page.fill('#filter', 'S9_m10_smoke_tv2');
     await page.click('#traces tbody tr:visible a.open');
-    await fullTrace();
+    await drawn();
     const [, at, last] = (await step()).match(/^Step (\d+) of (\d+)$/);
     assert.equal(at, last);
     assert.match(await text('.about'), /S9_m10_smoke_tv2\.trace/);
-    assert.match(await text('.change'), /Violated: [^(]*\(S9\)/);
+    assert.match(await text('#cause'), /Violated: [^(]*\(S9\)/);
+    assert.match((await texts('.memory:visible')).join(), /≠ the log has/);
 });
 
 test('a lasso shows where it repeats', async () => {
     await open('/trace/counterexample/L4_m08_timer_tv2_lasso.trace');
     const [, at, last] = (await step()).match(/^Step (\d+) of (\d+)$/);
     assert.equal(at, last);
-    const again = (await text('.again')).match(/back to the state after step (\d+): steps (\d+) to (\d+) repeat forever$/);
-    assert.ok(again, await text('.again'));
-    const [from, first, end] = again.slice(1).map(Number);
-    assert.deepEqual([first, end], [from + 1, Number(last)]);
-    const marked = (selector) => page.locator(selector).evaluateAll(
-        (all) => all.map((each) => each.classList.contains('repeats')));
-    const expected = Array.from({ length: end + 1 }, (_, i) => i > from);
-    assert.deepEqual(await marked('nav.steps ol li a'), expected);
-    assert.deepEqual(await marked('#chart [data-step]'), expected.slice(1));
-    await page.waitForFunction(() => {
-        const line = document.querySelector('.again').getBoundingClientRect();
-        return line.bottom <= window.innerHeight && line.top >= 0;
-    });
+    const again = (await text('.ending')).match(/Steps (\d+) to (\d+) repeat forever\.$/);
+    assert.ok(again, await text('.ending'));
+    const [first, end] = again.slice(1).map(Number);
+    assert.equal(end, Number(last));
+    const marked = await page.locator('.step').evaluateAll((all) => all.map((each) => each.classList.contains('repeats')));
+    assert.deepEqual(marked, Array.from({ length: end + 1 }, (_, i) => i >= first));
+    await areInView('.ending', '#chart');
     await modelFitsLaptops('lasso');
 
-    // What comes again is what was there, whatever the last step changed.
-    const facts = () => page.locator('.actors dl > div:not(.gone)').evaluateAll((all) => all.map(
-        (fact) => `${fact.querySelector('dt').textContent} = ${fact.querySelector('dd span').textContent}`));
+    // What comes again is what was there.
+    const facts = () => page.locator('.actors dl > div:not([hidden])').allTextContents();
     const atTheEnd = await facts();
     assert.ok(atTheEnd.length > 10);
-    await page.click('.again a');
-    await isAt(`Step ${from} of ${last}`);
+    await page.click('.ending');
+    await isAt(`Step ${first - 1} of ${last}`);
     assert.deepEqual(await facts(), atTheEnd);
-    assert.ok(await page.locator('.again').isVisible());
 
     // Another run than the trace's is no lasso.
-    await page.click('nav.steps ol li:first-child a');
+    await page.keyboard.press('Home');
     await isAt(`Step 0 of ${last}`);
-    await page.click('nav.steps ul li:first-child a');
+    await page.click('#actions summary');
+    await page.click('#actions li:first-child a');
     await isAt('Step 1 of 1');
-    assert.ok(!await page.locator('.again').isVisible());
-    assert.equal(await count('nav.steps .repeats'), 0);
+    assert.equal(await count('.ending, .repeats'), 0);
 });
 
 test('a stuttering lasso is labelled', async () => {
     await open('/trace/counterexample/L1_m02_smoke_tv2_lasso.trace');
-    const [, , last] = (await step()).match(/^Step (\d+) of (\d+)$/);
-    assert.equal(await text('.again'), `↻ Stutters forever after step ${last}`);
-    assert.equal(await count('nav.steps .repeats'), 0);
+    assert.equal(await text('.ending'), '∞ The run can stay in this state forever.');
+    assert.equal(await count('.repeats'), 0);
 });
 
 test('a bookmark outlives the process', async () => {
     await open('/at/late/tv1/M08/S1');
-    await page.locator('nav.steps ol li').nth(12).locator('a').click();
+    await page.check('#all');
+    await page.click('.step[data-step="12"]');
     await page.waitForFunction(() => document.getElementById('where').textContent.startsWith('Step 12 '));
+    await drawn();
     const bookmark = page.url();
-    const seen = [await step(), await text('nav.steps [aria-current]'), await text('.state')];
+    const seen = [await step(), await text('#chart [aria-current]'), await text('#state')];
     await stop();
     server = await start(server.address);
     await page.goto('about:blank');
     await page.goto(bookmark);
     await drawn();
-    assert.deepEqual([await step(), await text('nav.steps [aria-current]'), await text('.state')], seen);
+    assert.deepEqual([await step(), await text('#chart [aria-current]'), await text('#state')], seen);
 });
 
 test('the URL of a nonexistent step shows an error', async () => {
     await page.goto(new URL('/explore/smoke/tv2/none/#/steps/0/7', server.url).href);
     await page.waitForSelector('#problem:visible');
-    assert.match(await text('#problem'), /a step that does not exist in the model/);
+    assert.match(await text('#problem'), /no such run/);
+    wrong = wrong.filter((message) => !message.includes('404'));
 });
 
 test('it is readable in dark mode', async () => {
     await page.emulateMedia({ colorScheme: 'dark' });
     await open('/at/late/tv1/M08/S1');
-    const ground = (selector, property) => page.locator(selector).first().evaluate(
-        (element, name) => getComputedStyle(element)[name], property);
-    assert.equal(await ground('#chart .ground', 'fill'), await ground('.chart', 'backgroundColor'));
-    assert.notEqual(await ground('#chart .names text', 'fill'), await ground('.chart', 'backgroundColor'));
+    const isDark = async (selector, property) => (await style(selector, property)).match(/\d+/g).slice(0, 3).every((it) => it < 100);
+    assert.ok(await isDark('main', 'backgroundColor'));
+    assert.ok(!await isDark('.lanes span', 'color') && !await isDark('.record:visible', 'borderColor'));
     await picture('dark');
 });
 

@@ -9,9 +9,7 @@ try {
     const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
     page.setDefaultTimeout(120_000);
     await page.goto(`${server.url}at/uncommitted-load/tv2/none/atomicity`);
-    const cause = await (await page.waitForSelector('main.explained:not(.waiting) #cause')).boundingBox();
-    await page.setViewportSize({ width: 1280, height: Math.ceil(cause.y + cause.height) + 12 });
-    await page.locator('.steps [aria-current]').evaluate((step) => step.scrollIntoView({ block: 'end' }));
+    await page.waitForSelector('main:not(.waiting) #cause');
     await page.screenshot({ path: fileURLToPath(new URL('../../docs/explorer.png', import.meta.url)) });
     await browser.close();
 } finally {

@@ -1,12 +1,12 @@
 //! Adapts a model to stateright's server: states as facts, actions as sentences, paths as sequence charts.
 
-use crate::panels;
 use crate::presentation::conditions;
 use fencepost_model::actor_model::is_checked;
 use fencepost_model::export::{Chart, svg};
 use fencepost_model::model::{AnyAction, AnyModel, AnyState, Model};
 use fencepost_model::traces::Execution;
 use fencepost_spec::system::PROPERTIES;
+use fencepost_spec::trace::Line;
 use stateright::{Path, Property};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -58,11 +58,10 @@ impl fmt::Debug for Facts {
         for facts in run.displayed[0].chunk_by(|a, b| a.actor == b.actor) {
             writeln!(f, "{}", facts[0].actor)?;
             for fact in facts {
-                let mark = if panels::is_blamed(&run, fact) {
-                    BLAMED
-                } else {
-                    ""
-                };
+                let is_blamed = run.blamed.iter().any(|(_, partition, offset)| {
+                    fact.actor == *partition && fact.field == format!("offset {offset}")
+                });
+                let mark = if is_blamed { BLAMED } else { "" };
                 writeln!(f, "    {} = {}{mark}", fact.field, fact.value)?;
             }
         }
@@ -150,22 +149,24 @@ impl stateright::Model for Adapter {
         let actions: Vec<_> = steps.iter().filter_map(|(_, action)| *action).collect();
         let states: Vec<_> = steps.into_iter().map(|(facts, _)| facts.state).collect();
         let run = Execution::of(&*self.model, &actions, &states);
-        let chart = svg(&Chart::of(&run), &self.title, "full");
-        if self.is_standalone {
-            return Some(chart);
-        }
-        // stateright has no other field for markup.
-        let headline = actions.last().map(|action| self.model.headline(action));
-        Some(chart + &panels::templates(&run, headline).into_string())
+        Some(svg(&Chart::of(&run), &self.title, "full"))
     }
 }
 
 /// An action in a list of steps.
 pub(crate) fn label<M: Model>(model: &M, action: &M::Action) -> String {
     let headline = model.headline(action);
-    let details = panels::details(&M::line(action));
+    let details = details(&M::line(action));
     if details.is_empty() {
         return headline.to_string();
     }
     format!("{headline} ({details})")
+}
+
+/// What tells apart the copies of a request, and the steps for different transactional IDs.
+fn details(line: &Line) -> String {
+    let fields = line.fields.iter().filter(|(key, value)| {
+        ["attempt", "at", "id", "keeps", "round", "thread"].contains(&key.as_str()) && value != "0"
+    });
+    Vec::from_iter(fields.map(|(key, value)| format!("{key} {value}"))).join(", ")
 }

@@ -40,7 +40,7 @@ pub enum Ui {
     ("Server", "ui address traces models idle"),
 ]))]
 pub struct Explore {
-    /// A scenario by name, or a trace file, which opens at its last step; without one, the start
+    /// A scenario by name, or a trace, defect or ticket, which opens at its last step; without one, the start
     /// page.
     #[arg(value_name = "SCENARIO|TRACE")]
     pub target: Option<String>,

@@ -2,15 +2,12 @@
 //!
 //! It uses our engine, because the search of stateright's server is neither shortest nor sound for liveness.
 
-use fencepost_model::args::Limits;
-use fencepost_model::defects::Defect;
 use fencepost_model::exit::Failure;
 use fencepost_model::model::Target;
 use fencepost_model::plan::condition::{Plan, Scope};
 use fencepost_model::plan::properties::{omitted, violations};
-use fencepost_model::reachability::find;
 use fencepost_model::traces::Trace;
-use fencepost_model::{address, idle, program};
+use fencepost_model::{idle, program};
 use fencepost_search::Options;
 use fencepost_spec::system::Id;
 use std::time::Duration;
@@ -66,18 +63,6 @@ pub(crate) fn counterexample(target: Target, property: Id) -> Result<Trace, Fail
         }
     }
     Err(Failure::Usage(message))
-}
-
-/// The trace that the defect's command in the manual prints.
-pub(crate) fn of_defect(defect: &Defect) -> Result<Trace, Failure> {
-    let target = address::target(defect.scenario, defect.rules, "none")?;
-    let Some(condition) = defect.query() else {
-        return counterexample(target, defect.property);
-    };
-    let plan = Plan::new(&condition, &[target], Scope::Named)?;
-    let found = find(&plan, &Limits::default(), false)?.found;
-    let missing = || Failure::Internal(format!("defect {} was not found", defect.number));
-    Ok(found.ok_or_else(missing)?.trace)
 }
 
 fn hint(target: Target, property: Id) -> String {

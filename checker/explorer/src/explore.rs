@@ -10,13 +10,14 @@ use fencepost_model::defects::Defect;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::scenario_files::is_scenario_file;
 use fencepost_model::model::{self, Target};
+use fencepost_model::names::Example;
 use fencepost_model::output::{print_json, print_text};
 use fencepost_model::traces::{NotEnabled, Trace, replay};
-use fencepost_model::{actor_model, builtin_traces, select, warnings};
+use fencepost_model::{actor_model, names, select, warnings};
 use fencepost_spec::system::Id;
 use fencepost_spec::trace::Expectation as Expect;
 use serde::Serialize;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 #[derive(Serialize)]
 struct Opened {
@@ -61,7 +62,7 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
             );
         }
         let (target, server) = match subject {
-            Subject::StartPage => {
+            Subject::StartPage | Subject::Defect(_) => {
                 return Err(Failure::Usage(
                     "--ui stateright needs a scenario, a mutant or a trace".to_owned(),
                 ));
@@ -92,11 +93,14 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
         Subject::Scenario(target, Some(id)) if Defect::shown_by(target, id).is_some() => {
             format!("?at={}", id.name())
         }
+        Subject::Defect(defect) => {
+            format!("?at={}&defect={}", defect.property.name(), defect.number)
+        }
         _ => String::new(),
     };
     let named_trace = match &subject {
         Subject::Trace(trace) => Some(trace.clone()),
-        Subject::StartPage | Subject::Scenario(..) => None,
+        Subject::StartPage | Subject::Scenario(..) | Subject::Defect(_) => None,
     };
     let trace = subject.trace()?;
     let path = match trace.as_ref().map(|it| (it.target, replay(it))) {
@@ -137,6 +141,8 @@ fn announce(url: String, model: Option<OpenedModel>, json: bool) -> Result<(), F
 enum Subject {
     StartPage,
     Trace(Trace),
+    /// On its page in our own interface.
+    Defect(&'static Defect),
     /// At its initial state, or at a counterexample of the property.
     Scenario(Target, Option<Id>),
 }
@@ -147,6 +153,7 @@ impl Subject {
         Ok(match self {
             Self::StartPage => None,
             Self::Trace(trace) => Some(trace),
+            Self::Defect(defect) => Some(Example::Defect(defect).trace()?),
             Self::Scenario(target, Some(property)) => Some(counterexample(target, property)?),
             Self::Scenario(target, None) => Some(Trace {
                 description: String::new(),
@@ -161,24 +168,29 @@ impl Subject {
 fn subject(args: &Explore) -> Result<Subject, Failure> {
     let usage = |message: &str| Err(Failure::Usage(message.to_owned()));
     let has_options = args.rules.is_some() || args.at.is_some() || !args.inputs.changes.is_empty();
-    let is_trace = |name: &str| {
-        let is_scenario = model::built_in(name).is_some() || select::is_known(name);
-        !is_scenario
-            && (Path::new(name).is_file() || builtin_traces::find(Path::new(name)).is_some())
-    };
     let (mut name, mut inputs) = (args.target.as_deref(), args.inputs.clone());
     if let Some(file) = name.take_if(|name| is_scenario_file(name)) {
         inputs.files.push(file.into());
     }
-    let scenario = match (name, inputs.entries()?.as_slice()) {
-        (Some(name), []) if is_trace(name) => {
-            if has_options || args.mutant.is_some() {
-                return usage(
-                    "a trace has its own rules; expected no --rules, --rule, --mutant or --at",
-                );
-            }
-            return Trace::read(Path::new(name)).map(Subject::Trace);
+    let files = inputs.entries()?;
+    if let Some(name) = name.filter(|_| files.is_empty())
+        && let Some(example) = names::example(name)?
+    {
+        if has_options || args.mutant.is_some() {
+            return usage(
+                "a trace has its own rules, and so has a defect or ticket; expected no --rules, --rule, --mutant or --at",
+            );
         }
+        return match example {
+            Example::Defect(defect)
+                if args.ui == Ui::Fencepost && defect.summary().is_reproduced() =>
+            {
+                Ok(Subject::Defect(defect))
+            }
+            _ => example.trace().map(Subject::Trace),
+        };
+    }
+    let scenario = match (name, files.as_slice()) {
         (None, []) if args.mutant.is_some() => None,
         (None, []) if has_options => {
             return usage("--rules, --rule and --at need a scenario or a mutant");

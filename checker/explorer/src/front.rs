@@ -1,7 +1,7 @@
 //! The front-end server: serves the explorer's pages on a loopback address, and proxies to one server per open model.
 
 use super::ask::{Form, Searches};
-use super::counterexample::{counterexample, of_defect};
+use super::counterexample::counterexample;
 use super::guard::guard;
 use super::models::Models;
 use super::pages::{self, Problem};
@@ -13,6 +13,7 @@ use fencepost_model::defects::Defect;
 use fencepost_model::exit::Failure;
 use fencepost_model::export::html;
 use fencepost_model::model::Target;
+use fencepost_model::names::Example;
 use fencepost_model::select;
 use fencepost_model::traces::{Trace, from_choices, replay};
 use fencepost_spec::system::Id;
@@ -132,7 +133,7 @@ fn route(front: &Front, request: &Request) -> Result<Response, Problem> {
         ["explore", scenario, rules, mutant, ref rest @ ..] => {
             let model = address::target(scenario, rules, mutant)?;
             match rest {
-                // A model's page needs a trailing slash, because stateright's script requests relative URLs.
+                // A model's page needs a trailing slash, because its script requests relative URLs.
                 [] => Ok(with_header(
                     server::empty(StatusCode::PERMANENT_REDIRECT),
                     header::LOCATION,
@@ -221,7 +222,13 @@ fn behind(
         .and_then(|it| it.rsplit_once('/'))
     {
         let choices = address::choices(run);
-        let property = opened.at.as_deref().and_then(Id::parse);
+        // A state may violate several properties. A saved trace names the one that it is about.
+        let of_trace = || {
+            Trace::read(&front.saved.path(opened.trace.as_deref()?)?)
+                .ok()?
+                .violates()
+        };
+        let property = opened.at.as_deref().and_then(Id::parse).or_else(of_trace);
         // The user may have left the defect's trace for another run.
         let defect = opened.defect.and_then(Defect::numbered).filter(|defect| {
             let found = front.found.lock().unwrap_or_else(PoisonError::into_inner);
@@ -249,7 +256,8 @@ fn behind(
     Ok(content(kind, Body::Complete(response.body)))
 }
 
-/// The explanation of a run, which is empty unless it violates a property or rotates a producer ID, or the run as a download.
+/// A run as its page shows it, as a download, or as an explanation, which is empty unless the run violates a property or rotates a
+/// producer ID.
 fn view_of(trace: &Trace, view: &str) -> Result<Response, Failure> {
     let attachment = format!("attachment; filename=\"{}.{view}\"", trace.file_stem());
     let download = |response| with_header(response, header::CONTENT_DISPOSITION, &attachment);
@@ -264,12 +272,19 @@ fn view_of(trace: &Trace, view: &str) -> Result<Response, Failure> {
                 parts.into_iter().flatten().map(|it| it.into_string()),
             ))
         }
+        "view" => server::html(html::view(trace, &replay(trace)?).into_string()),
         "html" => download(server::html(html::page(trace, &replay(trace)?))),
         "trace" => download(content(
             "text/plain; charset=utf-8",
             Body::Complete(trace.to_string().into()),
         )),
-        _ => return Err(Failure::unknown("view", view, ["cause", "html", "trace"])),
+        _ => {
+            return Err(Failure::unknown(
+                "view",
+                view,
+                ["cause", "view", "html", "trace"],
+            ));
+        }
     })
 }
 
@@ -300,7 +315,7 @@ fn defect(front: &Front, number: &str) -> Result<Response, Problem> {
     let defect = defect.ok_or_else(|| Problem::nothing("There is no such defect."))?;
     let query = format!("at={}&defect={}", defect.property.name(), defect.number);
     let key = format!("/defect/{}", defect.number);
-    search_once(front, key, query, || of_defect(defect))
+    search_once(front, key, query, || Example::Defect(defect).trace())
 }
 
 /// Redirects to the end of the trace that `search` finds, and remembers that under `key`.

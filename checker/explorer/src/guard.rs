@@ -5,8 +5,8 @@ use super::server::{Request, Response};
 use http::{HeaderMap, HeaderValue, StatusCode, header, uri::Authority};
 use std::net::IpAddr;
 
-/// The Content Security Policy: same-origin scripts and styles only. Knockout needs `unsafe-eval` to compile its bindings.
-const CONTENT: &str = "default-src 'none'; script-src 'self' 'unsafe-eval'; style-src 'self'; \
+/// The Content Security Policy: same-origin scripts and styles only.
+const CONTENT: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
                        img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; \
                        frame-ancestors 'none'";
 

@@ -16,7 +16,6 @@ mod model_server;
 mod models;
 mod numbering;
 mod pages;
-mod panels;
 mod presentation;
 mod saved;
 mod server;

@@ -30,6 +30,7 @@ fn page(title: &str, scripts: &[&str], body: &Markup) -> String {
                 meta name="color-scheme" content="light dark";
                 title { (title) " · Fencepost" }
                 link rel="icon" href="data:,";
+                link rel="stylesheet" href="/assets/page.css";
                 link rel="stylesheet" href="/assets/style.css";
                 @for script in scripts {
                     script src=(script) defer {}

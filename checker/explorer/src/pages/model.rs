@@ -1,17 +1,16 @@
-//! A model's page: stateright's Explorer, with the steps, the chart and the state side by side. stateright's script (`app.js`)
-//! handles navigation; this page binds to its view model.
+//! A model's page. Its script loads the view of the run that the address names, and the enabled actions from stateright's server.
 
 use super::{page, path_under, property, rules};
 use crate::tour::{self, STOPS};
 use fencepost_model::defects::Defect;
 use fencepost_model::model::Target;
-use fencepost_model::traces::{Trace, replay};
+use fencepost_model::traces::Trace;
 use fencepost_model::{actor_model, address};
 use fencepost_spec::system::Id;
 use maud::{Markup, html};
 
-/// Order matters: our script sets up what stateright's needs.
-const SCRIPTS: [&str; 3] = ["knockout-3.5.0.js", "/assets/model.js", "app.js"];
+/// Order matters: the second uses the first.
+const SCRIPTS: [&str; 2] = ["/assets/page.js", "/assets/model.js"];
 
 /// The page, with the property whose counterexample or the trace that it was opened for.
 pub(crate) fn model(
@@ -19,11 +18,8 @@ pub(crate) fn model(
     property: Option<Id>,
     trace: Option<(Option<&str>, Trace)>,
 ) -> String {
-    let lasso = trace
-        .as_ref()
-        .and_then(|(_, it)| Some((it.loop_start()?, address::steps(&replay(it).ok()?.choices))));
     let violated = property.or_else(|| trace.as_ref()?.1.violates());
-    page_of(model, violated, &about(model, property, trace), lasso)
+    page_of(model, violated, &about(model, property, trace))
 }
 
 /// The page for a defect that is reproduced on Kafka.
@@ -39,31 +35,22 @@ pub(crate) fn defect(model: Target, defect: &Defect) -> String {
     let about = html! {
         p.about { b { (summary.name) } " (defect " (summary.number) ", reproduced on Kafka 4.4.0). " (text) }
     };
-    page_of(model, Some(defect.property), &about, None)
+    page_of(model, Some(defect.property), &about)
 }
 
 /// The page for a stop of the tour.
 pub(crate) fn stop(model: Target, number: usize) -> String {
-    page_of(model, None, &guide(number), None)
+    page_of(model, None, &guide(number))
 }
 
-fn page_of(
-    model: Target,
-    violated: Option<Id>,
-    about: &Markup,
-    lasso: Option<(usize, String)>,
-) -> String {
-    let (loop_start, steps_of_lasso) = lasso.unzip();
+fn page_of(model: Target, violated: Option<Id>, about: &Markup) -> String {
     let body = html! {
-        body.model data-repeats=[loop_start] data-places=[steps_of_lasso] {
+        body.model {
             (head(model, violated, about))
             p #problem hidden role="alert" {}
             dl #keys hidden { (help()) }
-            main data-bind="css: { waiting: Fencepost.waiting }" {
-                nav.steps { (steps()) }
-                section.chart { (chart()) }
-                section.change { (change()) }
-                section.state { (state()) }
+            main.waiting {
+                details #actions hidden { summary {} ul {} }
             }
         }
     };
@@ -75,8 +62,10 @@ fn help() -> Markup {
     html! {
         dt { "← → or k j" } dd { "previous step, next step" }
         dt { "Home End" } dd { "first state, last state" }
+        dt { "a" } dd { "all steps, or only the key steps" }
         dt { "?" } dd { "this help" }
-        dt.names { "P, P0, P1" } dd.names { "a producer and, in a state, its first and second transaction" }
+        dt.names { "T1, T2" } dd.names { "the transactions, each in its own colour" }
+        dt { "P, P0, P1" } dd { "a producer and, among the variables, its first and second transaction" }
         dt { "p0" } dd { "a partition" }
         dt { "1/0" } dd { "producer ID 1 at epoch 0" }
         dt { "id 0" } dd { "a transactional ID" }
@@ -104,11 +93,12 @@ fn head(model: Target, violated: Option<Id>, about: &Markup) -> Markup {
     }
 }
 
-/// Links to the same model in the search form and in stateright's own Explorer.
+/// Links to the run as a file, and to the same model in the search form and in stateright's own Explorer.
 fn tools(model: Target, violated: Option<Id>) -> Markup {
     let stateright = path_under("/stateright", model);
     html! {
         p.tools {
+            span { "Download: " a #download-html download { "HTML page" } " · " a #download-trace download { "trace file" } }
             a #ask href=(path_under("/ask", model)) title="Edit the scenario, change a rule or state a condition" { "Edit and search" }
             @if model.scenario.entry().is_some() {
                 span {
@@ -153,60 +143,5 @@ fn guide(number: usize) -> Markup {
                 @else { a href="/" { "Start page" } }
             }
         }
-    }
-}
-
-fn steps() -> Markup {
-    html! {
-        div.bar {
-            button #first type="button" title="The first state (Home)" aria-label="The first state" { "⇤" }
-            button #back type="button" title="One step back (←)" { "← Back" }
-            button #forth type="button" title="Next step (→)" { "Next →" }
-            button #last type="button" title="The last state (End)" aria-label="The last state" { "⇥" }
-            span #where data-bind="text: Fencepost.where()" {}
-        }
-        ol data-bind="foreach: Fencepost.path()" {
-            li {
-                a href="#" data-bind="attr: { href: uri, 'aria-current': chosen ? 'step' : null },
-                    css: { ahead: ahead, repeats: repeats }, html: label" {}
-            }
-        }
-        p.again data-bind="visible: Fencepost.again().text" {
-            a href="#" data-bind="attr: { href: Fencepost.again().uri }, text: Fencepost.again().text" {}
-        }
-        h2 { "Enabled actions" }
-        p.hint data-bind="visible: Fencepost.isEnd()" { "None: this is a terminal state." }
-        ul data-bind="foreach: Fencepost.next()" {
-            li {
-                a href="#" data-bind="attr: { href: uri }, html: label" {}
-            }
-        }
-    }
-}
-
-fn chart() -> Markup {
-    html! {
-        div.tabs {
-            button #show-cause type="button" hidden { "Cause" }
-            button #show-trace type="button" { "Full trace" }
-            span { "Download: " a #download-html download { "HTML page" } " · " a #download-trace download { "trace file" } }
-        }
-        div #cause {}
-        div #chart .sequence data-bind="html: selectedStep().svg" {}
-    }
-}
-
-fn change() -> Markup {
-    html! {
-        h2 { "Changes in this step" }
-        ul data-bind="html: Fencepost.changes()" {}
-        p.hint data-bind="visible: !Fencepost.changes(), text: Fencepost.unchanged()" {}
-    }
-}
-
-fn state() -> Markup {
-    html! {
-        h2 { "State" }
-        div.actors data-bind="html: Fencepost.state()" {}
     }
 }

@@ -99,7 +99,7 @@ fn items(step: &traces::Step, lane: &dyn Fn(&Actor) -> usize) -> Vec<Item> {
     items
 }
 
-fn style(row: &Row) -> Style {
+pub(super) fn style(row: &Row) -> Style {
     match row.meaning {
         Meaning::Request(Message::WriteTxnMarkers(_)) => Style::Marker,
         Meaning::Response(response) if !response.is_awaited => Style::LostResponse,

@@ -2,12 +2,18 @@
 
 mod chart;
 mod dot;
+mod drawing;
 pub mod html;
 mod itf;
 mod json;
 mod layout;
 mod mermaid;
+mod palette;
+mod save;
+mod spans;
 mod svg;
+mod timeline;
+mod variables;
 
 pub use chart::{Chart, Item, Step, Style};
 pub use dot::dot;
