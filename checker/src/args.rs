@@ -152,7 +152,7 @@ pub(crate) enum On {
 #[derive(Debug, Args)]
 #[command(mut_arg("command_config", |it| it.requires("bootstrap")))]
 pub(crate) struct Replay {
-    /// The trace: a file, or one of those that --list names.
+    /// A trace file, or the name of a built-in trace, a scenario, a defect or a ticket.
     #[arg(required_unless_present = "list")]
     pub trace: Option<PathBuf>,
     /// List the built-in traces.

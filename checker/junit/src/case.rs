@@ -87,7 +87,10 @@ impl Case {
 
     /// The verdict, the name and the reason.
     pub fn line(&self) -> String {
-        let verdict = format!("{:?}", self.verdict).to_lowercase();
+        let verdict = match self.verdict {
+            Verdict::Held => "pass".to_owned(),
+            verdict => format!("{verdict:?}").to_lowercase(),
+        };
         let separator = if self.reason.is_empty() { "" } else { ": " };
         format!("{verdict:<13}{}{separator}{}", self.name, self.reason)
     }

@@ -1,4 +1,4 @@
-//! The grid of pairs of faults, as `coverage` prints it and docs/results/fault-combinations.md shows it.
+//! The grid of pairs of faults, as `coverage` prints it.
 
 use crate::numbers::several;
 use fencepost_spec::scenario::RuleSet;

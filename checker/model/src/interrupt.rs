@@ -2,9 +2,11 @@
 
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, Once, PoisonError};
+use std::time::Instant;
 use std::{io, process, thread};
 
 use fencepost_junit::{Case, Outcome, Verdict};
+use serde_json::Value;
 use signal_hook::consts::SIGINT;
 use signal_hook::iterator::Signals;
 
@@ -21,12 +23,16 @@ const LISTED: usize = 200;
 static PARTIAL: Mutex<Option<Partial>> = Mutex::new(None);
 
 /// What Ctrl-C reports, and where.
-#[derive(Default)]
 struct Partial {
     json: bool,
     command: String,
     junit_reports: Vec<PathBuf>,
     cases: Vec<Case>,
+    /// The command's own JSON fields, as far as the finished cases determine them.
+    fields: Value,
+    started: Instant,
+    /// Lists what the unfinished cases have created outside this process.
+    leftovers: Option<fn() -> Vec<String>>,
 }
 
 fn partial() -> MutexGuard<'static, Option<Partial>> {
@@ -43,8 +49,13 @@ impl LongWork {
     pub fn start(json: bool, shows_progress: bool) -> Self {
         static HANDLER: Once = Once::new();
         *partial() = Some(Partial {
+            leftovers: None,
             json,
-            ..Partial::default()
+            command: String::new(),
+            junit_reports: Vec::new(),
+            cases: Vec::new(),
+            fields: Value::Null,
+            started: Instant::now(),
         });
         HANDLER.call_once(|| drop(thread::spawn(handle_ctrl_c)));
         Self {
@@ -61,8 +72,31 @@ impl Drop for LongWork {
 
 /// Records cases that have their verdict.
 pub fn finished(cases: impl IntoIterator<Item = Case>) {
+    finished_with(cases, |_| {});
+}
+
+/// Records cases, and adds their results to the JSON fields if the report will have any. Ctrl-C updates a field `seconds`.
+pub(crate) fn finished_with(cases: impl IntoIterator<Item = Case>, add: impl FnOnce(&mut Value)) {
     if let Some(partial) = &mut *partial() {
         partial.cases.extend(cases);
+        if partial.json {
+            add(&mut partial.fields);
+        }
+    }
+}
+
+/// Appends to a JSON array, which may be absent.
+pub(crate) fn push(list: &mut Value, item: Value) {
+    match list.as_array_mut() {
+        Some(items) => items.push(item),
+        None => *list = Value::Array(vec![item]),
+    }
+}
+
+/// Makes Ctrl-C name what the command leaves on a broker. `list` is called once, just before the process exits.
+pub fn report_leftovers(list: fn() -> Vec<String>) {
+    if let Some(partial) = &mut *partial() {
+        partial.leftovers = Some(list);
     }
 }
 
@@ -95,6 +129,10 @@ fn report_and_exit() {
 impl Partial {
     fn publish(mut self) {
         let mut text = self.text();
+        let leftovers = self.leftovers.map_or_else(Vec::new, |list| list());
+        for leftover in &leftovers {
+            text += &format!("left behind: {leftover}\n");
+        }
         let jobs = progress::jobs().map(|it| format!(" with {it}"));
         let reason = format!("interrupted{}", jobs.unwrap_or_default());
         self.cases
@@ -105,11 +143,13 @@ impl Partial {
         for path in &self.junit_reports {
             let _ = traces::write(path, &outcome.junit());
         }
+        self.fields["interrupted"] = true.into();
+        self.fields["left"] = leftovers.into();
+        if let Some(seconds) = self.fields.get_mut("seconds") {
+            *seconds = self.started.elapsed().as_secs_f64().into();
+        }
         let _ = match self.json {
-            true => print_json(
-                false,
-                &outcome.after(&serde_json::json!({ "interrupted": true })),
-            ),
+            true => print_json(false, &outcome.after(&self.fields)),
             false => print_text(&text),
         };
     }

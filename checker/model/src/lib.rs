@@ -28,6 +28,7 @@ mod memory;
 pub mod model;
 mod modes;
 mod mutation;
+pub mod names;
 pub mod notation;
 pub mod numbers;
 pub mod output;

@@ -6,7 +6,7 @@
 use crate::exit::Failure;
 use crate::model::{Catalogued, Target};
 use crate::search::{Counterexample, Searched, search, search_without_known_causes};
-use crate::traces::{Cause, Execution, Trace, known_defect, replay};
+use crate::traces::{Cause, Execution, Trace, replay};
 use fencepost_search::Options;
 use fencepost_spec::system::{Budgets, Id, System};
 
@@ -195,6 +195,9 @@ impl Comparison {
     /// The cause of a counterexample, as far as the comparison establishes it.
     pub fn cause(&self, found: &Counterexample, run: &Execution) -> Option<Cause> {
         let (target, id) = (found.trace.target, found.property);
+        if run.defect(id).is_some() {
+            return Cause::of(target, id, run);
+        }
         if self.of_another_cause.contains(&id) {
             let text = "not the scenario's known one, which this trace does not need";
             let change = self
@@ -218,7 +221,7 @@ impl Comparison {
             return Cause::of_modification(target);
         }
         if !self.masked.contains(&id) || !run.diverges() {
-            return Cause::of(target, id, run).or_else(|| known_defect(&found.trace, id, run));
+            return Cause::of(target, id, run);
         }
         let change = target.modification()?;
         let mut cause = Cause::known(target, id)

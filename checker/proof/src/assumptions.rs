@@ -9,7 +9,7 @@ use fencepost_spec::system::{Actors, BaseAction, System};
 use fencepost_spec::types::TransactionVersion;
 
 /// The assumptions, each of which is a guard or the absence of an action in the abstract protocol.
-pub const ASSUMPTIONS: [&str; 25] = [
+pub const ASSUMPTIONS: [&str; 26] = [
     "A transaction completes only after each of its partitions has replicated the marker or was deleted. \
      Kafka 4.4.0 needs fix F1 for this (markers.drop_leaderless=off, KAFKA-20734).",
     "No replica becomes the leader without a replicated record, or a replicated marker that its records need. This excludes \
@@ -22,8 +22,7 @@ pub const ASSUMPTIONS: [&str; 25] = [
      Kafka 4.4.0 does not wait for this (KAFKA-21349).",
     "A producer ID is allocated only once.",
     "All producers of a transactional ID use one transaction version, and only what the coordinator returned to them. \
-     Each begins a transaction only after its EndTxn or epoch bump has succeeded, and under TV1 writes and sends EndTxn only after AddPartitionsToTxn has. \
-     librdkafka's abort does not wait for that.",
+     Each begins a transaction only after its EndTxn or epoch bump has succeeded.",
     "No operator writes markers (KIP-664).",
     "A producer commits or prepares only after every send of the transaction has succeeded with acks=all, and sends no more. \
      Java 4.4.0's EndTxn can overtake the first batch.",
@@ -51,6 +50,7 @@ pub const ASSUMPTIONS: [&str; 25] = [
     "Only the current coordinator responds to EndTxn and to verifications. In Kafka 4.4.0 a deposed one may.",
     "A partition acknowledges a batch as a duplicate only if it is one. librdkafka and Java 4.4.0 can give the sequence numbers of an \
      aborted batch to their next transaction, and Kafka 4.4.0 then acknowledges the new batch without writing it.",
+    "A producer writes in a transaction only after an AddPartitionsToTxn or AddOffsetsToTxn of that transaction has succeeded.",
 ];
 
 /// For each assumption, why Kafka satisfies it, or the scenarios that lift it.
@@ -82,6 +82,7 @@ pub const GROUNDS: [&str; ASSUMPTIONS.len()] = [
     "A Fencepost leader responds only after a quorum round. The scenario `stale-coordinator` lifts this.",
     "Fencepost rejects the sequence numbers of an ended transaction (`repair.reused_sequence_is_rejected`). \
      `rule: allow.abort_in_flight=on` lifts this for Kafka.",
+    "KIP-98 requires that of clients. The scenario `any-client` lifts this.",
 ];
 
 /// The name of each assumption, for `fencepost prove --without`.
@@ -111,6 +112,7 @@ pub const NAMES: [&str; ASSUMPTIONS.len()] = [
     "sequences",
     "current-coordinator",
     "duplicates",
+    "registration",
 ];
 
 /// The assumptions that the connection fence ensures. The model has no connections, so a transition that violates one is skipped.
@@ -142,7 +144,8 @@ pub fn only_version(name: &str) -> Option<Version> {
         | "verification"
         | "sequences"
         | "current-coordinator"
-        | "duplicates" => Some(Version::Tv1),
+        | "duplicates"
+        | "registration" => Some(Version::Tv1),
         _ => None,
     }
 }

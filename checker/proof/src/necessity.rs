@@ -159,6 +159,11 @@ const EXECUTIONS: [&[&str]; assumptions::NAMES.len()] = [
         "send P#1.0 P#1 p0; add_partition p0 P#1; mistake_for_duplicate P#1 P#1.0 P#0.0",
         "request_end P#1; request_commit P#1; end_txn P#1 true; begin_next P#1 P#2 1/0 true",
     ],
+    &[
+        WRITE,
+        "flush P#0; request_end P#0; request_commit P#0; end_txn P#0 true; begin_next P#0 P#1 1/0 true",
+        "send P#1.0 P#1 p0; append P#1.0 P#0.0 0 0; write_marker p0 1/0 P#0 true 0",
+    ],
 ];
 
 /// An execution whose last step violates a theorem.
@@ -250,7 +255,7 @@ mod tests {
         });
         assert_eq!(
             violated.join(" "),
-            "S1 S1 S5 S1 S3 S8 S8 S1 S1 S4 S3 EO EO EO EO EO EO S5 S3 S4 S4 S5 S4 S1 S1"
+            "S1 S1 S5 S1 S3 S8 S8 S1 S1 S4 S3 EO EO EO EO EO EO S5 S3 S4 S4 S5 S4 S1 S1 S4"
         );
     }
 }

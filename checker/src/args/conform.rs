@@ -60,7 +60,7 @@ pub(crate) struct Conform {
     /// Write a JUnit report.
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
-    /// Save each in-process divergence as a trace in this directory.
+    /// Save each in-process divergence as a trace and an HTML page in this directory.
     #[arg(long, value_name = "DIR")]
     pub traces: Option<PathBuf>,
     /// Test this broker, or the first reachable one of a comma-separated list. Exits 2 if every case is skipped.

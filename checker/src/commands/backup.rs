@@ -9,6 +9,7 @@ use bytes::Bytes;
 use fencepost_broker::backup::{self, Error, Manifest, Network, Options, format_bytes};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{print_json, print_text};
+use fencepost_model::progress::{self, Pace};
 use fencepost_storage::{Disk, RealDisk};
 use fencepost_wire::{Connection, Endpoint, Frame, WireError};
 use itertools::Itertools;
@@ -25,7 +26,6 @@ const FRAME: Frame = Frame {
     response_header: 0,
 };
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-const REPORT_INTERVAL: Duration = Duration::from_secs(5);
 
 pub(super) fn run(args: &Backup, json: bool) -> Result<Exit, Failure> {
     let mut sockets = Sockets {
@@ -33,7 +33,7 @@ pub(super) fn run(args: &Backup, json: bool) -> Result<Exit, Failure> {
         // A leader that hangs leaves half of the time to its successor.
         response_timeout: (args.timeout / 2).max(Duration::from_secs(1)),
         started: Instant::now(),
-        reported: Instant::now(),
+        pace: Pace::of(false),
         has_response: false,
     };
     let disk = private_directory(&args.to, RealDisk::write_once)?;
@@ -102,7 +102,7 @@ struct Sockets {
     bootstrap: Vec<Endpoint>,
     response_timeout: Duration,
     started: Instant,
-    reported: Instant,
+    pace: Pace,
     has_response: bool,
 }
 
@@ -156,18 +156,13 @@ impl Network for Sockets {
     }
 
     fn warn(&mut self, message: String) {
-        eprintln!("warning: {message}");
+        progress::note(&format!("warning: {message}"));
     }
 
     fn progress(&mut self, copied: u64, remaining: u64) {
-        if self.reported.elapsed() >= REPORT_INTERVAL {
-            self.reported = Instant::now();
-            eprintln!(
-                "{} copied, {} left",
-                format_bytes(copied),
-                format_bytes(remaining)
-            );
-        }
+        let (copied, remaining) = (format_bytes(copied), format_bytes(remaining));
+        self.pace
+            .report(|| format!("{copied} copied, {remaining} left"));
     }
 }
 

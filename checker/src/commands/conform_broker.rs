@@ -116,6 +116,7 @@ pub(crate) fn run_against(args: &Conform, bootstrap: &str, json: bool) -> Result
             )));
         }
     }
+    interrupt::report_leftovers(cases::leftovers_at_exit);
     run_suite_with(args, bootstrap, None, json)
 }
 

@@ -1,13 +1,13 @@
 //! `fencepost conform --kafka-classes`: compares the model's coordinator with Apache Kafka's, and searches Kafka's producer.
 
 use crate::args::Conform;
-use fencepost_classes::{Difference, Report, Violation, compare};
+use fencepost_classes::{Difference, Report, Search, Violation, compare};
 use fencepost_junit::{Case, Outcome, Verdict};
 use fencepost_model::args::UserInputs;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::{count, several};
-use fencepost_model::progress;
 use fencepost_model::reports::{self, Destination};
+use fencepost_model::{interrupt, progress};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
@@ -25,6 +25,7 @@ pub(super) fn run(args: &Conform, classpath: &str, json: bool) -> Result<Exit, F
         variant,
         &settings,
         progress::note,
+        |search| interrupt::finished([search_case(search)]),
     )
     .map_err(|error| Failure::Usage(format!("no verdict: {error}")))?;
     let (coordinator, coordinator_verdict) = judge_coordinator(&report);
@@ -52,6 +53,16 @@ pub(super) fn run(args: &Conform, classpath: &str, json: bool) -> Result<Exit, F
         Outcome::new("kafka-classes", cases).with_seconds(started.elapsed().as_secs_f64());
     let junit = args.junit.as_deref();
     reports::publish(&outcome, Destination { json, junit }, &report, || Ok(text))
+}
+
+fn search_case(search: &Search) -> Case {
+    let (differing, steps) = (count(search.differing_steps), count(search.steps));
+    let verdict = match search.differing_steps {
+        0 => Verdict::Held,
+        _ => Verdict::Differs,
+    };
+    let reason = format!("{differing} of {steps} steps differ");
+    Case::new(search.name, verdict, &reason)
 }
 
 fn judge_coordinator(report: &Report) -> (Verdict, String) {

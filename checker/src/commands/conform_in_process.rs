@@ -246,10 +246,12 @@ fn summaries(
             Finished::Replayed(replay) => conform_journal::row(comparison.scenario.kind, replay),
         });
     let rows = Vec::from_iter(rows);
-    (
-        conform_summary::text(&rows, args.verbose),
-        conform_summary::established(&rows),
-    )
+    let mut table = conform_summary::text(&rows, args.verbose);
+    let mut entries = comparisons.iter().filter_map(|it| it.scenario.entry());
+    if entries.any(|entry| !entry.is_on_fencepost()) {
+        table += conform_summary::WITHOUT_NODE;
+    }
+    (table, conform_summary::established(&rows))
 }
 
 /// The mutation profile also runs the wire suite.

@@ -7,7 +7,7 @@ use fencepost_lockstep::{Deviation, Run};
 use fencepost_model::exit::Failure;
 use fencepost_model::model::Kind;
 use fencepost_model::output::bold;
-use fencepost_model::traces;
+use fencepost_model::traces::{self, Trace};
 use serde::Serialize;
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -159,7 +159,7 @@ pub(super) fn share(runs: &[Compared]) -> String {
     format!("{share} Where Fencepost deliberately differs from Kafka, the model ran with {rules}.")
 }
 
-/// Saves the trace of a run's divergence, if a directory is given.
+/// Saves the trace of a run's divergence and its page, if a directory is given.
 pub(super) fn save(directory: Option<&Path>, run: &Run) -> Result<Option<PathBuf>, Failure> {
     let (Some(directory), Some(divergence)) = (directory, &run.divergence) else {
         return Ok(None);
@@ -167,6 +167,17 @@ pub(super) fn save(directory: Option<&Path>, run: &Run) -> Result<Option<PathBuf
     let name = format!("{}_{}.trace", run.scenario.replace('-', "_"), run.rules);
     let path = directory.join(name);
     traces::write(&path, &divergence.to_string())?;
+    // The trace file is the result. A last step that only the implementation can take has no page.
+    if let Ok(mut trace) = Trace::parse(&divergence.trace)
+        && traces::replay(&trace).is_ok()
+    {
+        trace.description = format!(
+            "The model and the implementation differ after step {}: {}. This page shows the model.",
+            divergence.steps,
+            divergence.differences.join("; ")
+        );
+        trace.save_page(&path)?;
+    }
     Ok(Some(path))
 }
 

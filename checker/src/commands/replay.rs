@@ -5,46 +5,39 @@ use crate::args::{On, Replay};
 use fencepost_model::commands::replay as on_model;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::Source;
-use fencepost_model::traces::{Trace, replay};
+use fencepost_model::names;
+use fencepost_model::traces::replay;
 
 pub(super) fn run(args: &Replay, json: bool) -> Result<Exit, Failure> {
     let Some(path) = &args.trace else {
         return replay_list::run(json);
     };
-    let protocol = |trace: Trace| {
-        let error = "only a trace of the protocol model can be replayed on a broker";
-        replay_impl::trace_file(&trace).ok_or(Failure::Usage(error.to_owned()))
-    };
-    if args.bootstrap.is_some() || args.on == On::Impl {
-        let trace = Trace::read(path)?;
-        if trace.lines.is_empty() {
-            let error = format!(
-                "{} has no steps, so there is nothing to compare",
-                path.display()
-            );
-            return Err(Failure::Usage(error));
-        }
-        if replay(&trace).is_ok_and(|it| !it.as_expected) {
-            eprintln!(
-                "warning: the trace's `expect` line is false on the model; this replay compares only its steps"
-            );
-        }
+    if args.bootstrap.is_none() && args.on == On::Spec {
+        return on_model::run(path, json);
     }
-    match (&args.bootstrap, args.on) {
-        (Some(bootstrap), _) => replay_broker::run(
-            path,
-            &protocol(Trace::read(path)?)?,
-            bootstrap,
-            &args.client,
-            json,
-        ),
-        (None, On::Impl) => {
-            let trace = Trace::read(path)?;
-            match trace.target.scenario.source {
-                Source::Shards(entry) => replay_shards::run(path, &trace, entry, json),
-                _ => replay_impl::run(path, &trace, json),
-            }
+    let trace = match args.bootstrap {
+        Some(_) => names::trace_for_broker(path)?,
+        None => names::trace(path)?,
+    };
+    if trace.lines.is_empty() {
+        let error = format!(
+            "{} has no steps, so there is nothing to compare",
+            path.display()
+        );
+        return Err(Failure::Usage(error));
+    }
+    if replay(&trace).is_ok_and(|it| !it.as_expected) {
+        eprintln!(
+            "warning: the trace's `expect` line is false on the model; this replay compares only its steps"
+        );
+    }
+    match (&args.bootstrap, trace.target.scenario.source) {
+        (Some(bootstrap), _) => {
+            let error = "only a trace of the protocol model can be replayed on a broker";
+            let file = replay_impl::trace_file(&trace).ok_or(Failure::Usage(error.to_owned()))?;
+            replay_broker::run(path, &trace, &file, bootstrap, &args.client, json)
         }
-        (None, On::Spec) => on_model::run(path, json),
+        (None, Source::Shards(entry)) => replay_shards::run(path, &trace, entry, json),
+        (None, _) => replay_impl::run(path, &trace, json),
     }
 }

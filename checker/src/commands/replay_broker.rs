@@ -8,7 +8,7 @@ use fencepost_junit::{Case, Outcome, Verdict};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::print_text;
 use fencepost_model::reports::{self, Destination};
-use fencepost_model::{traces, wrap};
+use fencepost_model::{interrupt, traces, wrap};
 use fencepost_spec::trace::TraceFile;
 use std::path::Path;
 
@@ -23,6 +23,7 @@ struct Json {
 
 pub(super) fn run(
     path: &Path,
+    trace: &traces::Trace,
     file: &TraceFile,
     bootstrap: &str,
     client: &ClientArgs,
@@ -33,6 +34,7 @@ pub(super) fn run(
         Err(reason) => return not_drivable(path, &reason, json),
     };
     let address = endpoint(bootstrap, client)?;
+    interrupt::report_leftovers(suite::leftovers_at_exit);
     let (mut report, observation) =
         suite::observe_replay(&address, file, commands, &Options::default(), |_| {})
             .map_err(failure)?;
@@ -41,14 +43,15 @@ pub(super) fn run(
         case.reproduce = format!("fencepost replay {} --bootstrap {address}", path.display());
     }
     add_command_config(&mut report, client);
-    let trace = traces::Trace::read(path)?;
-    let on_model = traces::replay(&trace)?;
-    let finding = Violation::find(&trace, &on_model, observation.as_ref());
+    let on_model = traces::replay(trace)?;
+    let finding = Violation::find(trace, &on_model, observation.as_ref());
     let cases = report.cases.iter().map(CaseResult::judged);
     let outcome = Outcome::new(COMMAND, cases.chain([finding.case()]).collect());
     if json {
         report.ok = outcome.is_ok();
         let violation = finding.violation;
+        // Whether the violation occurred is a further case, which must not be missing from a count that explains the exit code.
+        report.inconclusive += usize::from(matches!(violation, Violation::Inconclusive));
         print_raw_json(&outcome.after(&Json { report, violation }))?;
     } else {
         print_text(&(responses(&report, observation.is_some()) + &finding.text(&on_model)))?;

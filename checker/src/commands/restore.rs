@@ -11,6 +11,7 @@ use fencepost_broker::backup::{self, Point, Verified, format_bytes};
 use fencepost_broker::node::timestamp;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{print_json, print_text};
+use fencepost_model::progress;
 use fencepost_model::wrap;
 use fencepost_storage::backup::{Target, is_ignorable};
 use fencepost_storage::{Disk, METADATA_TOPIC_ID, PartitionId, RealDisk};
@@ -116,7 +117,7 @@ fn verify(from: &Arc<dyn Disk>, args: &Restore) -> io::Result<Verified> {
             result => return result,
         }
         if !has_waited {
-            eprintln!("warning: {}", backup::lock_notice(from.as_ref()));
+            progress::note(&format!("warning: {}", backup::lock_notice(from.as_ref())));
             has_waited = true;
         }
         std::thread::sleep(backup::LOCK_POLL);

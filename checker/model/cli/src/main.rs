@@ -38,7 +38,7 @@ enum Command {
     /// Replay a trace on the model.
     #[command(after_help = help::example("replay S1_leaderless_tv2.trace"))]
     Replay {
-        /// The trace: a file, or one of those that --list names.
+        /// A trace file, or the name of a built-in trace, a scenario, a defect or a ticket.
         #[arg(required_unless_present = "list")]
         trace: Option<PathBuf>,
         /// List the built-in traces.

@@ -69,7 +69,7 @@ pub enum Switch {
     ("Reports", "verbose junit traces"),
 ]))]
 pub struct Check {
-    /// Scenarios by name, or `overflow` for all that reach the last epochs; by default those of the profile.
+    /// Scenarios, traces, defects or tickets by name, or `overflow` for all that reach the last epochs; by default those of the profile.
     #[arg(value_name = "SCENARIO")]
     pub scenarios: Vec<String>,
     /// The rule set.
@@ -124,7 +124,7 @@ pub struct Check {
     /// Write a JUnit report.
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
-    /// Save the shortest counterexamples as traces.
+    /// Save the shortest counterexamples as traces and HTML pages.
     #[arg(long, value_name = "DIR")]
     pub traces: Option<PathBuf>,
 }

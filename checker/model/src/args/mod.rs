@@ -148,6 +148,9 @@ pub struct Scenarios {
     /// Print these in the format of `--scenario FILE`. Journal and offsets scenarios have none: their bounds are printed.
     #[arg(value_name = "SCENARIO")]
     pub names: Vec<String>,
+    /// Instead, list the faults that a scenario can have.
+    #[arg(long, conflicts_with = "names")]
+    pub faults: bool,
 }
 
 /// `fencepost rules`.
@@ -171,7 +174,7 @@ pub struct Find {
     /// The scenarios to search; by default those of the default profile.
     #[arg(value_name = "SCENARIO")]
     pub scenarios: Vec<String>,
-    /// Save the trace in this directory.
+    /// Save the trace and its HTML page in this directory.
     #[arg(long, value_name = "DIR")]
     pub traces: Option<PathBuf>,
     /// List the forms of conditions, with examples.
@@ -200,7 +203,7 @@ pub struct Properties {
     /// Only these, by name or ID, as in atomicity or S3; by default all of them.
     #[arg(value_name = "PROPERTY")]
     pub ids: Vec<String>,
-    /// Save the shortest witness of each as a trace.
+    /// Save the shortest witness of each as a trace and an HTML page.
     #[arg(long, value_name = "DIR")]
     pub traces: Option<PathBuf>,
 }
@@ -221,7 +224,7 @@ pub struct Mutants {
     /// The bounds.
     #[command(flatten)]
     pub limits: Limits,
-    /// Save the shortest counterexamples as traces.
+    /// Save the shortest counterexamples as traces and HTML pages.
     #[arg(long, value_name = "DIR")]
     pub traces: Option<PathBuf>,
 }
@@ -284,7 +287,7 @@ pub enum Format {
 /// `fencepost export`.
 #[derive(Debug, Args)]
 pub struct Export {
-    /// The trace: a file, or one of those that `fencepost replay --list` names.
+    /// A trace file, or the name of a built-in trace, a scenario, a defect or a ticket.
     pub trace: PathBuf,
     /// The output format.
     #[arg(long, ignore_case = true)]

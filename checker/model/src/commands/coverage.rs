@@ -8,7 +8,8 @@ use crate::model::Target;
 use crate::output::{bold, print_json, print_text};
 use crate::program;
 use crate::select::{self, Run};
-use crate::{grid, progress, run, tables, warnings};
+use crate::{grid, interrupt, progress, run, tables, warnings};
+use fencepost_junit::{Case, Verdict};
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::scenario::CROWDS;
 use fencepost_spec::scenario::{self, Profile};
@@ -69,6 +70,11 @@ pub(super) fn run(args: &Coverage, json: bool, progress: bool) -> Result<Exit, F
         let options = run::options(&name, &args.limits, args.limits.thread_count(), progress);
         let model = System::of(run.0, run.1);
         let (found, seen) = fencepost_runs::protocol::cells(&model, &options);
+        let reached = format!("{} cells reached", seen.len());
+        interrupt::finished([match &found.incomplete {
+            None => Case::new(&name, Verdict::Held, &reached),
+            Some(limit) => Case::new(&name, Verdict::Inconclusive, &format!("{reached}; {limit}")),
+        }]);
         for (cell, count) in seen {
             *cells.entry(cell).or_default() += count;
         }

@@ -3,12 +3,13 @@
 use crate::args::{Export, Format};
 use crate::exit::{Exit, Failure};
 use crate::export::{Chart, dot, html, itf, json, mermaid, svg};
+use crate::names;
 use crate::output::print_verbatim;
-use crate::traces::{Trace, replay};
+use crate::traces::replay;
 
 /// Runs the command. A step that is not enabled is a finding, reported on stderr.
 pub(super) fn run(args: &Export) -> Result<Exit, Failure> {
-    let trace = Trace::read(&args.trace)?;
+    let trace = names::trace(&args.trace)?;
     let replay = match replay(&trace) {
         Ok(run) => run,
         Err(error) => {

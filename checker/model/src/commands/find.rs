@@ -12,7 +12,6 @@ use crate::reachability::{Found, Match, Outcome, Report, find};
 use crate::select::{self, Run};
 use crate::traces::Cause;
 use crate::traces::text::{self, NAMES};
-use crate::wrap;
 use crate::{idle, program, warnings};
 use fencepost_spec::query::{EXAMPLES, ParseError, Query};
 use fencepost_spec::scenario::{self, Profile};
@@ -211,9 +210,9 @@ fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
         target.rules_name(),
         target.description()
     );
-    if let Some(explanation) = Defect::found_in(trace).and_then(|defect| defect.explanation) {
-        text += &text::cause(&Cause::new(explanation, &[]));
-    } else if let Some(cause) = run.sought.and_then(|id| Cause::of(target, id, run)) {
+    // A defect's own condition need not name a property.
+    let property = run.sought.or(Defect::found_in(trace).map(|it| it.property));
+    if let Some(cause) = property.and_then(|id| Cause::of(target, id, run)) {
         text += &text::cause(&cause);
     }
     text += &match verbose {
@@ -226,7 +225,6 @@ fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
             .or(trace.violates())
             .map(|id| text::harm(run, id)),
     );
-    text.extend(Defect::found_in(trace).map(|it| wrap::after("  ", &it.to_string())));
     if !verbose {
         let (program, arguments) = (program::name(), &found.arguments);
         let _ = writeln!(text, "\nAll steps:  {program} find {arguments} --verbose");

@@ -8,8 +8,10 @@ use crate::mutation::guards::{self, GuardRow, Shown};
 use crate::mutation::mutants::{Row, Status, Subject, check};
 use crate::output::{bold, print_json, print_report, print_text};
 use crate::parallel::in_order;
-use crate::wrap;
+use crate::{interrupt, wrap};
+use fencepost_junit::{Case, Verdict};
 use serde::Serialize;
+use serde_json::{Value, json};
 
 #[derive(Serialize)]
 struct Report {
@@ -51,12 +53,18 @@ pub(super) fn run(args: &Mutants, json: bool, progress: bool) -> Result<Exit, Fa
         return list(&tasks, json);
     }
     let started = std::time::Instant::now();
-    let rows = in_order(
-        args.limits.thread_count(),
-        tasks.len(),
-        |at| check(tasks[at], &args.limits, args.traces.as_deref(), progress),
-        |row| if json { Ok(()) } else { print_text(&line(row)) },
-    )?;
+    interrupt::finished_with([], |fields| {
+        *fields = json!({ "seconds": 0, "mutants": [], "guards": [] });
+    });
+    let check = |at: usize| {
+        let row = check(tasks[at], &args.limits, args.traces.as_deref(), progress)?;
+        let add = |fields: &mut Value| interrupt::push(&mut fields["mutants"], json!(row));
+        interrupt::finished_with([case(tasks[at], &row)], add);
+        Ok(row)
+    };
+    let rows = in_order(args.limits.thread_count(), tasks.len(), check, |row| {
+        if json { Ok(()) } else { print_text(&line(row)) }
+    })?;
     let guards = match args.ids.as_slice() {
         [] => guards::rows(show_guards(args, progress)?),
         _ => Vec::new(),
@@ -72,6 +80,24 @@ pub(super) fn run(args: &Mutants, json: bool, progress: bool) -> Result<Exit, Fa
         guards,
     };
     print_report(json, ok, &report, summary)
+}
+
+fn case((mutant, plan): (&Mutant, &MutantPlan), row: &Row) -> Case {
+    let kind = if plan.fair { " liveness" } else { "" };
+    let name = format!(
+        "{} {} {}{kind}",
+        mutant.id,
+        plan.scenario,
+        plan.rules.name()
+    );
+    let verdict = if row.is_inconclusive {
+        Verdict::Inconclusive
+    } else if row.status == Status::Survived {
+        Verdict::Differs
+    } else {
+        Verdict::Held
+    };
+    Case::new(name, verdict, row.status.name())
 }
 
 /// Each word is a mutant's ID, or a word of some descriptions, such as PrevProducerId.

@@ -5,7 +5,8 @@ use crate::exit::{Exit, Failure};
 use crate::numbers::{count, seconds, several};
 use crate::output::{bold, print_json, print_text};
 use crate::progress::Pace;
-use crate::{parallel, program};
+use crate::{interrupt, parallel, program};
+use fencepost_junit::{Case, Verdict as CaseVerdict};
 use fencepost_proof::induction::{self, Counterexample, Induction, Solver};
 use fencepost_proof::refinement::{self, Mismatch, PROPERTIES, Production, Refinement};
 use fencepost_proof::{Protocol, Statement, Version, assumptions, necessity};
@@ -64,6 +65,15 @@ impl Proof {
         let induction = Solver::start(&PathBuf::from(program.unwrap_or("z3".into())))
             .and_then(|solver| induction::check(&protocol, solver))
             .map_err(|error| Failure::Usage(error.to_string()))?;
+        let name = format!("induction under {}", title(version));
+        interrupt::finished([match induction.holds() {
+            true => Case::held(name),
+            false => Case::new(
+                name,
+                CaseVerdict::Violated,
+                "the invariant is not inductive",
+            ),
+        }]);
         let entries = scenarios(version, mutant, induction.holds());
         let named = assumptions::NAMES.into_iter().zip(assumptions::ASSUMPTIONS);
         let (assumption_names, assumptions) = named
@@ -203,7 +213,9 @@ fn refine(
     let check = |at: usize| {
         pace.report(|| format!("refinement of {}", entries[at].name));
         let world = assumptions::world(entries[at], protocol.version, mutant);
-        Ok(refinement::check(protocol, &world))
+        let result = refinement::check(protocol, &world);
+        interrupt::finished([refinement_case(&result, protocol.version)]);
+        Ok(result)
     };
     let collect = |result: &Refinement| {
         results.borrow_mut().push(result.clone());
@@ -212,6 +224,18 @@ fn refine(
     // An error only stops the remaining scenarios: the failure is among the results.
     let _ = parallel::in_order(threads, entries.len(), check, collect);
     results.into_inner()
+}
+
+fn refinement_case(result: &Refinement, version: Version) -> Case {
+    let name = format!("refinement of {} under {}", result.scenario, title(version));
+    if let Some(failure) = &result.failure {
+        let reason = mismatch_text(&failure.mismatch, "the model");
+        return Case::new(name, CaseVerdict::Differs, &reason);
+    }
+    if result.incomplete {
+        return Case::new(name, CaseVerdict::Inconclusive, "it has too many states");
+    }
+    Case::held(name)
 }
 
 fn lines(report: &Report, mutant: Option<&Mutant>) -> Vec<String> {

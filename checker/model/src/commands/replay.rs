@@ -1,12 +1,12 @@
 //! `fencepost replay`: runs a trace on the model and compares the result with its header.
 
-use crate::builtin_traces;
 use crate::exit::{Exit, Failure};
 use crate::output::{bold, print_report, property_names};
 use crate::plan::properties::omitted;
 use crate::reports::{self, Destination};
 use crate::traces::{Cause, NotEnabled, Replay, Trace, replay, text};
 use crate::wrap;
+use crate::{builtin_traces, names};
 use fencepost_junit::{Case, Outcome, Verdict};
 use fencepost_spec::trace::Expectation as Expect;
 use serde::Serialize;
@@ -44,7 +44,7 @@ fn expectation(expect: &Expect) -> String {
 }
 
 pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
-    let trace = Trace::read(path)?;
+    let trace = names::trace(path)?;
     let replayed = replay(&trace);
     let violated = replayed.iter().flat_map(|it| &it.execution.violated);
     let report = Report {

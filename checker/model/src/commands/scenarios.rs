@@ -4,9 +4,10 @@ use crate::args::Scenarios;
 use crate::bounds::Bounds;
 use crate::exit::{Exit, Failure};
 use crate::model::{self, Model, SCENARIOS, Source, Target};
-use crate::output::{bold, print_json, print_text, print_verbatim};
+use crate::output::{bold, print_json, print_report, print_text, print_verbatim};
 use crate::wrap;
 use fencepost_spec::scenario::{Profile, overflow};
+use fencepost_spec::system::Fault;
 use serde::Serialize;
 use std::fmt::Write;
 
@@ -33,6 +34,9 @@ struct Run {
 
 /// Runs the command.
 pub(super) fn run(args: &Scenarios, json: bool) -> Result<Exit, Failure> {
+    if args.faults {
+        return faults(json);
+    }
     let scenarios = match args.names.as_slice() {
         [] => SCENARIOS.iter().copied().map(listed).collect(),
         [name] if overflow::is_selected_by(name) => overflow::all()
@@ -49,6 +53,31 @@ pub(super) fn run(args: &Scenarios, json: bool) -> Result<Exit, Failure> {
         }
     }
     Ok(Exit::AsExpected)
+}
+
+#[derive(Serialize)]
+struct Faults {
+    faults: Vec<DescribedFault>,
+}
+
+#[derive(Serialize)]
+struct DescribedFault {
+    name: &'static str,
+    description: &'static str,
+}
+
+fn faults(json: bool) -> Result<Exit, Failure> {
+    let describe = |fault: &Fault| DescribedFault {
+        name: fault.name(),
+        description: fault.description(),
+    };
+    let faults = Fault::ALL.iter().map(describe).collect();
+    print_report(json, true, &Faults { faults }, |Faults { faults }| {
+        let width = faults.iter().map(|it| it.name.len()).max().unwrap_or(0);
+        let line =
+            |it: &DescribedFault| wrap::after(&format!("{:width$}  ", it.name), it.description);
+        String::from_iter(faults.iter().map(line))
+    })
 }
 
 /// A scenario selected by name.

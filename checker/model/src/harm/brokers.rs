@@ -176,7 +176,7 @@ pub(super) fn changed_decision(run: &Evidence<'_>) -> Option<Harm> {
             "The coordinator has forgotten the transaction, so any partition without its marker blocks read_committed consumers."
         }
         (TransactionState::Ongoing, _) => {
-            "The open transaction gets no markers, so it blocks read_committed consumers."
+            "The open transaction gets no markers, so any record that it writes can block read_committed consumers."
         }
         (TransactionState::Empty, _) => {
             "The coordinator acts on a transaction that the producer has not begun."

@@ -39,7 +39,7 @@ impl Catalogued for Connections {
 
 impl Model for Connections {
     fn setting(&self) -> Option<String> {
-        Some("P uses TV1, and each of its transactions writes one record and one consumer offset. A connection delivers in order, even after P has left it. This broker has a connection fence, which Kafka lacks. It retires each connection that may hold a late request. If a request arrives on a retired connection, the broker closes that connection and applies nothing.".to_owned())
+        Some("P uses TV1, and each of its transactions writes one record and one consumer offset. A connection delivers in order, even after P has left it. This broker has a connection fence, which Kafka lacks. It retires each connection that may hold a late request. If a request arrives on a retired connection, the broker applies nothing and returns a retriable error. A retry on that connection renews it.".to_owned())
     }
 
     fn assumptions(&self) -> Vec<&'static str> {
@@ -147,7 +147,7 @@ impl Model for Connections {
         } else if !self.admits(before, index, request.api, request.epoch) {
             event.effects.push(Row::at(
                 broker(),
-                format!("closes connection {id}"),
+                format!("returns a retriable error on connection {id}"),
                 Meaning::Landmark,
             ));
         } else if !connection.is_abandoned() {
@@ -199,7 +199,7 @@ fn retirements(model: &Connections, [before, after]: [&State; 2]) -> Vec<Row> {
         let is_retired = |state: &State, api| {
             state
                 .index_of(id)
-                .is_some_and(|index| !model.admits(state, index, api, state.epoch()))
+                .is_some_and(|index| model.retires(state, index, api))
         };
         for (verb, [old, new]) in [
             ("retires", [before, after]),

@@ -233,7 +233,7 @@ fn with_reception(mut row: Row, state: &Actors) -> Row {
 }
 
 /// A note for a request whose sender has moved on.
-fn delay(world: &System, state: &Actors, request: Message) -> Option<String> {
+pub(crate) fn delay(world: &System, state: &Actors, request: Message) -> Option<String> {
     let (correlation, ghost) = match request {
         Message::InitProducerId(request) => (request.correlation, Ghost::NONE),
         Message::AddPartitionsToTxn(request) | Message::AddOffsetsToTxn(request) => {

@@ -10,6 +10,7 @@ use fencepost_spec::actors::partition::{
     Partition, ProducerEntry, Record, RecordKind, decided, read_committed_view,
 };
 use fencepost_spec::actors::producer::{Outcome, Phase, Producer};
+use fencepost_spec::message::RequestKind;
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::{Ghost, IsolationLevel};
 
@@ -332,6 +333,15 @@ impl Effects<'_> {
             self.add(
                 &actor,
                 "ends its transaction while a batch is unacknowledged",
+                Landmark,
+            );
+        }
+        if old.request == Some(RequestKind::AddPartitionsToTxn)
+            && matches!(new.phase, Phase::Ending(_))
+        {
+            self.add(
+                &actor,
+                "aborts before AddPartitionsToTxn has succeeded",
                 Landmark,
             );
         }

@@ -10,7 +10,7 @@ mod messages;
 mod names;
 mod row;
 
-pub(crate) use actions::{delivery, event, headline};
+pub(crate) use actions::{delay, delivery, event, headline};
 pub use names::Actor;
 pub(crate) use names::{Names, nth_transaction};
 pub use row::{Event, Meaning, Response, Row};

@@ -1,6 +1,7 @@
 //! Why a property is violated, according to the catalogues.
 
 use super::execution::Execution;
+use crate::defects::Defect;
 use crate::model::{Mutant, Target};
 use fencepost_spec::scenario::pairs::reasons;
 use fencepost_spec::scenario::{fencepost, overflow};
@@ -14,11 +15,16 @@ pub struct Cause {
     pub references: Vec<&'static str>,
     /// How it leads to harm, in whole sentences.
     pub mechanism: Option<&'static str>,
+    /// The known defect that it is.
+    pub defect: Option<&'static Defect>,
 }
 
 impl Cause {
-    /// The mutant or rule change if it affected the run, or else the known cause.
+    /// The known defect that explains the run, or the mutant or rule change if it affected the run, or the scenario's known cause.
     pub fn of(target: Target, property: Id, run: &Execution) -> Option<Self> {
+        if let Some(defect) = run.defect(property) {
+            return Some(Self::of_defect(defect, target, property));
+        }
         let diverges = run.diverges();
         let known = Self::known(target, property).filter(|_| !diverges);
         if known.is_some() || !diverges && target.mutant.is_none() {
@@ -33,6 +39,32 @@ impl Cause {
             cause.mechanism = mechanism(&key).or(cause.mechanism);
         }
         Some(cause)
+    }
+
+    /// A defect in the words of the target's scenario if that is about it, and otherwise in those of the catalogue.
+    pub fn of_defect(defect: &'static Defect, target: Target, property: Id) -> Self {
+        let remedy = target.entry().map(|(entry, rules)| entry.remedy(rules));
+        let is_about_it = remedy.is_none_or(|remedy| {
+            let main = remedy.as_deref().and_then(|it| it.split(';').next());
+            main.is_some_and(|line| defect.signs.repairs.contains(&line))
+        });
+        // A scenario with several defects has one sentence for them all.
+        let is_vaguer = defect.explanation.is_some() && defect.scenario == target.scenario.key();
+        let of_scenario = Self::known(target, property).filter(|_| is_about_it && !is_vaguer);
+        let of_catalogue = || {
+            let mut cause = match defect.explanation {
+                Some(text) => Self::new(text, &[]),
+                None => Self::known(defect.target(), defect.property)
+                    .expect("a result has an explanation or a known cause"),
+            };
+            // The text of a result may describe that result's own steps.
+            cause.mechanism = mechanism(defect.summary().name).or(cause.mechanism);
+            cause
+        };
+        let mut cause = of_scenario.unwrap_or_else(of_catalogue);
+        cause.mechanism = cause.mechanism.or_else(|| of_catalogue().mechanism);
+        cause.defect = Some(defect);
+        cause
     }
 
     /// The target's mutant or rule change. With both, either may be the cause.
@@ -88,6 +120,7 @@ impl Cause {
             text,
             references: references.to_vec(),
             mechanism: None,
+            defect: None,
         }
     }
 }

@@ -1,5 +1,6 @@
 //! A run of any model, described as events, facts and changes. All text and charts are rendered from it.
 
+use crate::defects::Defect;
 use crate::harm::{Harm, History};
 use crate::model::Model;
 use crate::notation::{Event, Meaning, Row};
@@ -7,6 +8,9 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use fencepost_spec::system::{Actors, Id};
 use fencepost_spec::trace::{Change, Fact, Line, Wording, changes};
+
+/// The steps of an ordinary round trip. A message that arrives sooner is not late.
+const ROUND_TRIP: usize = 5;
 
 pub struct Execution {
     /// [`Model::setting`].
@@ -24,6 +28,8 @@ pub struct Execution {
     pub blamed: Vec<(Id, String, u8)>,
     /// The harm of each violation, including that of a cycle. Only a replay computes them.
     pub(super) harms: Vec<(Id, Harm)>,
+    /// The known defect that explains each violation, if one does. Only a replay computes them.
+    pub(super) defects: Vec<(Id, &'static Defect)>,
     /// The violated property that the condition of `find` names.
     pub sought: Option<Id>,
 }
@@ -84,6 +90,7 @@ impl Execution {
             steps,
             actors: states.iter().filter_map(M::actors).cloned().collect(),
             harms: Vec::new(),
+            defects: Vec::new(),
             sought: None,
             setting: model.setting(),
             blamed: blamed.collect(),
@@ -128,6 +135,12 @@ impl Execution {
         Some(harm)
     }
 
+    /// The known defect that explains the violation of this property.
+    pub fn defect(&self, property: Id) -> Option<&'static Defect> {
+        let (_, defect) = self.defects.iter().find(|(id, _)| *id == property)?;
+        Some(defect)
+    }
+
     /// The evidence for the harm of a violated property. `states` are those that the run was built from.
     pub(super) fn history<'a, S>(&'a self, states: &'a [S], property: Id) -> History<'a, S> {
         let violates = |step: &Step| step.violates.contains(&property);
@@ -137,6 +150,13 @@ impl Execution {
             events: self.steps.iter().map(|step| &step.event).collect(),
             since: violating.map_or(self.steps.len(), |at| at + 1),
         }
+    }
+
+    /// Whether step `at` receives a message whose delay has changed its effect.
+    pub(crate) fn is_late(&self, at: usize) -> bool {
+        let step = &self.steps[at];
+        let is_slow = |sent| at - sent > ROUND_TRIP;
+        step.is_overtaken && step.is_visible() && self.sending_step(at).is_some_and(is_slow)
     }
 
     /// The step that sent the message which step `at` receives.
@@ -181,6 +201,11 @@ impl Step {
             rows.insert(0, headline);
         }
         rows
+    }
+
+    /// Whether a defect, a mutant or a rule change takes effect in it.
+    pub(crate) fn shows_defect(&self) -> bool {
+        self.divergence.is_some() || self.defect.is_some()
     }
 
     /// Why the step matters, if its rows do not show that.

@@ -7,7 +7,7 @@ use crate::{builtin_traces, input};
 use fencepost_spec::scenario::{self, Entry, RuleSet, TV2_FIXED};
 use fencepost_spec::system::Id;
 use fencepost_spec::trace::{Expectation as Expect, Parts, TraceFile, Unreadable};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::{fmt, fs};
 
 /// A sequence of actions, and what it claims to show.
@@ -131,14 +131,6 @@ impl Trace {
             self.loop_start().map_or("", |_| "_lasso")
         )
     }
-
-    /// Saves it if a directory is given, and returns the path.
-    pub fn save(&self, directory: Option<&Path>) -> Result<Option<String>, Failure> {
-        let path = directory.map(|it| it.join(self.file_stem() + ".trace"));
-        let save =
-            |path: PathBuf| write(&path, &self.to_string()).map(|()| path.display().to_string());
-        path.map(save).transpose()
-    }
 }
 
 impl fmt::Display for Trace {
@@ -160,6 +152,7 @@ fn text(path: &Path) -> Result<String, Failure> {
         None => input::small_text(path)
             .map_err(|error| builtin_traces::misspelt(path).unwrap_or(error))?,
     };
+    let text = trace_in_page(&text).unwrap_or(text);
     let shown = path.display();
     if text.trim().is_empty() {
         return Err(Failure::Usage(format!(
@@ -175,6 +168,21 @@ fn text(path: &Path) -> Result<String, Failure> {
         )));
     }
     Ok(text)
+}
+
+/// An exported page contains its trace file, so the page is all that a ticket needs.
+fn trace_in_page(page: &str) -> Option<String> {
+    let page = page.strip_prefix("<!DOCTYPE html>")?;
+    let (_, rest) = page.split_once("<pre id=\"trace\">")?;
+    let (escaped, _) = rest.split_once("</pre>")?;
+    let entities = [
+        ("&lt;", "<"),
+        ("&gt;", ">"),
+        ("&quot;", "\""),
+        ("&amp;", "&"),
+    ];
+    let unescape = |text: String, (entity, letter)| text.replace(entity, letter);
+    Some(entities.into_iter().fold(escaped.to_owned(), unescape))
 }
 
 /// Writes a file.

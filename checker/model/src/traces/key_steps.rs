@@ -12,9 +12,6 @@ use fencepost_spec::system::Id;
 use fencepost_spec::types::{Ghost, PartitionIndex};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The steps of an ordinary round trip. A message that arrives sooner is not late.
-const ROUND_TRIP: usize = 5;
-
 /// The indexes of those steps, in order.
 pub fn key_steps(run: &Execution, property: Option<Id>) -> Vec<usize> {
     let harm = property.and_then(|id| run.harm(id));
@@ -74,15 +71,9 @@ impl Selection<'_> {
             .property
             .is_some_and(|id| id.row().kind == Kind::Liveness);
         let is_last = at + 1 == steps.len() && (!is_liveness || step.is_visible());
-        let is_late = step.is_overtaken
-            && step.is_visible()
-            && self
-                .run
-                .sending_step(at)
-                .is_some_and(|sent| at - sent > ROUND_TRIP);
         let diverges = |step: &Step| step.divergence.is_some();
         is_last
-            || is_late
+            || self.run.is_late(at)
             || step.defect.is_some()
             || !step.satisfies.is_empty()
             || [

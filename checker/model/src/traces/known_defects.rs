@@ -1,109 +1,269 @@
-//! Recognizes Kafka's documented defects in a counterexample of a scenario that the catalogues do not explain.
+//! Recognizes the catalogue's defects in a counterexample of any scenario.
+//!
+//! A repair can prevent a trace by accident, by changing a step that another bug merely passes through. So a defect explains a
+//! violation only if the trace also has that defect's signs.
 
-use super::cause::Cause;
-use super::execution::{Execution, Step};
 use super::file::Trace;
-use super::replay::replay;
-use crate::notation::Meaning;
-use fencepost_spec::actors::partition::RecordKind;
-use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::message::Message;
-use fencepost_spec::rules::Setting;
+use super::path::Path;
+use crate::defects::{CATALOGUE, DEFECTS, Defect};
+use crate::model::{AnyModel, Model, Target};
+use crate::notation::Event;
+use fencepost_spec::rules::Client;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::Id;
+use fencepost_spec::trace::Expectation as Expect;
 
-/// The fixes of `tv2-fixed` that are rules, under their names in docs/results/kafka-violations.md.
-const FIXES: [(&str, &str); 4] = [
-    ("F1", "markers.drop_leaderless=off"),
-    ("F2", "log.refused_completion_clears_pending=off"),
-    ("F4", "produce.compare_guard=off"),
-    ("F5", "storage.compact_after_replicas=on"),
-];
-
-/// The documented defect that a counterexample under unmodified rules depends on, unless the scenario waives the property.
-pub fn known_defect(trace: &Trace, property: Id, run: &Execution) -> Option<Cause> {
-    let (entry, rules) = trace.target.entry()?;
-    let is_waived = property
-        .released()
-        .is_some_and(|id| entry.scenario(rules).waiver(id).is_some());
-    if trace.target.modification().is_some() || is_waived {
-        return None;
+impl Defect {
+    /// The defect for whose condition `find` has found this trace.
+    pub fn found_in(trace: &Trace) -> Option<&'static Self> {
+        DEFECTS
+            .iter()
+            .filter(|defect| defect.is_in(trace.target))
+            .find(|defect| {
+                let condition = defect.query();
+                condition.is_some_and(|it| Trace::description_for(&it) == trace.description)
+            })
     }
-    if property == Id::S7 && run.steps.iter().any(|it| is_overtaken(run, it)) {
-        let text =
-            "a leader without state for the producer accepts its second batch before its first";
-        return Some(Cause::new(text, &["KAFKA-14359"]));
-    }
-    let prevents = |rule: &str| {
-        let target = trace
-            .target
-            .with_settings(&[Setting::read(rule).ok()?])
-            .ok()?;
-        let fixed = replay(&Trace {
-            target,
-            ..trace.clone()
-        });
-        Some(!fixed.is_ok_and(|it| it.as_expected))
-    };
-    // Disabling the guard's comparison is a fix only where every marker bumps the epoch.
-    let fixes = FIXES.into_iter();
-    let mut fixes = fixes.filter(|(name, _)| *name != "F4" || rules == RuleSet::Tv2);
-    let (name, rule) = fixes.find(|(_, rule)| prevents(rule) == Some(true))?;
-    let text = format!(
-        "the known defect that {name} fixes (docs/results/kafka-violations.md); `--rule {rule}` prevents this trace"
-    );
-    Some(Cause::new(&text, &[]))
 }
 
-/// Whether a step rejects a first batch although the partition has accepted the second.
-fn is_overtaken(run: &Execution, step: &Step) -> bool {
-    step.event.meanings().any(|meaning| {
-        let Meaning::Response(response) = meaning else {
+/// The known defect that explains why a trace violates a property. It has none if the violation needs a mutant or a changed rule.
+pub fn known_defect(trace: &Trace, property: Id) -> Option<&'static Defect> {
+    let (path, _) = Path::of(&trace.target.model(), trace);
+    let (_, defect) = known_defects(trace, &path, &[property]).pop()?;
+    Some(defect)
+}
+
+/// The violated properties that a known defect explains, each with that defect. `path` is the trace in its own model.
+pub(super) fn known_defects(
+    trace: &Trace,
+    path: &Path,
+    violated: &[Id],
+) -> Vec<(Id, &'static Defect)> {
+    if violated.is_empty() {
+        return Vec::new();
+    }
+    let Some(kafka) = without_changes(trace.target) else {
+        let explain = |id: &Id| Some((*id, of_other_model(trace.target, *id, path)?));
+        return violated.iter().filter_map(explain).collect();
+    };
+    // Kafka's rules may allow the same steps, but with other effects.
+    if Path::along(path, &kafka.model(), trace).states != path.states {
+        return Vec::new();
+    }
+    Evidence::new(trace, path, kafka).defects(violated)
+}
+
+/// The other models have fixed scenarios, each with at most one known cause, and say which steps are that cause.
+fn of_other_model(target: Target, property: Id, path: &Path) -> Option<&'static Defect> {
+    let model = target.model();
+    let is_cause =
+        |at: usize| model.is_known_cause(&path.states[at], &path.actions[at], &path.states[at + 1]);
+    let is_known = target.mutant.is_none()
+        && target.known_violations().contains(&property)
+        && (0..path.actions.len()).any(is_cause);
+    let mut defects = CATALOGUE.iter();
+    defects.find(|defect| is_known && defect.scenario == target.scenario.name)
+}
+
+/// A counterexample in the protocol model.
+struct Evidence<'a> {
+    trace: &'a Trace,
+    path: &'a Path,
+    target: Target,
+    /// The properties that it violates under the target's rules, as a mask.
+    violated: u32,
+    /// The text of each step.
+    steps: Vec<String>,
+}
+
+/// What a repair does to a trace.
+struct Effect {
+    /// The index of the first step that it disables or visibly changes; the number of steps if it changes only what can follow.
+    at: usize,
+    /// The violations that it prevents, as a mask.
+    prevented: u32,
+}
+
+impl<'a> Evidence<'a> {
+    fn new(trace: &'a Trace, path: &'a Path, target: Target) -> Self {
+        let model = target.model();
+        let steps = (0..path.actions.len()).map(|at| text_of(&path.event(&model, at)));
+        Self {
+            trace,
+            path,
+            target,
+            violated: violations(trace, &model, path),
+            steps: steps.collect(),
+        }
+    }
+
+    /// A trace can need several defects. The most specific one names it, and among equals the first to strike.
+    fn defects(&self, properties: &[Id]) -> Vec<(Id, &'static Defect)> {
+        let text = self.steps.concat();
+        let shows = |defect| Some((defect, self.effect_of_repairing(defect, &text)?));
+        let shown = Vec::from_iter(CATALOGUE.iter().filter_map(shows));
+        let explain = |id: Id| {
+            let prevents = |(defect, effect): &&(&Defect, Effect)| {
+                let only = &defect.signs.only_violates;
+                effect.prevented & id.bit() != 0 && (only.is_empty() || only.contains(&id))
+            };
+            let (defect, _) = shown
+                .iter()
+                .filter(prevents)
+                .min_by_key(|(defect, effect)| {
+                    let has_property =
+                        |it: &Defect| it.number == defect.number && it.property == id;
+                    let is_reproduced = defect.summary().is_reproduced();
+                    (
+                        !is_reproduced,
+                        !CATALOGUE.iter().any(has_property),
+                        effect.at,
+                    )
+                })?;
+            Some((id, *defect))
+        };
+        let promised = properties.iter().copied().filter(|id| !self.is_waived(*id));
+        promised.filter_map(explain).collect()
+    }
+
+    /// `None` if the trace lacks the defect's signs. `text` is that of all steps.
+    fn effect_of_repairing(&self, defect: &Defect, text: &str) -> Option<Effect> {
+        let (signs, rules) = (&defect.signs, self.target.rules);
+        // librdkafka uses TV1 even if the broker offers TV2.
+        let mixes_versions = rules == RuleSet::Upgrade
+            || rules == RuleSet::Tv2 && self.has_client(Client::Librdkafka);
+        let has_version = mixes_versions || signs.only_under.is_none_or(|it| it == rules);
+        if !has_version || !signs.needs.iter().all(|it| has_phrases(text, it)) {
+            return None;
+        }
+        let (first, others) = signs.repairs.split_first()?;
+        let mut effect = self.effect_of(first)?;
+        let step = self.steps.get(effect.at).map_or("", String::as_str);
+        if signs.at.is_some_and(|phrases| !has_phrases(step, phrases)) {
+            return None;
+        }
+        for repair in others {
+            effect.prevented &= self.effect_of(repair)?.prevented;
+        }
+        Some(effect)
+    }
+
+    fn has_client(&self, client: Client) -> bool {
+        let entry = self.target.entry();
+        entry.is_some_and(|(entry, _)| entry.clients().include(client))
+    }
+
+    /// `None` if every violation survives the repair.
+    fn effect_of(&self, repair: &str) -> Option<Effect> {
+        let model = self.target.with_lines(repair).model();
+        let path = Path::along(self.path, &model, self.trace);
+        let prevented = self.violated & !violations(self.trace, &model, &path);
+        if prevented == 0 {
+            return None;
+        }
+        let is_same = |at: &usize| text_of(&path.event(&model, *at)) == self.steps[*at];
+        let at = (0..path.actions.len()).take_while(is_same).count();
+        Some(Effect { at, prevented })
+    }
+
+    /// Whether Kafka does not promise the property after the faults that this trace has, such as an operator's marker.
+    fn is_waived(&self, property: Id) -> bool {
+        let last = self.path.states.last().and_then(AnyModel::actors);
+        let Some(((entry, rules), last)) = self.target.entry().zip(last) else {
             return false;
         };
-        let Message::ProduceAnswer {
-            partition,
-            identity,
-            error,
-            ..
-        } = response.message
-        else {
-            return false;
-        };
-        let log = &run.actors[run.steps.len()].partitions[usize::from(partition.0)].log;
-        let has = |sequence| {
-            log.iter().any(|record| {
-                record.kind == RecordKind::Data
-                    && record.transactional
-                    && record.identity == identity
-                    && record.sequence.0 == sequence
-            })
-        };
-        error == ErrorCode::OutOfOrderSequenceNumber && has(1) && !has(0)
+        let mut scenario = entry.scenario(rules);
+        scenario.budgets = scenario.budgets.spent(last.budgets);
+        (property.released()).is_some_and(|id| scenario.waiver(id).is_some())
+    }
+}
+
+/// The properties that a model violates with the trace, as a mask; none if it has not taken every step.
+fn violations(trace: &Trace, model: &AnyModel, Path { actions, states }: &Path) -> u32 {
+    if actions.len() < trace.lines.len() {
+        return 0;
+    }
+    let at_end = model.final_violations(&states[actions.len()]);
+    match trace.expect {
+        Expect::Lasso(id, _) if model.confirms(&trace.expect, actions, states) => at_end | id.bit(),
+        _ => at_end,
+    }
+}
+
+/// A target of the protocol model without its mutant, and with only the rule changes that leave it a model of Kafka.
+pub(super) fn without_changes(target: Target) -> Option<Target> {
+    let (entry, rules) = target.entry()?;
+    let mut settings = entry.settings().to_vec();
+    settings.retain(|setting| {
+        let setting = setting.to_string();
+        // These lift or add an assumption, or are a broker's setting. Under TV2, the Java producer's sender thread really does not
+        // wait, although most scenarios assume that it does.
+        setting.starts_with("allow.")
+            || setting.starts_with("assume.")
+            || setting.starts_with("verification=")
+            || setting == "client.end_waits_for_registration=off" && rules == RuleSet::Tv2
+    });
+    let entry = entry.without_settings().with_settings(&settings);
+    Some(Target {
+        fair: target.fair,
+        ..(entry, rules).into()
+    })
+}
+
+/// Every row of a step, one per line.
+pub(super) fn text_of(event: &Event) -> String {
+    String::from_iter(event.rows().map(|row| format!("{row}\n")))
+}
+
+/// Whether the text matches `A … B | C`: it has A and later B, or it has C.
+pub(super) fn has_phrases(text: &str, phrases: &str) -> bool {
+    phrases.split(" | ").any(|sequence| {
+        let mut phrases = sequence.split(" … ");
+        let rest = phrases.try_fold(text, |rest, phrase| Some(rest.split_once(phrase)?.1));
+        rest.is_some()
     })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::address;
-    use crate::search::search;
-    use fencepost_search::Options;
+    use crate::builtin_traces;
+    use std::collections::BTreeSet;
 
-    fn cause(scenario: &str, rules: &str) -> Option<String> {
-        let target = address::target(scenario, rules, "none").expect("a target");
-        let searched = search(target, None, &Options::default()).expect("a search");
-        let trace = searched.trace(Id::S7).expect("a violation");
-        let run = replay(trace).expect("it replays").execution;
-        known_defect(trace, Id::S7, &run).map(|it| it.to_string())
+    /// The saved counterexamples that need their mutant, each with the violated property.
+    fn planted_bugs() -> Vec<(&'static str, Trace, Id)> {
+        let read = |name: &'static str| {
+            let trace = Trace::read(name.as_ref()).expect("a built-in trace");
+            let property = trace.violates().filter(|_| trace.target.mutant.is_some())?;
+            let is_known = trace.target.known_violations().contains(&property);
+            (!is_known).then_some((name, trace, property))
+        };
+        let bugs = Vec::from_iter(builtin_traces::names().into_iter().filter_map(read));
+        assert!(bugs.len() > 100, "{}", bugs.len());
+        bugs
     }
 
     #[test]
-    fn a_documented_defect_is_named_in_a_scenario_of_the_user() {
-        let rotation = "P: send p0, 2 transactions;faults: election 1;start: id 0 at 42/32765, next producer id 73";
-        assert!(cause(rotation, "tv2").is_some_and(|it| it.contains("F2")));
-        let pipeline = "P: send p0, send p0, 2 in flight;faults: partition-fail-over 1";
-        assert!(cause(pipeline, "tv1").is_some_and(|it| it.contains("KAFKA-14359")));
-        assert_eq!(cause("like: late-bump", "tv1"), None);
+    fn a_planted_bug_is_not_a_known_defect() {
+        for (name, trace, property) in planted_bugs() {
+            let defect = known_defect(&trace, property);
+            assert!(defect.is_none(), "{name}: {defect:?}");
+        }
+    }
+
+    /// A bug that Kafka has and the catalogue lacks is not announced as a mutant, so only the repairs and signs can reject it.
+    #[test]
+    fn a_planted_bug_that_passes_for_kafkas_own_gets_no_other_defects_name() {
+        let mut named = BTreeSet::new();
+        for (name, trace, property) in planted_bugs() {
+            if trace.target.entry().is_some() {
+                let (path, _) = Path::of(&trace.target.model(), &trace);
+                let defects = Evidence::new(&trace, &path, trace.target).defects(&[property]);
+                let mutant = trace.target.mutant_id().expect(name);
+                named.extend(defects.iter().map(|(_, it)| (mutant, it.summary().name)));
+            }
+        }
+        // This mutant only removes the client's protection against that very defect, so the name is right.
+        assert_eq!(named, [("M22", "Expired ID")].into());
     }
 }

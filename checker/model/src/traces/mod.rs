@@ -8,6 +8,7 @@ mod execution;
 mod file;
 mod key_steps;
 mod known_defects;
+mod path;
 mod producer_ids;
 mod replay;
 #[cfg(test)]

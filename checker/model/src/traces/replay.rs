@@ -5,9 +5,12 @@ use super::consequence::consequence;
 use super::divergence::{divergence, missing_step};
 use super::execution::Execution;
 use super::file::Trace;
+use super::known_defects::{has_phrases, known_defects, text_of, without_changes};
+use super::path::{Path, lines};
+use crate::defects::Defect;
 use crate::exit::Failure;
 use crate::harm::Harm;
-use crate::model::{AnyAction, AnyModel, AnyState, Model, Target};
+use crate::model::{AnyModel, AnyState, Model, Target};
 use fencepost_spec::properties::WITH_LASSOS;
 use fencepost_spec::system::Id;
 use fencepost_spec::trace::Expectation as Expect;
@@ -17,6 +20,8 @@ use thiserror::Error;
 
 pub struct Replay {
     pub execution: Execution,
+    /// The initial state, then the state after each step.
+    pub states: Vec<AnyState>,
     /// The index of each action among those enabled.
     pub choices: Vec<usize>,
     /// Whether the run shows what the trace's header claims.
@@ -49,104 +54,127 @@ impl From<NotEnabled> for Failure {
 
 pub fn replay(trace: &Trace) -> Result<Replay, NotEnabled> {
     let model = &trace.target.model();
-    let (mut states, mut actions, mut choices) = (model.init_states(), Vec::new(), Vec::new());
-    for (at, (line, text)) in trace.lines.iter().enumerate() {
-        let mut successors = model.successors(&states[at]);
-        let enabled = successors
-            .iter()
-            .map(|(it, _)| AnyModel::line(it).to_string());
-        let enabled: Vec<_> = enabled.collect();
-        let Some(choice) = position(&enabled, text) else {
-            return Err(NotEnabled {
-                line: *line,
-                step: at + 1,
-                action: text.clone(),
-                enabled,
-            });
-        };
-        let (action, state) = successors.swap_remove(choice);
-        choices.push(choice);
-        actions.push(action);
-        states.push(state);
-    }
-    let mut execution = Execution::of(model, &actions, &states);
-    mark_overtaken(model, &actions, &states, &mut execution);
-    if let Some(mut modification) = trace.target.modification() {
-        // A list of rules would drown the remark.
-        if trace.target.mutant.is_none() && trace.target.changed_rules().len() > 2 {
-            modification = "the rule changes".to_owned();
-        }
-        let unmodified = trace.target.unmodified_model();
-        for (at, step) in execution.steps.iter_mut().enumerate() {
-            step.divergence = divergence(
-                model,
-                &unmodified,
-                &modification,
-                actions[at],
-                [&states[at], &states[at + 1]],
-            );
-        }
-        if !execution.diverges()
-            && let Some((at, row)) = missing_step(model, &unmodified, &states)
-        {
-            execution.steps[at].defect =
-                Some(format!("without {modification}, this could follow: {row}"));
-        }
-    } else if !execution.violated.is_empty() {
-        let mut mark = |remark: &dyn Fn(usize) -> Option<String>| {
-            let mut remarks = (0..actions.len()).filter_map(|at| Some((at, remark(at)?)));
-            for (at, remark) in [remarks.next(), remarks.next_back()].into_iter().flatten() {
-                execution.steps[at].defect = Some(remark);
-            }
-        };
-        mark(&|at| {
-            let is_cause = model.is_known_cause(&states[at], &actions[at], &states[at + 1]);
-            is_cause.then(|| "the defect takes effect here".to_owned())
+    let (path, choices) = Path::of(model, trace);
+    let Path { actions, states } = &path;
+    if let Some((line, text)) = trace.lines.get(actions.len()) {
+        return Err(NotEnabled {
+            line: *line,
+            step: actions.len() + 1,
+            action: text.clone(),
+            enabled: lines(&model.successors(&states[actions.len()])),
         });
-        for repaired in trace.target.repaired_models() {
-            mark(&|at| {
-                divergence(
-                    model,
-                    &repaired,
-                    "the defect",
-                    actions[at],
-                    [&states[at], &states[at + 1]],
-                )
-            });
-        }
     }
+    let mut execution = Execution::of(model, actions, states);
+    mark_overtaken(model, actions, states, &mut execution);
     let as_expected = match &trace.expect {
         Expect::Holds => execution.violated.is_empty(),
         Expect::Violates(ids) => ids.iter().all(|id| execution.violated.contains(id)),
-        Expect::Witness(_) | Expect::Lasso(..) => model.confirms(&trace.expect, &actions, &states),
+        Expect::Witness(_) | Expect::Lasso(..) => model.confirms(&trace.expect, actions, states),
     };
-    execution.harms = harms(model, trace, (&actions, &states), &execution, as_expected);
-    Ok(Replay {
+    // A cycle violates its property as a whole, not in its last state.
+    let on_cycle = trace
+        .violates()
+        .filter(|id| as_expected && !execution.violated.contains(id));
+    let violated = Vec::from_iter(execution.violated.iter().copied().chain(on_cycle));
+    execution.defects = known_defects(trace, &path, &violated);
+    execution.harms = harms(model, trace, &path, &execution, &violated);
+    let mut replay = Replay {
         execution,
+        states: states.clone(),
         choices,
         as_expected,
-    })
+    };
+    let violation = replay.violation(trace);
+    let run = &mut replay.execution;
+    let defect = violation.and_then(|id| run.defect(id));
+    if defect.is_none() && trace.target.modification().is_some() {
+        mark_modification(model, trace.target, &path, run);
+    } else if defect.is_some() || !run.violated.is_empty() {
+        mark_defect(model, trace.target, defect, &path, run);
+    }
+    Ok(replay)
 }
 
-fn position(enabled: &[String], text: &str) -> Option<usize> {
-    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    let exact = enabled.iter().position(|it| it.eq_ignore_ascii_case(&text));
-    // A trace may omit the transactional ID of a client outside the scenario.
-    let with_id = format!("{text} id=");
-    exact.or_else(|| enabled.iter().position(|it| it.starts_with(&with_id)))
+/// Remarks on the steps that a mutant or rule change affects.
+fn mark_modification(
+    model: &AnyModel,
+    target: Target,
+    Path { actions, states }: &Path,
+    run: &mut Execution,
+) {
+    let mut modification = target.modification().unwrap_or_default();
+    // A list of rules would drown the remark.
+    if target.mutant.is_none() && target.changed_rules().len() > 2 {
+        modification = "the rule changes".to_owned();
+    }
+    let unmodified = target.unmodified_model();
+    for (at, step) in run.steps.iter_mut().enumerate() {
+        step.divergence = divergence(
+            model,
+            &unmodified,
+            &modification,
+            actions[at],
+            [&states[at], &states[at + 1]],
+        );
+    }
+    if !run.diverges()
+        && let Some((at, row)) = missing_step(model, &unmodified, states)
+    {
+        run.steps[at].defect = Some(format!("without {modification}, this could follow: {row}"));
+    }
+}
+
+/// Remarks on the first and the last step at which the defect strikes, or else the known cause of the scenario.
+fn mark_defect(
+    model: &AnyModel,
+    target: Target,
+    defect: Option<&Defect>,
+    Path { actions, states }: &Path,
+    run: &mut Execution,
+) {
+    // Some repairs change only the step that shows the symptom.
+    if let Some((phrases, remark)) = defect.and_then(|defect| defect.signs.mark)
+        && let Some(step) =
+            (run.steps.iter_mut()).rfind(|step| has_phrases(&text_of(&step.event), phrases))
+    {
+        step.defect = Some(remark.to_owned());
+        return;
+    }
+    let mut mark = |remark: &dyn Fn(usize) -> Option<String>| {
+        let mut remarks = (0..actions.len()).filter_map(|at| Some((at, remark(at)?)));
+        for (at, remark) in [remarks.next(), remarks.next_back()].into_iter().flatten() {
+            run.steps[at].defect = Some(remark);
+        }
+    };
+    mark(&|at| {
+        let is_cause = model.is_known_cause(&states[at], &actions[at], &states[at + 1]);
+        is_cause.then(|| "the defect takes effect here".to_owned())
+    });
+    let repair = defect.and_then(|defect| defect.signs.repairs.first());
+    let repaired = match repair.zip(without_changes(target)) {
+        Some((repair, kafka)) => vec![kafka.with_lines(repair).model()],
+        None => target.repaired_models(),
+    };
+    for repaired in repaired {
+        mark(&|at| {
+            divergence(
+                model,
+                &repaired,
+                "the defect",
+                actions[at],
+                [&states[at], &states[at + 1]],
+            )
+        });
+    }
 }
 
 fn harms(
     model: &AnyModel,
     trace: &Trace,
-    (actions, states): (&[AnyAction], &[AnyState]),
+    Path { actions, states }: &Path,
     run: &Execution,
-    as_expected: bool,
+    violated: &[Id],
 ) -> Vec<(Id, Harm)> {
-    let on_cycle = trace
-        .violates()
-        .filter(|id| as_expected && !run.violated.contains(id));
-    let properties = run.violated.iter().copied().chain(on_cycle);
     let explain = |property| {
         let mut harm = model.harm(property, &run.history(states, property))?;
         if trace.violates() == Some(property) {
@@ -155,7 +183,7 @@ fn harms(
         }
         Some((property, harm))
     };
-    properties.filter_map(explain).collect()
+    violated.iter().copied().filter_map(explain).collect()
 }
 
 /// The trace that makes these choices, with a header that states what it violates, `preferred` first.

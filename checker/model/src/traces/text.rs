@@ -89,6 +89,7 @@ pub fn cause(cause: &Cause) -> String {
             .mechanism
             .map(|mechanism| wrap::after("  Why: ", mechanism)),
     );
+    text.extend(cause.defect.map(|it| wrap::after("  ", &it.to_string())));
     text
 }
 

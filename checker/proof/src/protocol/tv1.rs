@@ -128,10 +128,10 @@ fn elect() -> Action {
         .set(sender(), sender() | resends())
 }
 
-/// A transaction that adds no partition sends nothing, and counts as the start of the next one.
+/// librdkafka's abort does not wait for AddPartitionsToTxn, so the transaction may have no partition yet.
 fn request_end() -> Action {
     Action::new("request_end", &[T], "a producer sends EndTxn")
-        .assume("clients", added(T))
+        .require(begun(T))
         .set(ending(T), TRUE)
 }
 
@@ -147,7 +147,7 @@ fn append(rules: &ProtocolRules) -> Action {
     let is_copy = open(R) | durable(R);
     let is_offset_copy = stores_offsets(p()) & acknowledged(t());
     partition::append(rules, !followed(Q, ANY_X, ANY_T))
-        .assume("clients", added(t()))
+        .assume("registration", added(t()))
         .assume("sequences", is_copy.implies(stores_offsets(p())))
         .assume("request-order", is_offset_copy.implies(!is_late(t())))
         .assume("abandoned-writes", is_late(t()).implies(acknowledged(t())))

@@ -19,6 +19,7 @@ use crate::{bootstrap, failure};
 use fencepost_admin::cluster::{Admin, Status, StoredTopic, preview};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{print_json, print_text};
+use fencepost_model::progress;
 
 pub(super) fn run(args: &Cluster, json: bool) -> Result<Exit, Failure> {
     let status = match args {
@@ -34,8 +35,8 @@ pub(super) fn run(args: &Cluster, json: bool) -> Result<Exit, Failure> {
             shard,
             access,
         } => admin(access)?.add(*node, address, *shard, |notices| match notices {
-            [] => eprintln!("node {node} is catching up"),
-            _ => eprintln!("{}", notices.join("; ")),
+            [] => progress::note(&format!("node {node} is catching up")),
+            _ => progress::note(&notices.join("; ")),
         }),
         Cluster::Remove { node, access } => admin(access)?.remove(*node),
         Cluster::TransferLeader {
@@ -43,9 +44,8 @@ pub(super) fn run(args: &Cluster, json: bool) -> Result<Exit, Failure> {
             shard,
             access,
         } => admin(access)?.transfer_leader(*node, *shard),
-        Cluster::Balance { access } => {
-            admin(access)?.balance(|shard, node| eprintln!("node {node} now leads shard {shard}"))
-        }
+        Cluster::Balance { access } => admin(access)?
+            .balance(|shard, node| progress::note(&format!("node {node} now leads shard {shard}"))),
     };
     let status = status.map_err(failure::of)?;
     // A change to one shard has succeeded even if another is down.
@@ -69,14 +69,16 @@ fn await_voters(access: &ClusterAccess, timeout: Duration, json: bool) -> Result
     match admin(access)?.await_voters(timeout) {
         Ok((is_done, status)) => {
             if !is_done {
-                eprintln!(
+                progress::note(&format!(
                     "not every voter has responded and caught up within {timeout:?}, or a warning remains"
-                );
+                ));
             }
             report(is_done, &status, json)
         }
         Err(fencepost_admin::Error::Unreachable(reason)) => {
-            eprintln!("no member has responded within {timeout:?}: {reason}");
+            progress::note(&format!(
+                "no member has responded within {timeout:?}: {reason}"
+            ));
             if json {
                 print_json(
                     false,

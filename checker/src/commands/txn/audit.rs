@@ -15,7 +15,9 @@ use serde::Serialize;
 use crate::args::Audit;
 use crate::failure;
 use fencepost_incident::evidence::printable;
+use fencepost_junit::{Case, Verdict};
 use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::interrupt;
 use fencepost_model::numbers::{count, several, utc};
 use fencepost_model::output::{print_json, print_text};
 use fencepost_model::progress::{self, Pace};
@@ -89,6 +91,7 @@ pub(super) fn files(directories: &[PathBuf], json: bool) -> Result<Exit, Failure
         Ok::<_, Failure>(audit)
     };
     let mut report = Report::default();
+    progress::begin(directories.len());
     for directory in directories {
         report.add(name(directory), &read(directory)?);
     }
@@ -159,7 +162,6 @@ pub(super) fn live(cluster: &mut Cluster, args: &Audit, json: bool) -> Result<Ex
         args.last,
         on_start,
         |partition, audit| {
-            progress::done();
             let mut part = Report::default();
             part.add(partition_name(partition), audit);
             part
@@ -192,11 +194,27 @@ fn name(folder: &Path) -> String {
     name.to_string_lossy().into_owned()
 }
 
+/// What Ctrl-C reports for a partition that has been read. Only the comparison with the other partitions could clear it.
+fn partial_cases(partition: &str, findings: &[Row]) -> Vec<Case> {
+    let name = printable(partition);
+    if findings.is_empty() {
+        let reason = "no finding so far; not compared with the other partitions";
+        return vec![Case::new(name, Verdict::Skipped, reason)];
+    }
+    let case = |finding: &Row| match finding.is_inconclusive {
+        true => Case::new(&name, Verdict::Inconclusive, &finding.says),
+        false => Case::new(&name, Verdict::Violated, &finding.says),
+    };
+    findings.iter().map(case).collect()
+}
+
 impl Report {
     fn add(&mut self, partition: String, audit: &LogAudit) {
         let found = audit.findings();
-        self.findings
-            .extend(found.iter().map(|it| Row::of(&partition, it)));
+        let rows = Vec::from_iter(found.iter().map(|finding| Row::of(&partition, finding)));
+        progress::done();
+        interrupt::finished(partial_cases(&partition, &rows));
+        self.findings.extend(rows);
         let coverage = audit.coverage();
         self.partitions.push(Partition {
             partition,

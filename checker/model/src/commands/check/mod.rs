@@ -2,28 +2,33 @@
 
 mod actor_search;
 mod cross_check;
+mod defect_list;
+mod exercised;
 mod fault_coverage;
 mod fault_interaction;
 mod fault_sampling;
+mod guarantees;
+mod hidden_defects;
 mod outcome;
 mod repair;
 mod report;
+mod selection;
 mod summary;
 mod text;
 mod thread_allocation;
 
-use crate::args::{Check, CheckProfile, Engine, Mode};
+use crate::args::{Check, Engine, Mode};
 use crate::exit::{Exit, Failure};
 use crate::model::scenario_files::is_scenario_file;
-use crate::model::{self, SCENARIOS, Scenario, Source, Target};
 use crate::modes::Method;
 use crate::output::print_text;
 use crate::parallel::in_order;
 use crate::plan::properties::searches;
 use crate::reports::{self, Destination};
 use crate::{interrupt, run};
-use fencepost_spec::scenario::{Profile, overflow, pairs};
 use report::{Report, RunReport};
+use selection::Selection;
+use serde_json::{Value, json};
 use std::path::PathBuf;
 use std::time::Instant;
 use thread_allocation::ThreadAllocation;
@@ -34,7 +39,8 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
     let files = args.scenarios.extract_if(.., |name| is_scenario_file(name));
     args.inputs.files.extend(files.map(PathBuf::from));
     let args = &args;
-    let mut selected = select(args)?;
+    let selection = Selection::of(args)?;
+    let mut selected = selection.targets(args)?;
     if let Some(shard) = args.shard {
         selected = shard.select(selected)?;
     }
@@ -44,6 +50,9 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
     let allocation = ThreadAllocation::of(args, &targets);
     let planned = |(written, target)| searches(written, target, &method);
     let searches = Vec::from_iter(selected.into_iter().flat_map(planned));
+    interrupt::finished_with([], |fields| {
+        *fields = json!({ "distinct": 0, "seconds": 0, "never": null, "runs": [] });
+    });
     let check = |at: usize| {
         let target = searches[at].target;
         if let Some(run) = target.entry().filter(|_| {
@@ -53,9 +62,10 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
         }
         let threads = allocation.threads_each;
         let options = run::options(&target.title(), &args.limits, threads, progress);
-        let report = RunReport::of(args, &method, searches[at].run(&method, &options)?)?;
-        let report = repair::apply(args, report);
-        interrupt::finished(outcome::cases(&report)?);
+        let mut checked = searches[at].run(&method, &options)?;
+        selection.show_defects(&mut checked)?;
+        let report = repair::apply(args, RunReport::of(args, &method, &selection, checked)?);
+        interrupt::finished_with(outcome::cases(&report)?, |fields| add_run(fields, &report));
         Ok(report)
     };
     let print = |run: &RunReport| match args.verbose && !json {
@@ -66,59 +76,18 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
     cross_check::apply(args, &mut runs)?;
     let report = Report::of(args, runs, started.elapsed());
     let junit = args.junit.as_deref();
-    reports::publish(
-        &outcome::of(&report)?,
-        Destination { json, junit },
-        &report,
-        || {
-            let lists_uncovered = args.verbose && args.is_of_all() && args.shard.is_none();
-            let never = report.never.as_ref().filter(|_| lists_uncovered);
-            Ok(never.map_or_else(String::new, text::uncovered) + &summary::of(args, &report)?)
-        },
-    )
+    let outcome = outcome::of(&report)?;
+    reports::publish(&outcome, Destination { json, junit }, &report, || {
+        let lists_uncovered = args.verbose && args.is_of_all() && args.shard.is_none();
+        let never = report.never.as_ref().filter(|_| lists_uncovered);
+        let summary = summary::of(args, &report, &outcome)?;
+        Ok(never.map_or_else(String::new, text::uncovered) + &summary)
+    })
 }
 
-/// The named targets, or those of the profile to which the mutant and the rule changes apply; each as written and as changed.
-fn select(args: &Check) -> Result<Vec<(Target, Target)>, Failure> {
-    let named = model::named_targets(&args.scenarios, &args.inputs.entries()?, args.rules)?;
-    let settings = args.inputs.settings()?;
-    let mutant = args.mutant.as_deref().map(model::mutant).transpose()?;
-    let modify = |target: Target| -> Result<_, Failure> {
-        let modified = target.with_settings(&settings)?.with_mutant(mutant)?;
-        Ok((target, modified))
-    };
-    if !named.is_empty() {
-        return named.into_iter().map(modify).collect();
-    }
-    let targets = profile(args.profile)
-        .into_iter()
-        .filter(|it| args.engine == Engine::Fencepost || it.entry().is_some())
-        .flat_map(|it| Target::all(it, args.rules));
-    let mut targets: Vec<_> = targets.filter_map(|target| modify(target).ok()).collect();
-    // Under `tv2-fixed`, a scenario and its `-fixed` successor in the catalogue are the same run.
-    targets.dedup_by_key(|(_, target)| target.title());
-    if targets.is_empty() {
-        return Err(Failure::Usage(
-            "no scenario of this profile runs under these rules".to_owned(),
-        ));
-    }
-    Ok(targets)
-}
-
-fn profile(profile: CheckProfile) -> Vec<Scenario> {
-    let generated = |entry| Source::Protocol(entry).into();
-    let up_to = |largest| {
-        SCENARIOS
-            .iter()
-            .copied()
-            .filter(|it| it.profile <= largest)
-            .chain(overflow::variants().iter().map(generated))
-            .collect()
-    };
-    match profile {
-        CheckProfile::Default => up_to(Profile::Default),
-        CheckProfile::Nightly => up_to(Profile::Nightly),
-        CheckProfile::Pairs => pairs::scenarios().map(generated).collect(),
-        CheckProfile::Triples => pairs::scenarios_of(3).map(generated).collect(),
-    }
+/// Adds a finished run to the fields of [`Report`] that Ctrl-C prints.
+fn add_run(fields: &mut Value, run: &RunReport) {
+    let distinct = fields["distinct"].as_u64().unwrap_or(0) + run.stats.distinct;
+    fields["distinct"] = distinct.into();
+    interrupt::push(&mut fields["runs"], json!(run));
 }

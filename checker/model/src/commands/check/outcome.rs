@@ -1,11 +1,12 @@
 //! The runs of `fencepost check` as the cases of an outcome.
 
-use super::report::{Report, RunReport};
+use super::report::{Report, RunReport, Violation};
 use super::text;
 use crate::exit::Failure;
-use crate::output::{property_names, violation_title};
+use crate::output::property_names;
 use crate::warnings;
 use fencepost_junit::{Case, Outcome, Verdict};
+use std::collections::BTreeMap;
 
 pub(super) fn of(report: &Report) -> Result<Outcome, Failure> {
     let mut all = Vec::new();
@@ -25,10 +26,7 @@ pub(super) fn cases(run: &RunReport) -> Result<Vec<Case>, Failure> {
     let kind = if run.target.fair { " liveness" } else { "" };
     let name = format!("{} {}{kind}", run.scenario, run.rules);
     let unexpected = run.violations.iter().filter(|it| !it.known);
-    let titles = unexpected
-        .clone()
-        .map(|it| violation_title(it.found.property));
-    let problems = Vec::from_iter(titles.chain(run.problems())).join("; ");
+    let problems = [findings(run), run.problems()].concat().join("; ");
     let known = property_names(run.violations.iter().map(|it| it.property));
     let (verdict, reason) = match run.ok {
         true if run.violations.is_empty() => (Verdict::Held, String::new()),
@@ -50,4 +48,35 @@ pub(super) fn cases(run: &RunReport) -> Result<Vec<Case>, Failure> {
         cases.push(Case::new(name, Verdict::Skipped, &run.skipped.join("; ")));
     }
     Ok(cases)
+}
+
+/// The unexpected violations, grouped by what accounts for them.
+fn findings(run: &RunReport) -> Vec<String> {
+    let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for violation in run.violations.iter().filter(|it| !it.known) {
+        let group = groups.entry(account(run, violation)).or_default();
+        group.push(violation.property);
+    }
+    let finding =
+        |(account, ids): (String, Vec<_>)| format!("Violated: {}, {account}", property_names(ids));
+    groups.into_iter().map(finding).collect()
+}
+
+fn account(run: &RunReport, violation: &Violation) -> String {
+    if let Some(defect) = violation.defect {
+        return format!("by the known defect {defect}");
+    }
+    let is_unchanged = run.comparison.unchanged.contains(&violation.found.property);
+    match run.target.modification() {
+        Some(change) if is_unchanged => format!("also without {change}"),
+        Some(_) if violation.kills_mutant() && run.target.changed_rules().is_empty() => {
+            "as expected of this mutant".to_owned()
+        }
+        Some(change) => format!("because of {change}"),
+        None if violation.is_waived() => {
+            "as expected in this scenario: Kafka does not promise it with these faults and scripts"
+                .to_owned()
+        }
+        None => "which no known defect explains".to_owned(),
+    }
 }

@@ -3,8 +3,10 @@
 use super::actor_search::CrossCheck;
 use super::fault_interaction::Interaction;
 use super::fault_sampling::{self, CombinationCoverage};
+use super::selection::Selection;
 use crate::args::{Check, CheckProfile, Engine, Mode};
 use crate::bounds::Bounds;
+use crate::defects::{Defect, Summary};
 use crate::exit::Failure;
 use crate::model::{Model, Target, scenario_files};
 use crate::modes::{How, Method, Observations, Observed, Symmetry, Uncovered};
@@ -12,11 +14,11 @@ use crate::plan::properties::Checked;
 use crate::program;
 use crate::regression::Comparison;
 use crate::search::{Counterexample, Stats};
-use crate::traces::replay;
+use crate::traces::{known_defect, replay};
 use crate::{actor_model, address, warnings};
 use fencepost_spec::scenario::{TRUNK, TRUNK_NOTE};
 use fencepost_spec::system::{Fault, Id, Idle};
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -96,13 +98,16 @@ pub(super) struct RunReport {
 #[derive(Serialize)]
 pub(super) struct Violation {
     pub property: &'static str,
+    /// The known defect that explains it.
+    #[serde(serialize_with = "name_and_ticket")]
+    pub defect: Option<&'static Summary>,
     /// The faults that it needs, if each walk sampled a few.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<&'static str>,
     #[serde(flatten)]
     pub path: Path,
     loop_start: Option<usize>,
-    saved: Option<String>,
+    pub saved: Option<String>,
     /// The command that opens it in the Explorer.
     pub explore: String,
     /// Its URL while `fencepost explore` runs.
@@ -111,6 +116,9 @@ pub(super) struct Violation {
     pub ways: Vec<Path>,
     #[serde(skip)]
     pub known: bool,
+    /// The position of the trace, defect or ticket that asks for it.
+    #[serde(skip)]
+    pub requested: Option<usize>,
     /// The command that finds it again.
     #[serde(skip)]
     pub check: String,
@@ -124,6 +132,11 @@ pub(super) struct Path {
     terminal: bool,
     pub last_action: Option<String>,
     trace: Vec<String>,
+}
+
+fn name_and_ticket<S: Serializer>(defect: &Option<&Summary>, out: S) -> Result<S::Ok, S::Error> {
+    let fields = |it: &Summary| serde_json::json!({ "name": it.name, "ticket": it.ticket });
+    defect.map(fields).serialize(out)
 }
 
 impl Report {
@@ -164,10 +177,6 @@ impl Report {
         }
     }
 
-    pub(super) fn is_ok(&self) -> bool {
-        self.runs.iter().all(|run| run.ok)
-    }
-
     /// What any run skipped, each once.
     pub(super) fn skipped(&self) -> BTreeSet<&'static str> {
         self.runs
@@ -182,7 +191,12 @@ impl Report {
 }
 
 impl RunReport {
-    pub(super) fn of(args: &Check, method: &Method, checked: Checked) -> Result<Self, Failure> {
+    pub(super) fn of(
+        args: &Check,
+        method: &Method,
+        selection: &Selection,
+        checked: Checked,
+    ) -> Result<Self, Failure> {
         let Checked {
             target,
             searched,
@@ -226,7 +240,15 @@ impl RunReport {
                 false => Violation::of(args, target, &check, it),
             }
         });
-        let violations = violations.collect::<Result<Vec<_>, _>>()?;
+        let mut violations = violations.collect::<Result<Vec<_>, _>>()?;
+        for violation in &mut violations {
+            violation.requested = selection.position(target, violation.found.property);
+            if let Some(defect) = violation.defect
+                && selection.has_defect_in(target)
+            {
+                violation.accept_as(defect);
+            }
+        }
         let unexpected = violations.iter().filter(|it| !it.known);
         let unexpected: Vec<_> = unexpected.map(|it| it.property).collect();
         // Random walks are never complete.
@@ -349,6 +371,8 @@ impl Violation {
         let variants = found.variants.iter().filter(|it| it.last_action.is_some());
         Ok(Self {
             property: id.name(),
+            defect: known_defect(trace, id).map(Defect::summary),
+            requested: None,
             faults: faults.map(Fault::name).collect(),
             path: Path::of(&found),
             loop_start: trace.loop_start(),
@@ -372,6 +396,41 @@ impl Violation {
             known: false,
             ..Self::of(args, target, &check, found)?
         })
+    }
+
+    /// Makes it an expected result of a defect's scenario. The hints name the defect if the scenario would lead to another one.
+    fn accept_as(&mut self, defect: &Summary) {
+        self.known = true;
+        if self.requested.is_none() || defect.first_result().condition.is_none() {
+            return;
+        }
+        let (program, name) = (program::name(), defect.argument());
+        self.check = format!("{program} check {name}");
+        if self.saved.is_none() {
+            self.explore = format!("{program} explore {name}");
+        }
+        if let Ok(replay) = replay(&self.found.trace) {
+            self.url = address::url(&address::end_of(self.target(), &replay.choices));
+        }
+    }
+
+    /// Whether it is the violation that the mutant's plan expects.
+    pub(super) fn kills_mutant(&self) -> bool {
+        let target = self.target();
+        target.mutant.is_some() && target.expected_violations().contains(&self.found.property)
+    }
+
+    /// Whether the rules are unchanged, and the scenario has a fault or a script under which Kafka does not promise the property.
+    pub(super) fn is_waived(&self) -> bool {
+        let target = self.target();
+        let run = target.entry().filter(|_| target.modification().is_none());
+        run.zip(self.found.property.released())
+            .is_some_and(|((entry, rules), id)| entry.scenario(rules).waiver(id).is_some())
+    }
+
+    /// Whether neither the scenario, nor a known defect, nor a waiver accounts for it.
+    pub(super) fn is_new(&self) -> bool {
+        !self.known && self.defect.is_none() && !self.is_waived()
     }
 
     pub(super) fn target(&self) -> Target {

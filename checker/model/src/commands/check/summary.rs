@@ -1,9 +1,11 @@
-//! The summary that ends `fencepost check`: counts, known violations, one counterexample, the verdict.
+//! The summary that ends `fencepost check`: what holds, the known defects or one counterexample, and the verdict.
 
+use super::defect_list::{self, properties};
+use super::guarantees::{self, Subject};
 use super::report::{Report, RunReport, Violation};
-use super::{cross_check, fault_coverage, fault_sampling, repair, text};
-use crate::args::{Check, CheckProfile, Mode, RulesArg};
-use crate::defects::Defect;
+use super::{cross_check, fault_coverage, fault_sampling, hidden_defects, repair, text};
+use crate::args::{Check, Mode, RulesArg};
+use crate::defects::{Defect, Summary};
 use crate::exit::Failure;
 use crate::model::{Model, Mutant};
 use crate::numbers::{count, seconds, several};
@@ -11,21 +13,28 @@ use crate::output::bold;
 use crate::regression::baseline;
 use crate::traces::Cause;
 use crate::{idle, warnings, wrap};
-use fencepost_spec::scenario::{RuleSet, overflow};
+use fencepost_junit::Outcome;
+use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::Id;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// How many further violations are listed after the one that is shown.
 const LISTED: usize = 6;
 
-pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
+pub(super) fn of(args: &Check, report: &Report, outcome: &Outcome) -> Result<String, Failure> {
     let mutant = report.runs.first().and_then(|run| run.target.mutant);
+    let mutant = mutant.filter(|it| report.runs.iter().all(|run| run.mutant == Some(it.id)));
     let mut out = format!("{}\n\n", bold(&title(args, mutant, report)));
-    out.extend(
-        RuleSet::ALL
-            .into_iter()
-            .filter_map(|rules| tally(report, rules)),
-    );
+    if args.is_of_all() {
+        out += &guarantees::table(args, report);
+        if mutant.is_none() && args.inputs.changes.is_empty() {
+            out += &defect_list::of(args, report);
+        }
+        out += &other_runs(args, report);
+    } else {
+        let rule_sets = RuleSet::ALL.into_iter();
+        out.extend(rule_sets.filter_map(|rules| tally(report, rules)));
+    }
     out.extend(engine_note(report));
     out.extend(cross_check::summary(&report.runs));
     out.extend(report.note.map(|note| format!("\n{note}\n")));
@@ -36,16 +45,6 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
             .iter()
             .map(|run| fault_sampling::summary(&run.together)),
     );
-    let known: Vec<_> = report.violations().filter(|it| it.known).collect();
-    if args.is_of_all() && mutant.is_none() && !known.is_empty() {
-        out += &match args.profile {
-            CheckProfile::Default | CheckProfile::Nightly if args.rules.is_fencepost() => {
-                remaining(&known)
-            }
-            CheckProfile::Default | CheckProfile::Nightly => by_scenario(&known),
-            CheckProfile::Pairs | CheckProfile::Triples => by_cause(&known),
-        };
-    }
     let mut shown: Vec<_> = report
         .violations()
         .filter(|it| !it.known || !args.is_of_all())
@@ -53,10 +52,14 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
     shown.sort_by_key(|it| {
         (
             it.known,
-            !kills_mutant(it),
+            !it.is_new(),
+            it.requested.unwrap_or(usize::MAX),
+            !it.kills_mutant(),
             Defect::rank(it.target(), it.found.property),
-            // An application only observes the consequences of S9, which other properties describe.
-            it.found.property == Id::S9,
+            // An application only observes the consequences of these, which other properties describe.
+            matches!(it.found.property, Id::S4 | Id::S9),
+            // Harm to data comes before an error.
+            matches!(it.found.property, Id::S7 | Id::S15),
             it.path.steps,
         )
     });
@@ -70,31 +73,47 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
             .find(has_it)
             .expect("the run of a violation");
         let counterexample = text::counterexample(first, &run.comparison, false)?;
-        out += &format!("\n{counterexample}{}", list(others));
+        out += &format!("\n{counterexample}{}", list(others, first.defect));
     }
-    out += &conclusion(args, mutant, report, &shown);
-    if shown.is_empty()
-        && let Some(example) = known.iter().find(|it| it.target().rules != RuleSet::Tv1)
-    {
-        out += &format!("See one:  {}\n", example.explore);
+    if !args.is_of_all() {
+        out += &hidden_defects::text(args, report)?;
+        let held = guarantees::held(report);
+        out.extend((!held.is_empty()).then(|| format!("\n{held}")));
     }
-    Ok(out)
+    Ok(out + &conclusion(args, mutant, report, outcome))
+}
+
+/// A line on the runs of a profile that say nothing about the selected rules.
+fn other_runs(args: &Check, report: &Report) -> String {
+    let count = |subject| runs_of(args, report, subject).count();
+    let parts = [
+        (
+            Subject::Fencepost,
+            "of Fencepost's journal, cluster and fence",
+        ),
+        (Subject::Repair, "of a fix"),
+    ];
+    let parts = parts.iter().filter(|(subject, _)| count(*subject) > 0);
+    let parts = parts.map(|(subject, what)| format!("{} {what}", several(count(*subject), "run")));
+    match Vec::from_iter(parts).join("; ") {
+        none if none.is_empty() => none,
+        parts => wrap::lines(&format!("\nNot Kafka's: {parts}.\n")),
+    }
+}
+
+fn runs_of<'a>(
+    args: &'a Check,
+    report: &'a Report,
+    subject: Subject,
+) -> impl Iterator<Item = &'a RunReport> {
+    let is_of_it = move |run: &&RunReport| Subject::of(args, run.target) == subject;
+    report.runs.iter().filter(is_of_it)
 }
 
 /// The repairs, the warnings and the verdict.
-fn conclusion(
-    args: &Check,
-    mutant: Option<&Mutant>,
-    report: &Report,
-    shown: &[&Violation],
-) -> String {
+fn conclusion(args: &Check, mutant: Option<&Mutant>, report: &Report, outcome: &Outcome) -> String {
     let mut out = String::new();
     repair::summary(&mut out, &report.runs);
-    for run in report.runs.iter().filter(|run| !run.ok) {
-        for problem in run.problems() {
-            out += &format!("\n{} {}: {problem}\n", run.scenario, run.rules);
-        }
-    }
     if !args.is_of_all() {
         out += &idle_warnings(report);
         if !report.warnings.is_empty() {
@@ -106,6 +125,13 @@ fn conclusion(
         let skipped = Vec::from_iter(report.skipped()).join("; ");
         out += &format!("\nNot checked: {skipped}.\n");
     }
+    let (states, time) = (count(report.distinct), seconds(report.seconds));
+    if !outcome.is_ok() {
+        return format!(
+            "{out}\nSearched {states} states in {time}.\n{}",
+            outcome.text()
+        );
+    }
     let modification = mutant
         .map(|it| it.id.to_owned())
         .into_iter()
@@ -113,11 +139,10 @@ fn conclusion(
         .reduce(|mutant, changes| format!("{mutant} with {changes}"))
         .map(|change| change + &further_changes(args, report));
     let is_modified = |run: &RunReport| run.target.modification().is_some();
-    if !args.is_of_all() && report.is_ok() && report.runs.iter().any(is_modified) {
+    if !args.is_of_all() && report.runs.iter().any(is_modified) {
         out += &assumptions(report);
     }
-    let verdict = verdict(modification, report, shown);
-    let (states, time) = (count(report.distinct), seconds(report.seconds));
+    let verdict = established(args, modification, report);
     out += &format!(
         "\n{}\n",
         bold(&format!("{verdict}. {states} states in {time}"))
@@ -126,12 +151,13 @@ fn conclusion(
 }
 
 fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
-    let mut runs = several(report.runs.len(), "run");
+    let counted = match args.is_of_all() {
+        true => Vec::from_iter(runs_of(args, report, Subject::Selected)),
+        false => Vec::from_iter(&report.runs),
+    };
+    let mut runs = several(counted.len(), "run");
     runs.extend(args.shard.map(|shard| format!(" (shard {shard})")));
-    let incomplete = report
-        .runs
-        .iter()
-        .filter(|it| it.stats.incomplete.is_some());
+    let incomplete = counted.iter().filter(|it| it.stats.incomplete.is_some());
     let scope = match (args.mode(), incomplete.count()) {
         (Mode::Simulate, _) => format!("random walks of {runs}"),
         (Mode::Bfs | Mode::Dfs, 0) => format!("every reachable state of {runs}"),
@@ -151,10 +177,11 @@ fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
         .map(|file| file.display().to_string());
     let names: Vec<_> = args.scenarios.iter().cloned().chain(files).collect();
     let subject = match names.is_empty() {
-        true if args.rules.variant().is_some() && args.rules != RulesArg::Tv2Fixed => {
+        true if guarantees::is_about_kafka(args) => "Kafka 4.4.0 transactions".to_owned(),
+        true if args.rules == RulesArg::Trunk && args.inputs.changes.is_empty() => {
             "Kafka transactions".to_owned()
         }
-        true => "Kafka 4.4.0 transactions".to_owned(),
+        true => "Transactions".to_owned(),
         false => names.join(", "),
     };
     let changes = args.inputs.title().map(|it| format!(" with {it}"));
@@ -165,7 +192,7 @@ fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
     format!("{subject}{fixed}{}: {scope}", changes.unwrap_or_default())
 }
 
-/// The `rule:` lines of the scenarios that decide the verdict. The comparison removes them too, so they share the credit and the blame.
+/// The `rule:` lines of the scenarios that are repaired. The comparison removes them too, so they share the credit.
 fn further_changes(args: &Check, report: &Report) -> String {
     let given = Vec::from_iter(
         args.inputs
@@ -174,7 +201,7 @@ fn further_changes(args: &Check, report: &Report) -> String {
             .flatten()
             .map(ToString::to_string),
     );
-    let decides = |run: &&RunReport| !run.ok || report.is_ok() && !run.repaired.is_empty();
+    let decides = |run: &&RunReport| !run.repaired.is_empty();
     let own = report.runs.iter().filter(decides).flat_map(|run| {
         let compared = baseline(run.target).changed_rules();
         run.target
@@ -245,10 +272,13 @@ fn tally(report: &Report, rules: RuleSet) -> Option<String> {
             !run.violations.is_empty() && run.unexpected.is_empty() && !lacks_expected_result(run)
         })
         + &part("without the expected result", lacks_expected_result)
-        + &part("with violations that Kafka allows here", has_only_waived)
-        + &part("with new violations", |run| {
-            !run.unexpected.is_empty() && !has_only_waived(run)
+        + &part("with known defects", |run| {
+            has_undeclared_defect(run) && !has_new_violation(run)
         })
+        + &part("with violations that Kafka allows here", |run| {
+            !run.unexpected.is_empty() && !has_undeclared_defect(run) && !has_new_violation(run)
+        })
+        + &part("with new violations", has_new_violation)
         + &part("incomplete", |run| run.stats.incomplete.is_some());
     (!parts.is_empty()).then(|| format!("  {:<21}{parts}\n", long_name(rules)))
 }
@@ -261,91 +291,28 @@ fn long_name(rules: RuleSet) -> &'static str {
     }
 }
 
-/// The known violations of the newest rule set that has any: TV1 has too many to list by default.
-fn by_scenario(known: &[&Violation]) -> String {
-    let under = |rules| {
-        known
-            .iter()
-            .copied()
-            .filter(move |it| it.target().rules == rules)
-    };
-    let newest = [RuleSet::Tv2, RuleSet::Upgrade]
-        .into_iter()
-        .find(|it| under(*it).next().is_some());
-    let rules = newest.unwrap_or(RuleSet::Tv1);
-    // An overflow variant adds nothing to the line of its original.
-    let listed = BTreeSet::from_iter(under(rules).map(|it| it.target().scenario.name));
-    let is_repeated =
-        |name| overflow::original(name) != name && listed.contains(overflow::original(name));
-    let known = Vec::from_iter(under(rules).filter(|it| !is_repeated(it.target().scenario.name)));
-    let name = |it: &Violation| it.target().scenario.name;
-    let width = known.iter().map(|it| name(it).len()).max().unwrap_or(0);
-    let mut out = format!("\nKnown violations under {}:\n", long_name(rules));
-    for group in known.chunk_by(|a, b| name(a) == name(b)) {
-        out += &wrap::after(&format!("  {:<width$} ", name(group[0])), &cause(group[0]));
-    }
-    out
-}
-
-fn grouped_by_cause<'a>(known: &[&'a Violation]) -> BTreeMap<String, Vec<&'a Violation>> {
-    let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for violation in known {
-        groups.entry(cause(violation)).or_default().push(*violation);
-    }
-    groups
-}
-
-/// Every cause of our broker's violations, under any rule set.
-fn remaining(known: &[&Violation]) -> String {
-    let mut out = "\nViolations that our broker has, by cause:\n".to_owned();
-    for (cause, group) in grouped_by_cause(known) {
-        let scenarios = group.iter().map(|it| it.target().scenario.name);
-        let scenarios = Vec::from_iter(BTreeSet::from_iter(scenarios)).join(", ");
-        out += &wrap::after("  ", &format!("{cause}."));
-        out += &wrap::after("    ", &format!("{scenarios}: {}", properties(&group)));
-    }
-    out
-}
-
-fn by_cause(known: &[&Violation]) -> String {
-    let groups = grouped_by_cause(known);
-    let mut out = "\nKnown violations, by cause:\n".to_owned();
-    for (cause, group) in groups.iter().filter(|(cause, _)| !cause.is_empty()) {
-        out += &format!(
-            "  {cause}: {} in {}\n",
-            properties(group),
-            several(group.len(), "counterexample")
-        );
-    }
-    out
-}
-
-fn cause(violation: &Violation) -> String {
-    let cause = Cause::known(violation.target(), violation.found.property);
-    cause.map(|it| it.to_string()).unwrap_or_default()
-}
-
-fn properties(violations: &[&Violation]) -> String {
-    names(violations.iter().map(|it| it.found.property))
-}
-
 /// Each property once, as in "atomicity (S3), fencing (S5)".
 fn names(ids: impl IntoIterator<Item = Id>) -> String {
     crate::output::property_names(BTreeSet::from_iter(ids).into_iter().map(Id::name))
 }
 
-fn list(others: &[&Violation]) -> String {
-    let mut out = others
-        .first()
-        .map_or(
-            "",
-            |_| "\nAlso violated (to see one, change the Explorer's --at):\n",
-        )
-        .to_owned();
+/// The violations besides the one that is shown, whose defect is `shown`.
+fn list(others: &[&Violation], shown: Option<&Summary>) -> String {
+    let mut out = match others.first().map(|it| it.saved.is_some()) {
+        None => String::new(),
+        Some(true) => "\nAlso violated (each has a saved trace):\n".to_owned(),
+        Some(false) => "\nAlso violated (to see one, change the Explorer's --at):\n".to_owned(),
+    };
     for it in others.iter().take(LISTED) {
         let (scenario, rules) = (it.target().scenario.name, it.target().rules_name());
+        // Another violation of the same run may have another cause.
+        let is_other = |defect: &&Summary| shown.is_none_or(|it| it.number != defect.number);
+        let defect = match it.defect.filter(is_other) {
+            Some(defect) => format!("    by {defect}\n"),
+            None => String::new(),
+        };
         out += &format!(
-            "  {:<40} {scenario:<18} {rules:<8} {:>3} steps\n",
+            "  {:<40} {scenario:<18} {rules:<8} {:>3} steps\n{defect}",
             properties(&[it]),
             it.path.steps
         );
@@ -360,19 +327,10 @@ fn list(others: &[&Violation]) -> String {
     out
 }
 
-fn verdict(modification: Option<String>, report: &Report, shown: &[&Violation]) -> String {
-    let new: Vec<_> = shown.iter().copied().filter(|it| !it.known).collect();
+/// What a check that has passed establishes.
+fn established(args: &Check, modification: Option<String>, report: &Report) -> String {
     let repaired = report.runs.iter().flat_map(|run| &run.repaired);
-    let (violated, repaired) = (
-        properties(&new),
-        names(repaired.filter_map(|id| Id::parse(id))),
-    );
-    let caused = Vec::from_iter(report.runs.iter().flat_map(|run| {
-        let is_caused = |violation: &&Violation| {
-            !violation.known && !run.comparison.unchanged.contains(&violation.found.property)
-        };
-        run.violations.iter().filter(is_caused)
-    }));
+    let repaired = names(repaired.filter_map(|id| Id::parse(id)));
     let masked = report.runs.iter().flat_map(|run| &run.comparison.masked);
     let masked = names(masked.copied());
     let caveat = match masked.is_empty() {
@@ -384,8 +342,9 @@ fn verdict(modification: Option<String>, report: &Report, shown: &[&Violation]) 
     } else {
         "PARTIAL"
     };
-    match (report.is_ok(), modification) {
-        (true, change) if !repaired.is_empty() => {
+    let shows_none = args.is_of_all() || report.violations().next().is_none();
+    match modification {
+        change if !repaired.is_empty() => {
             let change = change.as_deref().unwrap_or("this rule set");
             let remaining = match names(report.violations().map(|it| it.found.property)) {
                 none if none.is_empty() => none,
@@ -395,33 +354,10 @@ fn verdict(modification: Option<String>, report: &Report, shown: &[&Violation]) 
                 "{passed}: {change} repairs {repaired} and causes no new violation here{caveat}{remaining}"
             )
         }
-        (true, Some(change)) => format!("{passed}: {change} causes no new violation here{caveat}"),
-        (true, None) if !masked.is_empty() => format!("{passed}: no new violation here{caveat}"),
-        (true, None) if shown.is_empty() => format!("{passed}: nothing unexpected"),
-        (true, None) => format!("{passed}: only known violations"),
-        (false, _) if new.is_empty() => {
-            match report.runs.iter().any(|it| lacks_expected_result(&it)) {
-                true => "FAILED: see above".to_owned(),
-                false => "INCONCLUSIVE: see above".to_owned(),
-            }
-        }
-        (false, Some(mutant))
-            if new
-                .iter()
-                .any(|it| kills_mutant(it) && it.target().changed_rules().is_empty()) =>
-        {
-            format!("FOUND: {mutant} violates {violated}, as expected of this mutant")
-        }
-        (false, Some(change)) if caused.is_empty() => {
-            format!("FOUND: unexpected violation of {violated}, also without {change}")
-        }
-        (false, Some(change)) => format!("FOUND: {change} violates {}", properties(&caused)),
-        (false, None) if new.iter().all(|it| is_waived(it)) => {
-            format!(
-                "FOUND: violation of {violated}, as expected in this scenario: Kafka does not promise it with these faults and scripts"
-            )
-        }
-        (false, None) => format!("FOUND: unexpected violation of {violated}"),
+        Some(change) => format!("{passed}: {change} causes no new violation here{caveat}"),
+        None if !masked.is_empty() => format!("{passed}: no new violation here{caveat}"),
+        None if shows_none => format!("{passed}: nothing unexpected"),
+        None => format!("{passed}: only known violations"),
     }
 }
 
@@ -430,24 +366,11 @@ fn lacks_expected_result(run: &&RunReport) -> bool {
     !run.ok && run.unexpected.is_empty() && run.stats.incomplete.is_none()
 }
 
-fn has_only_waived(run: &&RunReport) -> bool {
-    let mut new = run.violations.iter().filter(|it| !it.known);
-    !run.unexpected.is_empty() && new.all(is_waived)
+fn has_new_violation(run: &&RunReport) -> bool {
+    run.violations.iter().any(Violation::is_new)
 }
 
-/// Whether the rules are unchanged, and the scenario has a fault or a script under which Kafka does not promise the property.
-fn is_waived(violation: &Violation) -> bool {
-    let target = violation.target();
-    let run = target.entry().filter(|_| target.modification().is_none());
-    run.zip(violation.found.property.released())
-        .is_some_and(|((entry, rules), id)| entry.scenario(rules).waiver(id).is_some())
-}
-
-/// Whether it is the violation that the mutant's plan expects.
-fn kills_mutant(violation: &Violation) -> bool {
-    let target = violation.target();
-    target.mutant.is_some()
-        && target
-            .expected_violations()
-            .contains(&violation.found.property)
+fn has_undeclared_defect(run: &&RunReport) -> bool {
+    let mut violations = run.violations.iter();
+    violations.any(|it| !it.known && it.defect.is_some())
 }

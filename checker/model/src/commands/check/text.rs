@@ -126,9 +126,8 @@ pub(super) fn counterexample(
     out.extend(
         cause.or(waiver.map(|it| wrap::after("  ", &format!("Expected in this scenario: {it}.")))),
     );
-    let defect = Defect::shown_by(trace.target, id).filter(|_| violation.known);
-    out.extend(defect.map(|defect| wrap::after("  ", &defect.to_string())));
-    if full && let Some(name) = defect.and_then(|defect| defect.assumption) {
+    let result = Defect::shown_by(trace.target, id).filter(|_| violation.defect.is_some());
+    if full && let Some(name) = result.and_then(|result| result.assumption) {
         out += &format!("  The proof excludes it by the assumption `{name}`.\n");
     }
     out += &match full {

@@ -75,9 +75,8 @@ fn transactions() -> Vec<Formula> {
         Formula::new(
             "added_is_logged",
             "Once a current transaction has added a partition, the log has no other with its epoch.",
-            (added(ANY_T) | ending(ANY_T)).implies(
-                begun(ANY_T) & (current(ANY_T) & shares_epoch(ANY_T)).implies(txn().is(ANY_T)),
-            ),
+            (added(ANY_T) | ending(ANY_T)).implies(begun(ANY_T))
+                & all([added(ANY_T), current(ANY_T), shares_epoch(ANY_T)]).implies(txn().is(ANY_T)),
         ),
     ]
 }

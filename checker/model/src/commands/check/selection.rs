@@ -1,0 +1,148 @@
+//! What the arguments of `fencepost check` select.
+
+use crate::args::{Check, CheckProfile, Engine, RulesArg};
+use crate::exit::Failure;
+use crate::model::{self, SCENARIOS, Scenario, Source, Target};
+use crate::names::{self, Example};
+use crate::plan::properties::Checked;
+use crate::select;
+use crate::traces::known_defect;
+use fencepost_spec::scenario::{Profile, overflow, pairs};
+use fencepost_spec::system::Id;
+use fencepost_spec::trace::Expectation as Expect;
+
+/// The positional arguments, resolved.
+pub(super) struct Selection {
+    scenarios: Vec<String>,
+    examples: Vec<Example>,
+}
+
+impl Selection {
+    pub(super) fn of(args: &Check) -> Result<Self, Failure> {
+        let (mut scenarios, mut examples) = (Vec::new(), Vec::new());
+        for name in &args.scenarios {
+            let found = names::examples(name)?;
+            if found.is_empty() {
+                scenarios.push(name.clone());
+            }
+            examples.extend(found);
+        }
+        Ok(Self {
+            scenarios,
+            examples,
+        })
+    }
+
+    /// The named targets, or those of the profile to which the mutant and the rule changes apply; each as written and as changed.
+    pub(super) fn targets(&self, args: &Check) -> Result<Vec<(Target, Target)>, Failure> {
+        let mut named = model::named_targets(&self.scenarios, &args.inputs.entries()?, args.rules)?;
+        named.extend(self.targets_of_examples(args.rules)?);
+        let settings = args.inputs.settings()?;
+        let mutant = args.mutant.as_deref().map(model::mutant).transpose()?;
+        let modify = |target: Target| -> Result<_, Failure> {
+            let modified = target.with_settings(&settings)?;
+            let modified = modified.with_mutant(mutant.or(target.mutant))?;
+            Ok((target.with_mutant(None)?, modified))
+        };
+        if !named.is_empty() {
+            return named.into_iter().map(modify).collect();
+        }
+        let targets = profile(args.profile)
+            .into_iter()
+            .filter(|it| args.engine == Engine::Fencepost || it.entry().is_some())
+            .flat_map(|it| Target::all(it, args.rules));
+        let mut targets: Vec<_> = targets.filter_map(|target| modify(target).ok()).collect();
+        // Under `tv2-fixed`, a scenario and its `-fixed` successor in the catalogue are the same run.
+        targets.dedup_by_key(|(_, target)| target.title());
+        if targets.is_empty() {
+            return Err(Failure::Usage(
+                "no scenario of this profile runs under these rules".to_owned(),
+            ));
+        }
+        Ok(targets)
+    }
+
+    /// An example has its own rules, unless `--rules` names others.
+    fn targets_of_examples(&self, rules: RulesArg) -> Result<Vec<Target>, Failure> {
+        let mut targets: Vec<Target> = Vec::new();
+        for example in &self.examples {
+            let own = Target {
+                fair: false,
+                ..example.target()
+            };
+            let selected = match rules {
+                RulesArg::All => vec![own],
+                _ => Target::all(own.scenario, rules).collect(),
+            };
+            for target in selected {
+                let target = target.with_mutant(own.mutant)?;
+                if !targets.iter().any(|it| is_same(*it, target)) {
+                    targets.push(target);
+                }
+            }
+        }
+        match self.examples.first().filter(|_| targets.is_empty()) {
+            Some(example) => {
+                let scenario = example.target().scenario;
+                Err(select::not_under_these(scenario.name, scenario.rule_sets()))
+            }
+            None => Ok(targets),
+        }
+    }
+
+    /// Whether a defect's name has selected this scenario. It then need not declare the violations that known defects explain.
+    pub(super) fn has_defect_in(&self, target: Target) -> bool {
+        let is_it = |example: &Example| {
+            matches!(example, Example::Defect(_)) && is_same(example.target(), target)
+        };
+        self.examples.iter().any(is_it)
+    }
+
+    /// The position of the example that asks for this violation.
+    pub(super) fn position(&self, target: Target, property: Id) -> Option<usize> {
+        let is_it = |it: &Example| it.property() == Some(property) && is_same(it.target(), target);
+        self.examples.iter().position(is_it)
+    }
+
+    /// In a named defect's scenario, another known defect may have a shorter counterexample. This replaces it.
+    pub(super) fn show_defects(&self, checked: &mut Checked) -> Result<(), Failure> {
+        let counterexamples = checked.searched.counterexamples.iter_mut();
+        for found in counterexamples.filter(|found| !found.trace.target.fair) {
+            let position = self.position(found.trace.target, found.property);
+            let Some(example @ Example::Defect(wanted)) = position.map(|at| &self.examples[at])
+            else {
+                continue;
+            };
+            let shown = known_defect(&found.trace, found.property);
+            if wanted.condition.is_some() && shown.is_some() {
+                found.trace = example.trace()?;
+                found.trace.expect = Expect::Violates(vec![found.property]);
+                found.last_action = None;
+                found.variants.clear();
+            }
+        }
+        Ok(())
+    }
+}
+
+fn is_same(a: Target, b: Target) -> bool {
+    a.scenario.key() == b.scenario.key() && a.title() == b.title()
+}
+
+fn profile(profile: CheckProfile) -> Vec<Scenario> {
+    let generated = |entry| Source::Protocol(entry).into();
+    let up_to = |largest| {
+        SCENARIOS
+            .iter()
+            .copied()
+            .filter(|it| it.profile <= largest)
+            .chain(overflow::variants().iter().map(generated))
+            .collect()
+    };
+    match profile {
+        CheckProfile::Default => up_to(Profile::Default),
+        CheckProfile::Nightly => up_to(Profile::Nightly),
+        CheckProfile::Pairs => pairs::scenarios().map(generated).collect(),
+        CheckProfile::Triples => pairs::scenarios_of(3).map(generated).collect(),
+    }
+}

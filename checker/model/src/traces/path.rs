@@ -1,0 +1,83 @@
+//! The actions and states that a trace stands for in a model.
+
+use super::file::Trace;
+use crate::model::{AnyAction, AnyModel, AnyState, Model};
+use crate::notation::Event;
+use stateright::Model as _;
+use std::iter;
+
+pub(super) struct Path {
+    pub actions: Vec<AnyAction>,
+    /// The initial state, then the state after each action.
+    pub states: Vec<AnyState>,
+}
+
+impl Path {
+    /// Follows the trace as far as the model enables its steps. Also returns the index of each action among those enabled.
+    pub(super) fn of(model: &AnyModel, trace: &Trace) -> (Self, Vec<usize>) {
+        let mut path = Self::start(model);
+        let choices = iter::from_fn(|| path.take_line(model, trace)).collect();
+        (path, choices)
+    }
+
+    /// Follows the trace as [`Self::of`] does, but faster while the model enables the very actions of `other`.
+    pub(super) fn along(other: &Self, model: &AnyModel, trace: &Trace) -> Self {
+        let mut path = Self::start(model);
+        for action in &other.actions {
+            let state = &path.states[path.actions.len()];
+            let mut enabled = Vec::new();
+            model.actions(state, &mut enabled);
+            let is_enabled = enabled.contains(action);
+            match is_enabled
+                .then(|| model.next_state(state, *action))
+                .flatten()
+            {
+                Some(next) => path.push(*action, next),
+                // An action holds its whole message, and a rule can change a field that the trace's line omits.
+                None if path.take_line(model, trace).is_some() => {}
+                None => break,
+            }
+        }
+        path
+    }
+
+    fn start(model: &AnyModel) -> Self {
+        Self {
+            actions: Vec::new(),
+            states: model.init_states(),
+        }
+    }
+
+    /// Takes the trace's next step, and returns its index among those enabled.
+    fn take_line(&mut self, model: &AnyModel, trace: &Trace) -> Option<usize> {
+        let at = self.actions.len();
+        let (_, text) = trace.lines.get(at)?;
+        let mut successors = model.successors(&self.states[at]);
+        let choice = position(&lines(&successors), text)?;
+        let (action, state) = successors.swap_remove(choice);
+        self.push(action, state);
+        Some(choice)
+    }
+
+    fn push(&mut self, action: AnyAction, state: AnyState) {
+        self.actions.push(action);
+        self.states.push(state);
+    }
+
+    pub(super) fn event(&self, model: &AnyModel, at: usize) -> Event {
+        model.event(&self.actions[at], [&self.states[at], &self.states[at + 1]])
+    }
+}
+
+pub(super) fn lines(successors: &[(AnyAction, AnyState)]) -> Vec<String> {
+    let actions = successors.iter().map(|(action, _)| action);
+    actions.map(|it| AnyModel::line(it).to_string()).collect()
+}
+
+fn position(enabled: &[String], text: &str) -> Option<usize> {
+    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let exact = enabled.iter().position(|it| it.eq_ignore_ascii_case(&text));
+    // A trace may omit the transactional ID of a client outside the scenario.
+    let with_id = format!("{text} id=");
+    exact.or_else(|| enabled.iter().position(|it| it.starts_with(&with_id)))
+}
