@@ -136,7 +136,7 @@ impl Lockstep {
         production: &Production,
         tally: &mut Counters,
     ) -> Result<u64, (Action, Mismatch)> {
-        self.comparison.refusals(state, production, tally)
+        self.comparison.compare_rejections(state, production, tally)
     }
 
     /// Runs a walk in which each number selects among the actions enabled at its step. It ends when the numbers run out, no
@@ -321,4 +321,11 @@ pub fn materialised(group: &Group, ctx: &Context<'_>) -> Group {
 /// A group with every marker applied, and without ghost variables.
 pub fn normal_group(group: &Group, ctx: &Context<'_>) -> Group {
     map::without_ghosts(materialised(group, ctx))
+}
+
+impl crate::Exclusions {
+    /// Counts one occurrence.
+    pub fn meet(&mut self, exclusion: crate::Exclusion) {
+        self.record(exclusion);
+    }
 }

@@ -54,13 +54,14 @@ pub use models::replicas::{
     reachable_replicas_states, replay_replicas, replicas_deviations, run_replicas_case,
 };
 pub use report::counters::Counters;
+pub use report::crash_points::{CrashPoints, WriteKind};
 pub use report::divergence::{Divergence, Mismatch, Side};
 pub use report::exclusion::{Exclusion, Exclusions};
+pub use report::properties::PropertyVerdicts;
 pub use report::run::{CrashRow, ExclusionRow, HiddenRow, Properties, Report, Run};
 pub use search::product::{Options, run, run_all, run_case};
 #[doc(hidden)]
 pub use search::product::{run_case_counted, run_case_uncached};
-pub use search::properties::PropertyVerdicts;
 #[doc(hidden)]
 pub use search::reachable::{reachable_offsets_states, reachable_states};
 pub use search::replay::{ReplayError, out_of_sight, replay};
@@ -68,7 +69,6 @@ pub use search::replay::{ReplayError, out_of_sight, replay};
 pub use search::replay::{deviation_at, disabled_fixes, trace_actions, unapplied_rules};
 pub use search::sample::{SAMPLED_STEPS, WALK_SEED, sample, sample_runs};
 pub use search::walk::{LARGE_SCENARIOS, Walk, walk_large_scenarios};
-pub use step::crash::{CrashPoints, WriteKind};
 pub use step::edge::{After, Edge};
 pub use step::tamper::Tamper;
 

@@ -57,7 +57,7 @@ impl Broker {
             created,
             pending,
             has_failed_epoch_fence: current.has_failed_epoch_fence
-                && metadata.is_none_or(|it| it.state.prepared().is_none()),
+                && metadata.is_none_or(|metadata| metadata.state.prepared().is_none()),
             round: 0,
         })
     }

@@ -88,7 +88,9 @@ impl Broker {
 
     /// The time of a step for which the search uses `fixed`.
     pub(super) fn now_or(&self, fixed: Timestamp) -> Timestamp {
-        self.timeline.as_ref().map_or(fixed, |it| it.clock.now())
+        self.timeline
+            .as_ref()
+            .map_or(fixed, |timeline| timeline.clock.now())
     }
 
     pub(super) fn now(&self) -> Timestamp {
@@ -127,7 +129,7 @@ impl Broker {
         self.absorb(effects, out)?;
         self.timeline
             .iter_mut()
-            .for_each(|it| it.requested_ms = None);
+            .for_each(|timeline| timeline.requested_ms = None);
         if fenced && blocking {
             out.push(*message);
         }
@@ -417,7 +419,10 @@ fn slot(core: &Coordinator, id: TransactionalId) -> Option<&Slot> {
 }
 
 fn is_writing_markers(core: &Coordinator, id: TransactionalId) -> bool {
-    match slot(core, id).and_then(Slot::pending).map(|it| &it.stage) {
+    match slot(core, id)
+        .and_then(Slot::pending)
+        .map(|pending| &pending.stage)
+    {
         Some(Stage::WritingMarkers { .. }) => true,
         Some(
             Stage::Appending

@@ -159,7 +159,7 @@ impl Broker {
         self.absorb(effects, out)
     }
 
-    /// The same for the expiry of a transactional ID.
+    /// Expires one of the scenario's transactional IDs. The periodic check would expire all of them, so it is used only if there is no other.
     pub(super) fn expire(
         &mut self,
         id: TransactionalId,
@@ -190,7 +190,9 @@ impl Broker {
     }
 
     pub(super) fn tick(&mut self) {
-        self.timeline.iter_mut().for_each(|it| it.clock.tick());
+        self.timeline
+            .iter_mut()
+            .for_each(|timeline| timeline.clock.tick());
     }
 
     /// Advances a running clock to a deadline, and returns the time. The search uses `fixed`.

@@ -105,14 +105,15 @@ impl Broker {
             // An abandoned completion still accepts its responses.
             let stage = self
                 .slot(*id)
-                .and_then(|it| it.pending())
-                .map(|it| &it.stage);
+                .and_then(|slot| slot.pending())
+                .map(|pending| &pending.stage);
             if stage != Some(&Stage::Abandoned) {
                 self.ignores_marker_response(sending.ticket.clone())?;
             }
         }
         for sending in self.sending.values() {
-            earlier_markers(&sending.ticket).try_for_each(|it| self.ignores_marker_response(it))?;
+            earlier_markers(&sending.ticket)
+                .try_for_each(|ticket| self.ignores_marker_response(ticket))?;
         }
         let deposed = before
             .appending
@@ -122,13 +123,15 @@ impl Broker {
         deposed
             .cloned()
             .chain(earlier)
-            .try_for_each(|it| self.ignores_append_result(&it))
+            .try_for_each(|ticket| self.ignores_append_result(&ticket))
     }
 
     /// Sends the request in its other forms.
     pub(super) fn probe_request_shapes(&self, request: &Request) -> Result<(), Difference> {
-        let (core, now) = (&self.core, self.now());
-        let (shapes, all) = (Shapes { core, now }, Vec::from_iter(self.all_partitions()));
+        let core = &self.core;
+        let now = self.now();
+        let shapes = Shapes { core, now };
+        let all = Vec::from_iter(self.all_partitions());
         shapes.versions(request)?;
         if let Request::AddPartitionsToTxn(request) = request {
             shapes.partitions(request, &all)?;
@@ -138,7 +141,8 @@ impl Broker {
 
     /// Delivers together the responses to the markers that this step has issued.
     pub(super) fn probe_marker_shapes(&self, before: &Self) -> Result<(), Difference> {
-        let (core, now) = (&self.core, self.now());
+        let core = &self.core;
+        let now = self.now();
         for (id, sending) in &self.sending {
             if self.timeline.is_some() && !before.sending.contains_key(id) {
                 let partitions = self.topics.partitions(sending.queued);
@@ -149,12 +153,13 @@ impl Broker {
     }
 
     fn all_partitions(&self) -> impl Iterator<Item = TopicPartition> {
-        (0..=self.topics.data).map(|it| self.topics.partition(PartitionIndex(it)))
+        (0..=self.topics.data).map(|index| self.topics.partition(PartitionIndex(index)))
     }
 
     fn ignores_marker_response(&self, ticket: MarkerTicket) -> Result<(), Difference> {
         let partitions = self.all_partitions();
-        let written = partitions.map(|it| (it, MarkerOutcome::Answered(ErrorCode::None)));
+        let written =
+            partitions.map(|partition| (partition, MarkerOutcome::Answered(ErrorCode::None)));
         let input = Input::MarkersAnswered(ticket, written.collect());
         expect_ignored("a stale marker response", &self.core, |core| {
             core.step(input, self.now())
@@ -190,12 +195,13 @@ impl Broker {
         let slots = || (0..).map(TransactionalId).zip(&model.slots);
         let open = slots().filter(|(id, _)| model.can_time_out(rules, *id).is_some());
         let idle = slots().filter(|(_, slot)| {
-            let expires = slot
-                .metadata
-                .map_or(slot.created.is_some(), |it| it.state.may_expire());
+            let expires = slot.metadata.map_or(slot.created.is_some(), |metadata| {
+                metadata.state.may_expire()
+            });
             expires && slot.pending.is_none()
         });
-        let (open, idle) = (open.map(|it| it.0), idle.map(|it| it.0));
+        let open = open.map(|open| open.0);
+        let idle = idle.map(|idle| idle.0);
         if let Some(timeline) = &self.timeline {
             let due = |id, deadline: fn(&Timeline, _) -> _| (id, deadline(timeline, id));
             let open = open.map(|id| due(id, Timeline::timeout));
@@ -237,11 +243,11 @@ impl Broker {
         let known = deadlines.iter().filter_map(|(_, it)| *it);
         let much_later = self.now().plus_millis(2 * Clock::ID_EXPIRATION_MS);
         for time in known
-            .flat_map(|it| [it.plus_millis(-1), it])
+            .flat_map(|deadline| [deadline.plus_millis(-1), deadline])
             .chain([much_later])
         {
             let due = deadlines.iter().filter(|(_, it)| *it <= Some(time));
-            self.fires(&timer, time, due.map(|it| it.0).collect())?;
+            self.fires(&timer, time, due.map(|due| due.0).collect())?;
         }
         Ok(())
     }
@@ -284,7 +290,7 @@ impl Broker {
     }
 }
 
-/// The same marker from the previous coordinator epoch, for the previous producer epoch, and with the other result.
+/// Stale variants of a marker: from the previous coordinator epoch, for the previous producer epoch, and with the other result.
 fn earlier_markers(ticket: &MarkerTicket) -> impl Iterator<Item = MarkerTicket> {
     let deposed = CoordinatorEpoch::from_wire(ticket.coordinator_epoch.get() - 1);
     let deposed = deposed.map(|coordinator_epoch| MarkerTicket {
@@ -307,7 +313,7 @@ fn earlier_markers(ticket: &MarkerTicket) -> impl Iterator<Item = MarkerTicket> 
     [deposed, bumped, Some(opposite)].into_iter().flatten()
 }
 
-/// The same append in the previous coordinator epoch.
+/// The ticket that this append would have had in the previous coordinator epoch.
 fn earlier_append(ticket: &AppendTicket) -> Option<AppendTicket> {
     let mut earlier = ticket.clone();
     let (AppendTicket::Transition {

@@ -66,7 +66,7 @@ impl Timeline {
     pub(super) fn request_timeout_ms(&mut self, bumped: Option<TransactionalId>) -> i32 {
         let stored = bumped.and_then(|id| Some(self.slots.get(&id)?.current.timeout_ms));
         // That of a two-phase transaction is out of range.
-        let stored = stored.filter(|it| *it < i32::MAX);
+        let stored = stored.filter(|timeout| *timeout < i32::MAX);
         let timeout_ms = stored.unwrap_or_else(|| self.random_timeout_ms());
         *self.requested_ms.insert(timeout_ms)
     }
@@ -87,7 +87,8 @@ impl Timeline {
         value: &TransactionMetadata,
         record: LogRecord,
     ) -> Result<LogRecord, Difference> {
-        let (now, jitter) = (self.clock.now(), self.clock.jitter(1_000));
+        let now = self.clock.now();
+        let jitter = self.clock.jitter(1_000);
         let current = Times {
             is_ongoing: value.state == TransactionState::Ongoing,
             timeout_ms: self.random_timeout_ms(),
@@ -167,7 +168,7 @@ impl Timeline {
     /// The append in flight has succeeded.
     pub(super) fn commit(&mut self, id: TransactionalId) {
         let durable_since = self.clock.now();
-        if let Some(current) = self.slots.remove(&id).and_then(|it| it.pending) {
+        if let Some(current) = self.slots.remove(&id).and_then(|slot| slot.pending) {
             self.slots.insert(id, Slot::settled(current, durable_since));
         }
     }
@@ -202,7 +203,8 @@ impl Times {
         record: LogRecord,
     ) -> Result<LogRecord, Difference> {
         let mut value = decode(&record)?;
-        (value.start_timestamp, value.last_update_timestamp) = (self.start, self.last_update);
+        value.start_timestamp = self.start;
+        value.last_update_timestamp = self.last_update;
         if !model.two_phase {
             value.transaction_timeout_ms = self.timeout_ms;
         }

@@ -24,12 +24,13 @@ pub(crate) fn clean(
     let horizon = batches.iter().filter_map(RecordBatch::delete_horizon).max();
     let cleaned = compact_in_memory(core, batches, horizon.unwrap_or(Clock::default().late()));
     let cleaned = cleaned.map_err(|error| Difference::effect("cleaner", error))?;
-    let (mut log, mut emptied) = (Vec::new(), Vec::new());
+    let mut log = Vec::new();
+    let mut emptied = Vec::new();
     for (batch, cleaned) in batches.iter().zip(cleaned) {
         if batch.header().is_control && !cleaned.follows_retained_batch {
             emptied.push(batch.base_offset());
         }
-        let expires = |it: &RecordBatch| it.delete_horizon().is_some();
+        let expires = |batch: &RecordBatch| batch.delete_horizon().is_some();
         log.extend(match cleaned.batch {
             Some(it) if expires(&it) && it.base_offset() >= retain_from => Some(batch.clone()),
             left => left,

@@ -107,7 +107,8 @@ impl Parts for Offsets {
     const OTHER: &'static str = "other state of the group coordinator";
 
     fn compare(&self, other: &Self) -> Vec<(bool, &'static str)> {
-        let (a, b) = (self.partition(), other.partition());
+        let a = self.partition();
+        let b = other.partition();
         let log = (
             a.log() != b.log(),
             "records that the model does not write: tombstones of expired offsets and generations of the group",

@@ -85,12 +85,14 @@ fn is_kept_under_tv1(frame: &StepFrame<'_>, broker: BrokerId, id: Option<Transac
     let slots = &frame.before.coordinators[usize::from(broker.0)].slots;
     let metadata = id.and_then(|id| slots[usize::from(id.0)].metadata);
     frame.before.version == TransactionVersion::Tv1
-        && metadata.is_some_and(|it| it.state == TransactionState::Ongoing && it.next.is_some())
+        && metadata.is_some_and(|metadata| {
+            metadata.state == TransactionState::Ongoing && metadata.next.is_some()
+        })
 }
 
 fn awaits_application(frame: &StepFrame<'_>) -> bool {
-    let mut pending = frame.before.group.iter().flat_map(|it| &it.staged);
-    pending.any(|it| it.decided)
+    let mut pending = frame.before.group.iter().flat_map(|group| &group.staged);
+    pending.any(|offset| offset.decided)
 }
 
 fn outruns_follower(frame: &StepFrame<'_>, partition: PartitionIndex) -> bool {
@@ -104,12 +106,12 @@ fn outruns_follower(frame: &StepFrame<'_>, partition: PartitionIndex) -> bool {
 pub(crate) fn adaptation(frame: &StepFrame<'_>, action: &BaseAction) -> Option<Excluded> {
     let state = frame.before;
     let offsets = state.offsets_partition();
-    let is_down = offsets.is_some_and(|it| it.recovering);
-    let is_behind = offsets.is_some_and(|it| it.high_watermark < it.log_end);
+    let is_down = offsets.is_some_and(|offsets| offsets.recovering);
+    let is_behind = offsets.is_some_and(|offsets| offsets.high_watermark < offsets.log_end);
     let rebalances = state
         .group
         .as_ref()
-        .is_some_and(|it| it.state != GroupState::Stable);
+        .is_some_and(|group| group.state != GroupState::Stable);
     let (what, reason) = match action {
         BaseAction::Compact(_) => (
             "emptied batches, and markers that decide no record",

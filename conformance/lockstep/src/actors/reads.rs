@@ -15,7 +15,7 @@ use std::fmt::Debug;
 pub struct Read {
     /// The model's bound, end of data, or delivered records and next position.
     pub model: String,
-    /// The same for production.
+    /// Production's bound, end of data, or delivered records and next position.
     pub production: String,
 }
 
@@ -56,7 +56,7 @@ pub(crate) fn compare_read(
                 bound = bound.min(model.applied);
             }
             let expected = model.upper_bound(rules, reader.isolation);
-            Read::of(expected.map(|it| it.upper), Some(bound))
+            Read::of(expected.map(|bound| bound.upper), Some(bound))
         }
         (BaseAction::TakeData(_), ReaderStage::Bounded { bound, .. }) => {
             after.read_data(model, rules);

@@ -2,7 +2,7 @@
 //!
 //! Recovery uses no in-memory state, only bytes: checksummed batches, the snapshot file and the transaction index.
 
-use super::{Broker, Difference, Outbox, Production, StepFrame, Write};
+use super::{Broker, Difference, Outbox};
 use crate::map::{self, RecordForm, Unmapped, log_record};
 use bytes::Bytes;
 use fencepost::batch::{NewBatch, NewRecord, RecordBatch, ScanEnd, scan};
@@ -11,7 +11,7 @@ use fencepost::partition::{
     AbortedIndex, Checkpoint, Partition, PartitionConfig, Recovery, Snapshot, Stored,
 };
 use fencepost::types::{LeaderEpoch, Offset as ImplOffset};
-use fencepost_spec::actors::coordinator::{Coordinator, TransactionLog};
+use fencepost_spec::actors::coordinator::TransactionLog;
 use fencepost_spec::actors::group::Group;
 use fencepost_spec::actors::partition as s;
 use fencepost_spec::types::*;
@@ -65,12 +65,12 @@ impl Moment {
 /// A partition's disk contents.
 #[derive(Clone, Debug)]
 pub(super) struct Disk {
-    log: Vec<u8>,
+    pub log: Vec<u8>,
     /// The snapshot files, oldest first, each with the offset in its name.
-    snapshots: Vec<(ImplOffset, Bytes)>,
-    aborted: Bytes,
+    pub snapshots: Vec<(ImplOffset, Bytes)>,
+    pub aborted: Bytes,
     /// The last checkpointed high watermark.
-    high_watermark: ImplOffset,
+    pub high_watermark: ImplOffset,
     /// The log end before the write, which compaction may have left without a batch.
     end: ImplOffset,
 }
@@ -129,7 +129,9 @@ pub(super) fn recover(
 ) -> Result<Recovered, Difference> {
     let corrupt = |error| Difference::effect("partition", error);
     let mut batches = stored.batches.clone();
-    let end = batches.last().map_or(end, |it| it.next_offset().max(end));
+    let end = batches
+        .last()
+        .map_or(end, |batch| batch.next_offset().max(end));
     if usize::try_from(end.get()) == Ok(batches.len()) {
         return Ok(Recovered {
             core: Partition::recover(config, stored).map_err(corrupt)?,
@@ -146,7 +148,7 @@ pub(super) fn recover(
     let mut recovery = Recovery::begin(config, checkpoint);
     recovery.replay(stored.batches).map_err(corrupt)?;
     let core = recovery.finish();
-    batches.retain(|it| it.next_offset() <= core.log().held_from());
+    batches.retain(|batch| batch.next_offset() <= core.log().held_from());
     Ok(Recovered {
         core,
         evicted: batches,
@@ -176,7 +178,8 @@ impl Broker {
         let committed = committed.filter(|(_, value)| value.is_some());
         let committed = committed.map(|(id, value)| encode(id, value.as_ref()));
         let appended = log.appended.iter();
-        let appended = appended.map(|it| encode(it.transactional_id, it.value.as_ref()));
+        let appended =
+            appended.map(|append| encode(append.transactional_id, append.value.as_ref()));
         let mut image = Vec::new();
         let mut end = ImplOffset::ZERO;
         for record in committed.chain(appended) {
@@ -205,7 +208,7 @@ impl Broker {
         let records = records_of(&whole_batches(log)?)?;
         let timeline = self.timeline.as_ref();
         broker.timeline = timeline
-            .map(|it| it.recovered(self.topics, &records))
+            .map(|timeline| timeline.recovered(self.topics, &records))
             .transpose()?;
         broker.replay(records, &mut out)?;
         Ok(broker)
@@ -260,112 +263,4 @@ pub struct RecoveredPartition {
     pub partition: s::Partition,
     /// The group's offsets in its log, if it is the offsets partition.
     pub offsets: Option<Group>,
-}
-
-impl Production {
-    /// The brokers that can result from a crash at `frame` while this record is written, each elected at `epoch`.
-    ///
-    /// # Errors
-    /// [`Difference`] if one fails to recover.
-    pub(crate) fn recovered_brokers(
-        &self,
-        frame: &StepFrame<'_>,
-        (id, record): (BrokerId, &LogRecord),
-        epoch: CoordinatorEpoch,
-        moment: Moment,
-    ) -> Result<Vec<Coordinator>, Difference> {
-        let broker = &self.brokers()[usize::from(id.0)];
-        let (image, written) = broker.disk(&frame.before.log, record)?;
-        let cuts = moment.cuts(&written).into_iter();
-        let recovered = cuts.map(|cut| {
-            let log = [&image[..], &cut[..]].concat();
-            let (version, two_phase) = (frame.before.version, frame.rules.two_phase);
-            let broker = broker.recovered(version, two_phase, epoch, log.into())?;
-            broker.abstract_state(frame.scenario.ids, frame.blocking)
-        });
-        recovered.collect()
-    }
-
-    /// The partitions that can result from a crash during a write between this state and `after`. `applied` is the offset up to
-    /// which consumers are served, if that lags.
-    ///
-    /// # Errors
-    /// [`Difference`] if one fails to recover.
-    pub fn partitions_after_crash(
-        &self,
-        after: &Self,
-        write: &Write,
-        moment: Moment,
-        applied: Option<Offset>,
-    ) -> Result<Vec<RecoveredPartition>, Difference> {
-        let (partition, batch) = match write {
-            Write::TransactionState { .. } => return Ok(Vec::new()),
-            Write::Batch { partition, batch } => (*partition, Some(batch)),
-            Write::Snapshot { partition } => (*partition, None),
-        };
-        let at = usize::from(partition.0);
-        let known = match moment {
-            Moment::Before | Moment::Torn => self,
-            Moment::After => after,
-        };
-        let (Some(replica), Some(old)) = (after.replicas().get(at), known.replicas().get(at))
-        else {
-            return offsets_after_crash((after, known), batch, moment, applied);
-        };
-        let end = batch.map_or(replica.core()?.log().end_offset(), RecordBatch::base_offset);
-        let mut disk = Disk::below(
-            end,
-            (replica.evicted(), replica.core()?),
-            self.replicas()[at].snapshot(),
-        );
-        disk.high_watermark = old.core()?.high_watermark();
-        disk.aborted = self.replicas()[at].core()?.aborted().to_bytes();
-        let written = match (batch, replica.snapshot()) {
-            (Some(batch), _) => batch.bytes().clone(),
-            (None, Some(snapshot)) => snapshot.to_bytes(),
-            (None, None) => return Err(Difference::Missing("snapshot".to_owned())),
-        };
-        let cuts = moment.cuts(&written).into_iter();
-        let recovered = cuts.map(|cut| {
-            let mut disk = disk.clone();
-            match batch {
-                Some(_) => disk.log.extend_from_slice(&cut),
-                None => disk.snapshots.push((end, cut)),
-            }
-            let replica = replica.recovered(&disk)?;
-            Ok(RecoveredPartition {
-                partition: replica.abstract_state(applied)?,
-                offsets: None,
-            })
-        });
-        recovered.collect()
-    }
-}
-
-fn offsets_after_crash(
-    (after, known): (&Production, &Production),
-    batch: Option<&RecordBatch>,
-    moment: Moment,
-    applied: Option<Offset>,
-) -> Result<Vec<RecoveredPartition>, Difference> {
-    let missing = || Difference::Missing("batch of the offsets partition".to_owned());
-    let (offsets, known) = (after.offsets(), known.offsets());
-    let (Some(offsets), Some(known), Some(batch)) = (offsets, known, batch) else {
-        return Err(missing());
-    };
-    let mut disk = Disk::below(batch.base_offset(), (&[], offsets.partition()), None);
-    disk.high_watermark = known.partition().high_watermark();
-    let cuts = moment.cuts(batch.bytes()).into_iter();
-    let recovered = cuts.map(|cut| {
-        let mut disk = disk.clone();
-        disk.log.extend_from_slice(&cut);
-        let offsets = offsets.recovered(&disk)?;
-        let mut partition = offsets.abstract_partition()?;
-        partition.applied = applied.unwrap_or(partition.applied);
-        Ok(RecoveredPartition {
-            partition,
-            offsets: Some(offsets.abstract_offsets()?),
-        })
-    });
-    recovered.collect()
 }

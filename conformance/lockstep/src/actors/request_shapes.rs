@@ -41,7 +41,7 @@ impl Shapes<'_> {
     ) -> Result<(), Difference> {
         let others = others
             .iter()
-            .map(|it| (it.clone(), PartitionAccess::Allowed));
+            .map(|partition| (partition.clone(), PartitionAccess::Allowed));
         let all = Vec::from_iter(request.partitions.iter().cloned().chain(others));
         let add = |partitions: &[_]| {
             input(Request::AddPartitionsToTxn(AddPartitionsToTxn {
@@ -52,7 +52,7 @@ impl Shapes<'_> {
         let by_partition = |(core, responses): (_, Vec<Response>)| {
             let results = responses.into_iter().flat_map(|response| match response {
                 Response::AddPartitionsToTxn(Ok(results)) => {
-                    Vec::from_iter(results.into_iter().map(|it| format!("{it:?}")))
+                    Vec::from_iter(results.into_iter().map(|result| format!("{result:?}")))
                 }
                 other => vec![format!("{other:?}")],
             });
@@ -73,12 +73,12 @@ impl Shapes<'_> {
     ) -> Result<(), Difference> {
         let respond = |outcomes: &[_]| Input::MarkersAnswered(ticket.clone(), outcomes.to_vec());
         for failed in partitions.iter().map(Some).chain([None]) {
-            let outcomes = Vec::from_iter(partitions.iter().map(|it| {
-                let error = match Some(it) == failed {
+            let outcomes = Vec::from_iter(partitions.iter().map(|partition| {
+                let error = match Some(partition) == failed {
                     true => ErrorCode::NotLeaderOrFollower,
                     false => ErrorCode::None,
                 };
-                (it.clone(), MarkerOutcome::Answered(error))
+                (partition.clone(), MarkerOutcome::Answered(error))
             }));
             let expected = self.run(outcomes.chunks(1).map(respond));
             for order in [Vec::from_iter(outcomes.iter().rev().cloned()), outcomes] {
@@ -90,7 +90,8 @@ impl Shapes<'_> {
 
     /// The coordinator and its responses after these inputs. Every append succeeds before the next input.
     fn run(self, inputs: impl IntoIterator<Item = Input>) -> (Coordinator, Vec<Response>) {
-        let (mut core, mut responses) = (self.core.clone(), Vec::new());
+        let mut core = self.core.clone();
+        let mut responses = Vec::new();
         let mut inputs = VecDeque::from_iter(inputs);
         while let Some(input) = inputs.pop_front() {
             for effect in core.step(input, self.now) {
@@ -144,7 +145,7 @@ fn before_producer_fenced(response: &mut Response) {
         | Response::AddOffsetsToTxn(Err(error))
         | Response::EndTxn(Err(error)) => vec![error],
         Response::AddPartitionsToTxn(Ok(results)) => {
-            results.iter_mut().map(|it| &mut it.1).collect()
+            results.iter_mut().map(|result| &mut result.1).collect()
         }
         _ => Vec::new(),
     };

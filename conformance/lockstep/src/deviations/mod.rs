@@ -2,7 +2,6 @@
 
 pub(crate) mod protocol_fixes;
 
-use crate::Run;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::fencepost::{self as ours, DIFFERENCES, Difference, Scope};
 use fencepost_spec::scenario::{Entry, RuleSet};
@@ -66,14 +65,6 @@ impl Deviation {
         Self::all_in(|scope| matches!(scope, Scope::Optional))
     }
 
-    /// The deviations that have affected this run and that only a search reveals. The model has no rule for them.
-    #[doc(hidden)]
-    pub fn met_in(run: &Run) -> Vec<Self> {
-        let rows = run.exclusions.iter();
-        rows.filter_map(|row| Self::of_exclusion(&row.what))
-            .collect()
-    }
-
     /// The deviation behind the exclusion with this description.
     pub(crate) fn of_exclusion(what: &str) -> Option<Self> {
         let all = [
@@ -135,9 +126,12 @@ pub(crate) fn of_walks() -> [Setting; 3] {
 
 /// The deviations that can affect this run.
 pub fn deviations(entry: &Entry, rules: RuleSet) -> Vec<Deviation> {
-    let applying = Deviation::all_in(
-        move |scope| matches!(scope, Scope::StateMachines(affects) if affects(entry, rules)),
-    );
+    let applying = Deviation::all_in(move |scope| match scope {
+        Scope::StateMachines(affects) => affects(entry, rules),
+        // Our producer cannot act as another library, so the model's producer then drives both sides.
+        Scope::Producer(affects) => !entry.clients().are_named() && affects(entry, rules),
+        Scope::DefaultFix | Scope::Optional | Scope::Node | Scope::Adapted(_) => false,
+    });
     let rules = entry.protocol_rules(rules);
     // Two of the optional fixes have no switch, and stand for the setting.
     let further = Deviation::optional_fixes()
@@ -160,6 +154,10 @@ pub(crate) fn outside_lockstep() -> Vec<Deviation> {
 
 /// Whether a deviation may remove one of the run's known violations.
 pub(crate) fn may_repair(entry: &Entry, rules: RuleSet) -> bool {
+    // Such a run inherits every violation of Kafka's run, unless our rules remove all its causes.
+    if entry.is_on_fencepost() {
+        return true;
+    }
     let remedy = entry.cause(rules).and_then(|cause| cause.remedy);
     deviations(entry, rules).iter().any(|deviation| {
         let is_default_fix = Deviation::default_fixes().any(|fix| fix == *deviation);
@@ -183,12 +181,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_rules_named_fencepost_have_every_deviation() {
+    fn the_rules_named_fencepost_have_every_deviation_of_the_broker() {
         for entry in fencepost_spec::scenario::all() {
             for (rules, _) in entry.runs {
                 let shipped = System::of(entry.on_fencepost(), *rules);
                 let mut compared = implemented_model(entry.on_fencepost(), *rules);
                 compared.scenario.clone_from(&shipped.scenario);
+                compared.rules.client.clone_from(&shipped.rules.client);
                 assert_eq!(format!("{compared:?}"), format!("{shipped:?}"));
             }
         }

@@ -53,7 +53,7 @@ impl Clock {
 
     /// The time of an InitProducerId: early if it keeps an ongoing transaction, so that its timestamps do not change.
     pub fn init_producer_id(self, keeps: bool, stored: Option<&TransactionMetadata>) -> Timestamp {
-        if keeps && stored.is_some_and(|it| it.state == TransactionState::Ongoing) {
+        if keeps && stored.is_some_and(|metadata| metadata.state == TransactionState::Ongoing) {
             self.early()
         } else {
             self.late()

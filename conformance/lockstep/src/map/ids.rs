@@ -133,7 +133,7 @@ impl Topics {
 
     /// The partitions of a set, by topic and number.
     pub fn partitions(self, set: s::PartitionSet) -> Vec<i::TopicPartition> {
-        let mut partitions: Vec<_> = set.iter().map(|it| self.partition(it)).collect();
+        let mut partitions: Vec<_> = set.iter().map(|index| self.partition(index)).collect();
         partitions.sort_unstable();
         partitions
     }

@@ -135,8 +135,8 @@ fn init_producer_id(m: &InitProducerId) -> Result<c::InitProducerId, Unmapped> {
         } else {
             0
         },
-        expected_producer_id: expected.map(|it| it.producer_id),
-        expected_producer_epoch: expected.map(|it| it.producer_epoch),
+        expected_producer_id: expected.map(|expected| expected.producer_id),
+        expected_producer_epoch: expected.map(|expected| expected.producer_epoch),
         enable_2pc: m.enable_2pc,
         keep_prepared_txn: m.keep_prepared_txn,
         authorization: if m.authorized {
@@ -164,7 +164,7 @@ pub fn produce(m: &Produce, copy: u8) -> Result<p::Produce, Unmapped> {
     produce_at(m, copy, Clock::default().late(), None)
 }
 
-/// As [`produce`], for a record with this timestamp and key.
+/// Translates a Produce request whose record has this timestamp and key.
 pub(crate) fn produce_at(
     m: &Produce,
     copy: u8,

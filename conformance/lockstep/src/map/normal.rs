@@ -90,10 +90,8 @@ fn with_markers_applied(group: &Group, ctx: &Context<'_>) -> Group {
 
 /// The group of a state after every marker, each of which decides the offset that precedes it in the log.
 pub(crate) fn applied_group(state: &Actors, ctx: &Context<'_>) -> Option<Group> {
-    let (mut group, offsets) = (
-        Group::clone(state.group.as_ref()?),
-        state.offsets_partition()?,
-    );
+    let mut group = Group::clone(state.group.as_ref()?);
+    let offsets = state.offsets_partition()?;
     let mut out = Out::default();
     while group.apply_marker(offsets, ctx, &mut out) == Step::Handled {}
     Some(group)
@@ -106,7 +104,7 @@ pub(crate) fn applied_normal_group(group: &Group, ctx: &Context<'_>) -> Group {
 
 pub(crate) fn without_ghosts(mut group: Group) -> Group {
     group.ghost_published.clear();
-    group.staged.retain(|it| !it.is_tombstone());
+    group.staged.retain(|offset| !offset.is_tombstone());
     for staged in &mut group.staged {
         staged.ghost = Ghost::NONE;
     }

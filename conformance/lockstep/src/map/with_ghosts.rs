@@ -8,7 +8,7 @@ use fencepost_spec::types::Ghost;
 /// Production's state, with the ghost variables (matched by position) and the harness's own fields copied from the model.
 /// Producers' `batches` are neither compared nor checked when snapshots are taken, or on the offsets partition.
 pub(crate) fn with_ghosts(model: &Actors, mut found: Actors, leaves_batches: bool) -> Actors {
-    let offsets = model.offsets_partition().map(|it| it.index);
+    let offsets = model.offsets_partition().map(|partition| partition.index);
     for (found, model) in found.partitions.iter_mut().zip(&model.partitions) {
         if leaves_batches || offsets == Some(model.index) {
             place_batches(model, found);
@@ -33,7 +33,11 @@ pub(crate) fn with_ghosts(model: &Actors, mut found: Actors, leaves_batches: boo
                 }
             }
             let to = model.pending.and_then(|pending| pending.to);
-            if let Some(found) = found.pending.as_mut().and_then(|it| it.to.as_mut()) {
+            if let Some(found) = found
+                .pending
+                .as_mut()
+                .and_then(|pending| pending.to.as_mut())
+            {
                 found.ghost = ghost(to.as_ref());
             }
         }
@@ -42,8 +46,9 @@ pub(crate) fn with_ghosts(model: &Actors, mut found: Actors, leaves_batches: boo
         found.ghost_published.clone_from(&model.ghost_published);
         for staged in &mut found.staged {
             let mut same = model.staged.iter();
-            let same = same.find(|it| it.identity == staged.identity && it.offset == staged.offset);
-            staged.ghost = same.map_or(Ghost::NONE, |it| it.ghost);
+            let same = same
+                .find(|other| other.identity == staged.identity && other.offset == staged.offset);
+            staged.ghost = same.map_or(Ghost::NONE, |same| same.ghost);
         }
     }
     found
@@ -60,11 +65,12 @@ fn place_batches(model: &Partition, found: &mut Partition) {
 fn place_ghosts(model: &Partition, found: &mut Partition) {
     for record in &mut found.log {
         let same = model.record_at(record.offset);
-        let same = same.filter(|it| it.kind == record.kind && it.identity == record.identity);
-        record.ghost = same.map_or(Ghost::NONE, |it| it.ghost);
+        let same =
+            same.filter(|other| other.kind == record.kind && other.identity == record.identity);
+        record.ghost = same.map_or(Ghost::NONE, |same| same.ghost);
     }
 }
 
 fn ghost(metadata: Option<&TransactionMetadata>) -> Ghost {
-    metadata.map_or(Ghost::NONE, |it| it.ghost)
+    metadata.map_or(Ghost::NONE, |metadata| metadata.ghost)
 }

@@ -45,8 +45,8 @@ impl Mismatch {
         };
         match self {
             Self::Sent { model, production } => {
-                let missing = model.iter().filter(|it| !production.contains(it));
-                let extra = production.iter().filter(|it| !model.contains(it));
+                let missing = model.iter().filter(|message| !production.contains(message));
+                let extra = production.iter().filter(|message| !model.contains(message));
                 let mut lines: Vec<String> = missing
                     .map(|message| format!("only the model sends: {message}"))
                     .chain(extra.map(|message| format!("only production sends: {message}")))
@@ -64,10 +64,10 @@ impl Mismatch {
                 let none = || "nothing".to_owned();
                 let mut lines: Vec<String> = found
                     .into_iter()
-                    .map(|it| {
-                        let what = format!("{} {}", it.actor, it.field);
-                        let model = it.before.unwrap_or_else(none);
-                        let production = it.after.unwrap_or_else(none);
+                    .map(|change| {
+                        let what = format!("{} {}", change.actor, change.field);
+                        let model = change.before.unwrap_or_else(none);
+                        let production = change.after.unwrap_or_else(none);
                         pair(&what, &model, &production)
                     })
                     .collect();
@@ -92,7 +92,8 @@ fn raw_differences(model: &Actors, production: &Actors) -> Vec<String> {
             state.coordinators, state.partitions, state.group, state.producers
         )
     };
-    let (model, production) = (text(model), text(production));
+    let model = text(model);
+    let production = text(production);
     let (left, right): (Vec<&str>, Vec<&str>) =
         (model.lines().collect(), production.lines().collect());
     let mut lines = Vec::new();
@@ -106,7 +107,7 @@ fn raw_differences(model: &Actors, production: &Actors) -> Vec<String> {
                 open.pop();
             }
         } else {
-            let fields = open.iter().filter_map(|it| Some(it.split_once(':')?.0));
+            let fields = open.iter().filter_map(|line| Some(line.split_once(':')?.0));
             lines.push(format!(
                 "in `{}`: model {}; production {}",
                 Vec::from_iter(fields).join("."),
@@ -174,7 +175,8 @@ impl Divergence {
             violated |= model.violated_terminally(place.after);
         }
         let violated: Vec<Id> = Id::in_mask(violated).collect();
-        let (world, after) = (model, &place.after.world);
+        let world = model;
+        let after = &place.after.world;
         let file = TraceFile {
             story: format!("Model and production differ after the last step: {first}."),
             scenario: place.entry,
@@ -209,8 +211,8 @@ fn side_by_side(model: &[Fact], production: Option<&[Fact]>) -> Vec<Side> {
     let what = |fact: &Fact| format!("{} {}", fact.actor, fact.field);
     let same = |of: &[Fact], fact: &Fact| {
         let mut of = of.iter();
-        let found = of.find(|it| it.actor == fact.actor && it.field == fact.field);
-        found.map(|it| it.value.clone())
+        let found = of.find(|other| other.actor == fact.actor && other.field == fact.field);
+        found.map(|fact| fact.value.clone())
     };
     let mut sides: Vec<Side> = model
         .iter()

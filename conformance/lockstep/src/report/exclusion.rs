@@ -3,6 +3,16 @@
 use crate::actors::{Excluded, Gap};
 use std::collections::BTreeMap;
 
+pub(crate) const STALE_MEMBER: Excluded = Excluded {
+    what: "error code for a static member that expired during verification",
+    reason: "the model has one member per producer; production has a new one for each instance ID",
+};
+
+/// Whether this row of a run's exclusions counts responses that differed, or that were not compared.
+pub(crate) fn counts_responses(row: &str) -> bool {
+    row == STALE_MEMBER.what || row == Exclusion::MarkerAhead.what()
+}
+
 /// Something that is excluded from the comparison.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Exclusion {
@@ -127,7 +137,7 @@ pub struct Exclusions {
 
 impl Exclusions {
     /// Counts one occurrence.
-    pub fn meet(&mut self, exclusion: Exclusion) {
+    pub(crate) fn record(&mut self, exclusion: Exclusion) {
         *self.counts.entry(exclusion).or_default() += 1;
     }
 

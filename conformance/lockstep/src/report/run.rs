@@ -1,9 +1,9 @@
 //! The results of lockstep runs.
 
 use super::divergence::names;
+use super::exclusion::counts_responses;
 use crate::catalogue::keeps_one_state;
-use crate::step::known_differences::counts_responses;
-use crate::{CrashPoints, Divergence, Exclusions, PropertyVerdicts};
+use crate::{CrashPoints, Deviation, Divergence, Exclusions, PropertyVerdicts};
 use fencepost_spec::properties::Id;
 use serde::Serialize;
 
@@ -202,4 +202,14 @@ pub(crate) fn crash_rows(points: &CrashPoints) -> Vec<CrashRow> {
             count,
         };
     points.iter().map(row).collect()
+}
+
+impl Deviation {
+    /// The deviations that have affected this run and that only a search reveals. The model has no rule for them.
+    #[doc(hidden)]
+    pub fn met_in(run: &Run) -> Vec<Self> {
+        let rows = run.exclusions.iter();
+        rows.filter_map(|row| Self::of_exclusion(&row.what))
+            .collect()
+    }
 }

@@ -4,7 +4,6 @@ pub(crate) mod fingerprint_map;
 pub(crate) mod hidden;
 pub(crate) mod path_replay;
 pub(crate) mod product;
-pub(crate) mod properties;
 pub(crate) mod reachable;
 pub(crate) mod replay;
 pub(crate) mod sample;

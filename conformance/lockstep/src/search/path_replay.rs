@@ -11,7 +11,8 @@ pub(crate) fn replay_path<M: Model<State: PartialEq, Action: PartialEq>>(
     choices: &[usize],
     follow: impl FnOnce(&[M::Action]) -> Option<Divergence>,
 ) -> Result<usize, ReplayError> {
-    let (mut state, mut path) = (kafka.init_states().remove(0), Vec::new());
+    let mut state = kafka.init_states().remove(0);
+    let mut path = Vec::new();
     let mut outcome = Ok(choices.len());
     for choice in choices {
         let step = kafka.next_steps(&state).swap_remove(*choice);

@@ -2,7 +2,6 @@
 
 use super::fingerprint_map::{FingerprintMap, FingerprintSet};
 use super::hidden;
-use super::properties::PropertyVerdicts;
 use super::reachable::count;
 use super::step_cache::{MachineIds, Origin, StepCache};
 use crate::deviations::{implemented, implemented_model, may_repair};
@@ -11,7 +10,9 @@ use crate::report::divergence::Location;
 use crate::report::run::{HiddenRow, Properties, crash_rows, rows};
 use crate::step::Comparison;
 use crate::step::compare::{abstracted, applied, rejected, takes_snapshots};
-use crate::{Case, Counters, Divergence, Mismatch, Report, Run, Tamper, parallel};
+use crate::{
+    Case, Counters, Divergence, Mismatch, PropertyVerdicts, Report, Run, Tamper, parallel,
+};
 use fencepost_search::Fingerprint;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
@@ -59,11 +60,11 @@ pub fn run_case(entry: &'static Entry, rules: RuleSet, options: Options) -> Run 
     Product::default().run(entry, rules, options)
 }
 
-/// The same, with the number of [reachable states](crate::reachable_states).
+/// Runs one scenario under one rule set, and also returns the number of [reachable states](crate::reachable_states).
 pub fn run_case_counted(entry: &'static Entry, rules: RuleSet, options: Options) -> (Run, u64) {
     let mut product = Product::default();
     let run = product.run(entry, rules, options);
-    let reachable = match run.complete && !product.tally.exclusions.have_cut() {
+    let reachable = match run.complete && !product.counters.exclusions.have_cut() {
         true => run.model_states,
         false => count(&implemented_model(entry, rules)),
     };
@@ -134,7 +135,7 @@ struct Product {
     queue: VecDeque<Box<Pair>>,
     edges: u64,
     refused: u64,
-    tally: Counters,
+    counters: Counters,
     verdicts: PropertyVerdicts,
 }
 
@@ -158,7 +159,7 @@ impl Product {
         let complete = outcome.as_ref().is_ok_and(|complete| *complete);
         // Kafka's violations may lie beyond a step that production lacks, or depend on a rule that it does not follow.
         let reaches_all =
-            complete && !self.tally.exclusions.have_cut() && !may_repair(entry, rules);
+            complete && !self.counters.exclusions.have_cut() && !may_repair(entry, rules);
         let divergence = outcome.err().map(|found| {
             let (lines, after) = self.trace(&lockstep, found.at, found.action);
             let place = Location {
@@ -183,8 +184,8 @@ impl Product {
             hidden_reasons: std::mem::take(&mut self.hidden_reasons),
             complete,
             properties: Properties::new(&self.verdicts, &expected, reaches_all),
-            crash_points: crash_rows(&self.tally.crash_points),
-            exclusions: rows(&self.tally.exclusions),
+            crash_points: crash_rows(&self.counters.crash_points),
+            exclusions: rows(&self.counters.exclusions),
             seconds: began.elapsed().as_secs_f64(),
             divergence,
         }
@@ -197,10 +198,10 @@ impl Product {
         max_pairs: Option<usize>,
     ) -> Result<bool, Box<Found>> {
         let at_start = |mismatch| Box::new(Found::at(0, mismatch));
-        let (_, started) = lockstep.start(&mut self.tally).map_err(at_start)?;
+        let (_, started) = lockstep.start(&mut self.counters).map_err(at_start)?;
         let (mut cache, machines) = StepCache::new(lockstep, started.production, !self.is_uncached);
         let mut scratch = lockstep.model.initial();
-        self.meet(&cache, &scratch, machines, Link::default())
+        self.visit(&cache, &scratch, machines, Link::default())
             .map_err(at_start)?;
         let mut outcome = Ok(true);
         while let Ok(true) = outcome
@@ -209,7 +210,7 @@ impl Product {
             let expanded = self.expand(&mut cache, &pair, &mut scratch);
             outcome = expanded.map(|()| max_pairs.is_none_or(|most| self.links.len() <= most));
         }
-        cache.add_counters_to(&mut self.tally);
+        cache.add_counters_to(&mut self.counters);
         self.hidden_reasons = hidden::reasons(&cache, &self.hidden);
         outcome
     }
@@ -221,7 +222,8 @@ impl Product {
         pair: &Pair,
         after: &mut State,
     ) -> Result<(), Box<Found>> {
-        let (lockstep, state) = (cache.lockstep, &pair.state);
+        let lockstep = cache.lockstep;
+        let state = &pair.state;
         let origin = Origin::new(state, &pair.machines);
         self.refused += cache.rejections(&origin).map_err(|(waiting, mismatch)| {
             Box::new(Found {
@@ -270,7 +272,7 @@ impl Product {
             return Ok(());
         };
         let lockstep = cache.lockstep;
-        lockstep.count_excluded_fields(&after.world, &mut self.tally);
+        lockstep.count_excluded_fields(&after.world, &mut self.counters);
         self.edges += 1;
         self.verdicts.steps += 1;
         // The model has recorded its own step's violations in `after`.
@@ -286,11 +288,11 @@ impl Product {
             };
             self.verdicts.agree(violated(0), violated(1))?;
         }
-        self.meet(cache, after, machines, link)
+        self.visit(cache, after, machines, link)
     }
 
     /// Checks and queues a pair, if it is new.
-    fn meet(
+    fn visit(
         &mut self,
         cache: &StepCache<'_>,
         state: &State,
@@ -366,7 +368,8 @@ impl Product {
             path.push(link.candidate);
             index = link.parent as usize;
         }
-        let (mut lines, mut state) = (Vec::new(), lockstep.model.initial());
+        let mut lines = Vec::new();
+        let mut state = lockstep.model.initial();
         let mut take = |state: &State, action: Action| {
             lines.push(action.line());
             lockstep

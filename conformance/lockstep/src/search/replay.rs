@@ -50,13 +50,15 @@ pub fn replay(trace: &TraceFile) -> Result<usize, ReplayError> {
 /// [`NotEnabled`] for the first line that is not the text of an enabled action.
 pub fn trace_actions(trace: &TraceFile) -> Result<Vec<Action>, NotEnabled> {
     let model = trace.system();
-    let (mut state, mut actions) = (model.init_states().remove(0), Vec::new());
+    let mut state = model.init_states().remove(0);
+    let mut actions = Vec::new();
     for (step, (line, wanted)) in (1..).zip(&trace.lines) {
         let mut successors = model.next_steps(&state);
         let enabled = Vec::from_iter(successors.iter().map(|(action, _)| action.line()));
         let texts = || enabled.iter().map(Line::to_string);
         // Older traces omit the transactional ID of an arbitrary client's request.
-        let (exact, older) = (wanted.to_string(), format!("{wanted} id="));
+        let exact = wanted.to_string();
+        let older = format!("{wanted} id=");
         let found = texts().position(|text| text.eq_ignore_ascii_case(&exact));
         let Some(at) = found.or_else(|| texts().position(|text| text.starts_with(&older))) else {
             return Err(NotEnabled {
@@ -137,7 +139,11 @@ enum Clocks {
     Fixed,
 }
 
-fn follow(trace: &TraceFile, clocks: Clocks, tally: &mut Counters) -> Result<usize, ReplayError> {
+fn follow(
+    trace: &TraceFile,
+    clocks: Clocks,
+    counters: &mut Counters,
+) -> Result<usize, ReplayError> {
     let actions = trace_actions(trace)?;
     // A rule may cancel a mutant's effect, but production differs there because it lacks the mutant.
     let deviation = first_deviation(trace, &actions).filter(|_| trace.mutant.is_none());
@@ -157,20 +163,20 @@ fn follow(trace: &TraceFile, clocks: Clocks, tally: &mut Counters) -> Result<usi
             ReplayError::Differs(Box::new(divergence))
         };
     let mut state = lockstep.model.initial();
-    let started = lockstep.start(tally);
+    let started = lockstep.start(counters);
     let (_, began) = started.map_err(|found| differs(0, &state, None, None, &found))?;
     let mut production = match clocks {
         Clocks::Running => began.production.with_running_clocks(&state.world),
         Clocks::Fixed => began.production,
     };
-    let rejections = lockstep.refusals(&state.world, &production, tally);
+    let rejections = lockstep.compare_rejections(&state.world, &production, counters);
     rejections.map_err(|(waiting, found)| differs(0, &state, Some(waiting), None, &found))?;
     for (step, action) in (1..).zip(&actions) {
         let Some(after) = lockstep.model.take(&state, action) else {
             break;
         };
-        let met = tally.exclusions.clone();
-        let edge = lockstep.step((&state, action, &after), &production, tally);
+        let met = counters.exclusions.clone();
+        let edge = lockstep.step((&state, action, &after), &production, counters);
         if let Some((_, Deviation { rule, reason })) = deviation.filter(|(at, _)| *at == step)
             && !matches!(edge, Ok(Edge::Excluded))
         {
@@ -187,11 +193,11 @@ fn follow(trace: &TraceFile, clocks: Clocks, tally: &mut Counters) -> Result<usi
         match edge? {
             Edge::Taken(next) => (state, production) = (after, next.production),
             Edge::Excluded => {
-                let (what, reason) = newly_met(&met, &tally.exclusions);
+                let (what, reason) = newly_met(&met, &counters.exclusions);
                 return Err(ReplayError::Excluded { step, what, reason });
             }
         }
-        let rejections = lockstep.refusals(&state.world, &production, tally);
+        let rejections = lockstep.compare_rejections(&state.world, &production, counters);
         rejections
             .map_err(|(waiting, found)| differs(step, &state, Some(waiting), None, &found))?;
     }
@@ -234,9 +240,9 @@ fn diverges_in_the_next_fetch(trace: &TraceFile) -> bool {
 
 /// Whether a client is excluded from the comparison before the trace ends.
 fn leaves_a_client_out(trace: &TraceFile) -> bool {
-    let mut tally = Counters::default();
-    let followed = follow(trace, Clocks::Running, &mut tally).is_ok();
-    let mut met = tally.exclusions.iter();
+    let mut counters = Counters::default();
+    let followed = follow(trace, Clocks::Running, &mut counters).is_ok();
+    let mut met = counters.exclusions.iter();
     followed
         && met.any(|(exclusion, _)| match exclusion {
             Exclusion::Client(gap) => gap.leaves_out(),

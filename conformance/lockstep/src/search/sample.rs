@@ -54,15 +54,15 @@ pub fn sample<I: Iterator<Item = (&'static Entry, RuleSet)>>(
         .partition(|(entry, rules)| {
             DEFAULT
                 .iter()
-                .any(|it| (it.scenario, it.rules) == (entry.name, *rules))
+                .any(|case| (case.scenario, case.rules) == (entry.name, *rules))
         });
     let tables = DECISION_TABLES.map(parse).into_iter().flat_map(&runs_of);
     Ok(sample_runs(unsearched, steps)?
         + sample_runs(searched, steps / 5)?
-        + on_each(runs_of(parse(BUSY_WALK)), |it| {
-            it.random_walks(steps, Comparison::widening_walk)
+        + on_each(runs_of(parse(BUSY_WALK)), |comparison| {
+            comparison.random_walks(steps, Comparison::widening_walk)
         })?
-        + on_each(tables, |it| it.decision_tables())?)
+        + on_each(tables, |comparison| comparison.decision_tables())?)
 }
 
 /// Takes about `steps` random steps in each of these runs. Returns the number of steps compared.
@@ -73,7 +73,9 @@ pub fn sample_runs(
     runs: impl IntoIterator<Item = (&'static Entry, RuleSet)>,
     steps: usize,
 ) -> Result<u64, Box<Divergence>> {
-    on_each(runs, |it| it.random_walks(steps, Comparison::walk))
+    on_each(runs, |comparison| {
+        comparison.random_walks(steps, Comparison::walk)
+    })
 }
 
 /// Adds up the steps that `sample` compares in each run.
@@ -123,7 +125,8 @@ impl Sampler {
     fn decision_tables(&self) -> Result<usize, Box<Divergence>> {
         let world = &self.lockstep.model;
         let mut queue = VecDeque::from([(self.lockstep.model.initial(), Vec::new())]);
-        let (mut visited, mut rows) = (HashSet::new(), HashSet::new());
+        let mut visited = HashSet::new();
+        let mut rows = HashSet::new();
         let mut taken = 0;
         while let Some((state, path)) = queue.pop_front() {
             // Broker 0 leads first, so it is also the one that is deposed.
@@ -151,7 +154,7 @@ impl Sampler {
         };
         let mut requests = Vec::new();
         self.lockstep.model.actions(state, &mut requests);
-        requests.retain(|it| matches!(it.base(), Some(BaseAction::Stranger { .. })));
+        requests.retain(|action| matches!(action.base(), Some(BaseAction::Stranger { .. })));
         let mut taken = prefix;
         for request in requests {
             let mut branch = walk.clone();
@@ -181,12 +184,12 @@ impl Sampler {
 /// The part of a coordinator's state that its guards and decision tables distinguish.
 fn table_row(coordinator: &Coordinator) -> impl Eq + Hash + use<> {
     let slot = &coordinator.slots[0];
-    let metadata = slot.metadata.map(|it| {
-        let has_rotated = it.prev_producer_id != it.producer_id;
+    let metadata = slot.metadata.map(|metadata| {
+        let has_rotated = metadata.prev_producer_id != metadata.producer_id;
         (
-            it.state,
-            it.producer_epoch.is_exhausted(),
-            it.last_producer_epoch.is_some(),
+            metadata.state,
+            metadata.producer_epoch.is_exhausted(),
+            metadata.last_producer_epoch.is_some(),
             has_rotated,
         )
     });
@@ -211,13 +214,18 @@ mod tests {
                 if steps > SAMPLED_STEPS {
                     break;
                 }
-                let logs = walk.last.world.partitions.iter().map(|it| &it.log);
+                let logs = walk
+                    .last
+                    .world
+                    .partitions
+                    .iter()
+                    .map(|partition| &partition.log);
                 let markers = logs.clone().flatten().filter(|record| is_marker(record));
                 for marker in markers.clone() {
                     widest = widest.max(
                         markers
                             .clone()
-                            .filter(|it| it.ghost == marker.ghost)
+                            .filter(|other| other.ghost == marker.ghost)
                             .count(),
                     );
                 }

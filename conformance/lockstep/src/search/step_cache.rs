@@ -141,7 +141,8 @@ impl<'a> StepCache<'a> {
         let Edge::Taken(taken) = edge? else {
             return Ok(None);
         };
-        let (mut changes, mut involved) = (List::new(), footprint);
+        let mut changes = List::new();
+        let mut involved = footprint;
         for ((at, machine), id) in (0..).zip(taken.production.into_machines()).zip(&mut ids) {
             if !machine.is_shared_with(&self.machines.values[*id as usize]) {
                 *id = self.machines.id(machine);
@@ -161,7 +162,7 @@ impl<'a> StepCache<'a> {
         Ok(Some(ids))
     }
 
-    /// As [`Comparison::refusals`](crate::Comparison::refusals).
+    /// Checks every request that waits because its response would be a retriable error, and returns how many there are.
     pub(crate) fn rejections(
         &mut self,
         origin: &Origin<'_>,
@@ -178,8 +179,9 @@ impl<'a> StepCache<'a> {
             .map(|sender| sender.known_coordinator);
         let routing: List<_, 8> = producers.chain(partitions).collect();
         let offsets = state.coordinators.len() + state.partitions.len() - 1;
+        let lockstep = self.lockstep;
         let mut count = 0;
-        for (message, broker) in requests(state) {
+        for (message, broker) in requests(&lockstep.model, state) {
             let recipient = broker.map_or(offsets, |broker| usize::from(broker.0));
             let key = origin.key((message, &routing), 1 << recipient, &origin.actors);
             if let Some((is_rejected, counters)) = self.requests.get(&key) {
@@ -187,8 +189,8 @@ impl<'a> StepCache<'a> {
                 count += u64::from(*is_rejected);
                 continue;
             }
-            let (action, mut counters) =
-                (BaseAction::Deliver { message, broker }, Counters::default());
+            let action = BaseAction::Deliver { message, broker };
+            let mut counters = Counters::default();
             let production = self.production(origin.machines);
             let checked = self
                 .lockstep
@@ -229,7 +231,8 @@ impl<'a> Origin<'a> {
     }
 
     fn key(&self, input: impl Hash, footprint: Footprint, after: &[Fingerprint]) -> Fingerprint {
-        let (state, mut hasher) = (&self.state.world, StateHasher::new());
+        let state = &self.state.world;
+        let mut hasher = StateHasher::new();
         let shared = (
             state.version,
             state.budgets.left(Fault::Upgrade),
@@ -241,7 +244,8 @@ impl<'a> Origin<'a> {
             state.log.hash(&mut hasher);
         }
         for at in (0..after.len()).filter(|at| footprint >> at & 1 == 1) {
-            (self.actors[at], after[at], self.machines[at]).hash(&mut hasher);
+            // A producer with a named client has no counterpart in production.
+            (self.actors[at], after[at], self.machines.get(at)).hash(&mut hasher);
         }
         hasher.fingerprint()
     }

@@ -94,11 +94,12 @@ impl Comparison {
         self.go(MAX_MISSES, choose).0
     }
 
-    /// As [`Self::walk`], but arbitrary clients only add partitions to open transactions. The model's producers use at most three.
+    /// A walk in which arbitrary clients only add partitions to open transactions. The model's producers use at most three.
     pub(crate) fn widening_walk(&self, choices: &[u32]) -> SystemWalk {
         let mut choices = choices.iter();
         let choose = |state: &system::State| {
-            let (choice, mut candidates) = (*choices.next()?, Vec::new());
+            let choice = *choices.next()?;
+            let mut candidates = Vec::new();
             if choice >> 30 == 0 {
                 self.model.actions(state, &mut candidates);
                 candidates.retain(|action| widens(&state.world, action));
@@ -140,7 +141,7 @@ impl Comparison {
         max_misses: usize,
         mut choose: impl FnMut(&system::State) -> Option<Vec<system::Action>>,
     ) -> (SystemWalk, Option<Production>) {
-        let mut tally = Counters::default();
+        let mut counters = Counters::default();
         let mut walk = Walk {
             actions: Vec::new(),
             refused: 0,
@@ -152,7 +153,7 @@ impl Comparison {
             waiting: None,
             sides: None,
         };
-        let mut production = match self.start(&mut tally) {
+        let mut production = match self.start(&mut counters) {
             Ok((_, after)) => after.production.with_running_clocks(&walk.last.world),
             Err(mismatch) => {
                 walk.mismatch = Some(mismatch);
@@ -163,14 +164,14 @@ impl Comparison {
         while let Some(candidates) = choose(&walk.last) {
             let mut candidates = candidates.into_iter();
             let moved = candidates
-                .any(|action| self.stride(&mut walk, &mut production, &action, &mut tally));
+                .any(|action| self.stride(&mut walk, &mut production, &action, &mut counters));
             stays = if moved { 0 } else { stays + 1 };
             if walk.mismatch.is_some() || stays == max_misses {
                 break;
             }
         }
-        walk.crashes = tally.crash_points.iter().map(|(_, count)| count).sum();
-        walk.exclusions = tally.exclusions;
+        walk.crashes = counters.crash_points.iter().map(|(_, count)| count).sum();
+        walk.exclusions = counters.exclusions;
         (walk, Some(production))
     }
 
@@ -180,18 +181,18 @@ impl Comparison {
         walk: &mut SystemWalk,
         production: &mut Production,
         action: &system::Action,
-        tally: &mut Counters,
+        counters: &mut Counters,
     ) -> bool {
         let Some(after) = self.model.take(&walk.last, action) else {
             return false;
         };
-        match self.step((&walk.last, action, &after), production, tally) {
+        match self.step((&walk.last, action, &after), production, counters) {
             Ok(Edge::Excluded) => {
                 walk.excluded += 1;
                 return false;
             }
             Ok(Edge::Taken(next)) => {
-                self.count_excluded_fields(&after.world, tally);
+                self.count_excluded_fields(&after.world, counters);
                 *production = next.production;
             }
             Err(mismatch) => {
@@ -203,7 +204,7 @@ impl Comparison {
         walk.actions.push(*action);
         walk.last = after;
         if walk.mismatch.is_none() {
-            match self.refusals(&walk.last.world, production, tally) {
+            match self.compare_rejections(&walk.last.world, production, counters) {
                 Ok(count) => walk.refused += count,
                 Err((waiting, mismatch)) => {
                     walk.waiting = Some(waiting);
@@ -273,8 +274,9 @@ fn in_order(world: &System, state: &system::State, choice: u32) -> Vec<system::A
     } else {
         world.actions(&without_arbitrary_clients(state), &mut candidates);
     }
-    let (mut first, rest): (Vec<_>, Vec<_>) =
-        candidates.into_iter().partition(|it| class(it) == wanted);
+    let (mut first, rest): (Vec<_>, Vec<_>) = candidates
+        .into_iter()
+        .partition(|action| class(action) == wanted);
     let mut kinds: Vec<Kind> = Vec::new();
     for action in &first {
         if !kinds.contains(&kind(action)) {
@@ -284,7 +286,10 @@ fn in_order(world: &System, state: &system::State, choice: u32) -> Vec<system::A
     if !kinds.is_empty() {
         let chosen = kinds[(choice >> 4) as usize % kinds.len()];
         first.sort_by_key(|action| kind(action) != chosen);
-        let of_kind = first.iter().take_while(|it| kind(it) == chosen).count();
+        let of_kind = first
+            .iter()
+            .take_while(|action| kind(action) == chosen)
+            .count();
         first[..of_kind].rotate_left((choice >> 12) as usize % of_kind);
     }
     first.extend(rest);
@@ -302,14 +307,14 @@ fn widens(state: &Actors, action: &system::Action) -> bool {
     let slots = &state.coordinators[usize::from(broker.0)].slots;
     let slot = &slots[usize::from(request.transactional_id.0)];
     slot.pending.is_none()
-        && slot.metadata.is_some_and(|it| {
-            it.state == TransactionState::Ongoing
-                && it.identity() == request.identity
-                && !it.partitions.contains(request.partition)
+        && slot.metadata.is_some_and(|metadata| {
+            metadata.state == TransactionState::Ongoing
+                && metadata.identity() == request.identity
+                && !metadata.partitions.contains(request.partition)
         })
 }
 
-/// The same state without a budget for arbitrary clients, to enumerate the enabled actions without their thousands of requests.
+/// A copy of the state without a budget for arbitrary clients, to enumerate the enabled actions without their thousands of requests.
 pub(crate) fn without_arbitrary_clients(state: &system::State) -> system::State {
     let mut state = state.clone();
     state.world.budgets = state.world.budgets.with(Fault::Stranger, 0);

@@ -2,11 +2,16 @@
 
 use super::Comparison;
 use super::messages::{consume, same_messages};
-use crate::actors::ClientOutput;
+use crate::actors::{ClientOutput, Excluded};
 use crate::{Counters, Exclusion, Mismatch};
 use fencepost_spec::actors::{Out, Step};
 use fencepost_spec::system::{Actors, BaseAction};
 use fencepost_spec::types::ProducerIndex;
+
+const NAMED_CLIENT: Excluded = Excluded {
+    what: "Fencepost's own producer",
+    reason: "the scenario names a client library, so the model's producer sends the requests to both sides",
+};
 
 impl Comparison {
     /// Takes the step on the model's client, compares the messages that both clients send, and returns the model's state.
@@ -32,7 +37,9 @@ impl Comparison {
         }
         let expected = out.messages.to_vec();
         let is_left_out = output.gaps.iter().any(|gap| gap.leaves_out());
-        if self.compares && !is_left_out {
+        if self.model.rules.clients.are_named() {
+            tally.exclusions.adapt(NAMED_CLIENT);
+        } else if self.compares && !is_left_out {
             same_messages(expected, output.messages)?;
         }
         then.network.extend(out.messages);

@@ -47,24 +47,31 @@ pub(crate) struct Since<'a> {
 }
 
 impl Since<'_> {
-    fn kept_coordinator(self, at: usize) -> bool {
-        let (model, production) = (self.model, self.production);
-        Arc::ptr_eq(&production.0.brokers()[at], &production.1.brokers()[at])
-            && model.0.coordinators[at] == model.1.coordinators[at]
+    fn kept_coordinator(self, index: usize) -> bool {
+        let (model_before, model_after) = self.model;
+        let (before, after) = self.production;
+        Arc::ptr_eq(&before.brokers()[index], &after.brokers()[index])
+            && model_before.coordinators[index] == model_after.coordinators[index]
     }
 
-    fn kept_partition(self, at: usize) -> bool {
-        let (model, production) = (self.model, self.production);
-        Arc::ptr_eq(&production.0.replicas()[at], &production.1.replicas()[at])
-            && model.0.partitions[at] == model.1.partitions[at]
+    fn kept_partition(self, index: usize) -> bool {
+        let (model_before, model_after) = self.model;
+        let (before, after) = self.production;
+        Arc::ptr_eq(&before.replicas()[index], &after.replicas()[index])
+            && model_before.partitions[index] == model_after.partitions[index]
     }
 
     fn kept_offsets(self) -> bool {
-        let (model, production) = (self.model, self.production);
-        let offsets = production.0.offsets().zip(production.1.offsets());
-        offsets.is_some_and(|(before, after)| Arc::ptr_eq(before, after))
-            && model.0.offsets_partition() == model.1.offsets_partition()
-            && (&model.0.group, model.0.version) == (&model.1.group, model.1.version)
+        let (model_before, model_after) = self.model;
+        let (before, after) = self.production;
+        let (Some(before), Some(after)) = (before.offsets(), after.offsets()) else {
+            return false;
+        };
+        // The group's normal form depends on the transaction version.
+        Arc::ptr_eq(before, after)
+            && model_before.offsets_partition() == model_after.offsets_partition()
+            && model_before.group == model_after.group
+            && model_before.version == model_after.version
     }
 }
 
@@ -77,15 +84,19 @@ fn abstract_into(
 ) -> Result<bool, Difference> {
     let mut differs = false;
     for (at, broker) in production.brokers().iter().enumerate() {
-        if !since.is_some_and(|it| it.kept_coordinator(at)) {
+        if !since.is_some_and(|step| step.kept_coordinator(at)) {
             let found = broker.abstract_state(frame.scenario.ids, frame.blocking)?;
             differs |= replace(&mut state.coordinators[at], found);
         }
     }
     for (at, replica) in production.replicas().iter().enumerate() {
-        if !since.is_some_and(|it| it.kept_partition(at)) {
-            let lags = frame.scenario.pace.apply_lag;
-            let mut found = replica.abstract_state(lags.then_some(state.partitions[at].applied))?;
+        if !since.is_some_and(|step| step.kept_partition(at)) {
+            // Production applies a record when it appends it, so it takes over the model's lag.
+            let mut applied = None;
+            if frame.scenario.pace.apply_lag {
+                applied = Some(state.partitions[at].applied);
+            }
+            let mut found = replica.abstract_state(applied)?;
             if takes_snapshots(frame) {
                 forget_batches(&mut found);
             }
@@ -137,12 +148,12 @@ pub(crate) fn takes_snapshots(frame: &StepFrame<'_>) -> bool {
     frame.scenario.budgets.left(Fault::Snapshot) > 0
 }
 
-/// Keeps only each producer's last batch.
+/// Keeps only each producer's last batch, which is all that Kafka's snapshots have. Production's snapshots have more.
 pub(crate) fn forget_batches(partition: &mut Partition) {
     let in_snapshot = partition
         .snapshot
         .iter_mut()
-        .flat_map(|it| &mut it.producers);
+        .flat_map(|snapshot| &mut snapshot.producers);
     for entry in partition.producers.iter_mut().chain(in_snapshot) {
         let forgotten = entry.batches.len().saturating_sub(1);
         entry.batches.drain(..forgotten);
@@ -155,13 +166,13 @@ pub(crate) fn compare(
     after: &Actors,
     production: &Production,
     since: Option<Since<'_>>,
-    tally: &mut Counters,
+    counters: &mut Counters,
 ) -> Result<Actors, Mismatch> {
-    count(frame, after, &mut tally.exclusions);
+    count(frame, after, &mut counters.exclusions);
     compare_actors(frame, after, production, since)
 }
 
-/// The same without [`count`].
+/// Compares the actors' states, last stable offsets and followers' logs, and counts no exclusion. Returns production's state in normal form.
 pub(crate) fn compare_actors(
     frame: &StepFrame<'_>,
     after: &Actors,
@@ -198,10 +209,11 @@ pub(crate) fn compare_actors(
 
 fn compare_follower(model: &Partition, mut found: Option<List<Record, 6>>) -> Result<(), Mismatch> {
     let ghost = Ghost::NONE;
-    let expected: Option<List<Record, 6>> = model
-        .follower
-        .as_ref()
-        .map(|log| log.iter().map(|it| Record { ghost, ..*it }).collect());
+    let expected: Option<List<Record, 6>> = model.follower.as_ref().map(|log| {
+        log.iter()
+            .map(|record| Record { ghost, ..*record })
+            .collect()
+    });
     if let (Some(expected), Some(found)) = (&expected, &mut found) {
         align_log(expected, found);
     }
@@ -221,28 +233,35 @@ pub(crate) fn rejected(difference: Difference) -> Mismatch {
 
 /// Counts the exclusions that apply to this comparison.
 pub(crate) fn count(frame: &StepFrame<'_>, after: &Actors, exclusions: &mut Exclusions) {
-    exclusions.meet(Exclusion::Ghost);
+    exclusions.record(Exclusion::Ghost);
     let decided = after
         .coordinators
         .iter()
-        .flat_map(|it| &it.slots)
+        .flat_map(|coordinator| &coordinator.slots)
         .any(|slot| {
-            slot.metadata
-                .is_some_and(|it| it.state.prepared().is_some() && !it.partitions.is_empty())
+            slot.metadata.is_some_and(|metadata| {
+                metadata.state.prepared().is_some() && !metadata.partitions.is_empty()
+            })
         });
     if decided {
-        exclusions.meet(Exclusion::DecidedPartitions);
+        exclusions.record(Exclusion::DecidedPartitions);
     }
     if let Some(offsets) = after.offsets_partition()
-        && offsets.producers.iter().any(|it| !it.batches.is_empty())
+        && offsets
+            .producers
+            .iter()
+            .any(|entry| !entry.batches.is_empty())
     {
-        exclusions.meet(Exclusion::OffsetsSequences);
+        exclusions.record(Exclusion::OffsetsSequences);
     }
-    let mut batches = after.partitions.iter().flat_map(|it| &it.producers);
-    if takes_snapshots(frame) && batches.any(|it| it.batches.len() > 1) {
-        exclusions.meet(Exclusion::SnapshotBatches);
+    let mut producers = after
+        .partitions
+        .iter()
+        .flat_map(|partition| &partition.producers);
+    if takes_snapshots(frame) && producers.any(|entry| entry.batches.len() > 1) {
+        exclusions.record(Exclusion::SnapshotBatches);
     }
     if frame.scenario.pace.apply_lag {
-        exclusions.meet(Exclusion::Applied);
+        exclusions.record(Exclusion::Applied);
     }
 }

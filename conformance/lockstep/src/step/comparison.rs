@@ -1,10 +1,11 @@
 //! The model and production side by side.
 
-use super::crash::Passed;
 use super::tamper::Tamper;
 use crate::actors::StepFrame;
 use fencepost_spec::scenario::Granularity;
 use fencepost_spec::system::{Actors, System};
+use std::collections::HashSet;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Runs a scenario on the model and on production. The model's rules must be Fencepost's wherever a step depends on them.
 #[derive(Clone, Debug)]
@@ -45,5 +46,15 @@ impl Comparison {
             before,
             blocking: self.model.scenario.blocking,
         }
+    }
+}
+
+/// The writes whose crash points have passed, by their fingerprints. Interleavings repeat each of them many times.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Passed(Arc<Mutex<HashSet<u128>>>);
+
+impl Passed {
+    pub(super) fn lock(&self) -> MutexGuard<'_, HashSet<u128>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -4,11 +4,11 @@
 use super::Comparison;
 use super::compacted::align;
 use super::compare::{forget_batches, rejected, takes_snapshots};
-use crate::Mismatch;
 use crate::actors::{Difference, Moment, Production, RecoveredPartition, StepFrame, Write};
 use crate::map::{
     applied_normal_group, normal_coordinator, normal_partition, spec_transactional_id,
 };
+use crate::{CrashPoints, Mismatch, WriteKind};
 use fencepost::coordinator::LogRecord;
 use fencepost::records::transaction_log::TransactionLogKey;
 use fencepost_search::Fingerprint;
@@ -19,76 +19,6 @@ use fencepost_spec::actors::{Context, Out, Step};
 use fencepost_spec::message::{AppendTxnRecord, Message};
 use fencepost_spec::system::Actors;
 use fencepost_spec::types::*;
-use std::collections::{BTreeMap, HashSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-
-/// The kind of a durable write.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum WriteKind {
-    /// A record of the transaction-state log.
-    TransactionState,
-    /// Records of a producer.
-    Data,
-    /// A marker, on a data or an offsets partition.
-    Marker,
-    /// Transactional offset commits, or tombstones of expired offsets.
-    Offsets,
-    /// A partition's producer state snapshot.
-    Snapshot,
-}
-
-impl WriteKind {
-    /// Every kind.
-    pub const ALL: [Self; 5] = [
-        Self::TransactionState,
-        Self::Data,
-        Self::Marker,
-        Self::Offsets,
-        Self::Snapshot,
-    ];
-
-    /// Its name in the report.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::TransactionState => "transaction-state append",
-            Self::Data => "data append",
-            Self::Marker => "marker append",
-            Self::Offsets => "offsets append",
-            Self::Snapshot => "snapshot",
-        }
-    }
-
-    fn of(write: &Write, scenario_partitions: u8) -> Self {
-        match write {
-            Write::TransactionState { .. } => Self::TransactionState,
-            Write::Snapshot { .. } => Self::Snapshot,
-            Write::Batch { batch, .. } if batch.header().is_control => Self::Marker,
-            Write::Batch { partition, .. } if partition.0 == scenario_partitions => Self::Offsets,
-            Write::Batch { .. } => Self::Data,
-        }
-    }
-}
-
-/// The number of crash points tested, by kind of write and moment.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct CrashPoints(BTreeMap<(WriteKind, Moment), u64>);
-
-impl CrashPoints {
-    fn take(&mut self, kind: WriteKind, moment: Moment) {
-        *self.0.entry((kind, moment)).or_default() += 1;
-    }
-
-    pub(crate) fn add(&mut self, other: &Self, times: u64) {
-        for (point, count) in other.iter() {
-            *self.0.entry(point).or_default() += count * times;
-        }
-    }
-
-    /// Iterates over the crash points and their counts.
-    pub fn iter(&self) -> impl Iterator<Item = ((WriteKind, Moment), u64)> {
-        self.0.iter().map(|(point, count)| (*point, *count))
-    }
-}
 
 /// One step on both sides.
 #[derive(Clone, Copy)]
@@ -103,16 +33,6 @@ pub(crate) struct Taken<'a> {
     pub(crate) writes: &'a [Write],
 }
 
-/// The writes whose crash points have passed, by [`Taken::fingerprint`]. Interleavings repeat each of them many times.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Passed(Arc<Mutex<HashSet<u128>>>);
-
-impl Passed {
-    fn lock(&self) -> MutexGuard<'_, HashSet<u128>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
 impl Taken<'_> {
     /// The model's counterpart of a record for the transaction-state log, if the log accepts it.
     fn accepted(
@@ -121,13 +41,17 @@ impl Taken<'_> {
         record: &LogRecord,
     ) -> Result<Option<AppendTxnRecord>, Difference> {
         let id = record_id(record)?;
-        let sent = self.sent.iter().find_map(|it| appended(it, (broker, id)));
-        Ok(sent.filter(|it| is_leaders(it, self.model.0)))
+        let sent = self
+            .sent
+            .iter()
+            .find_map(|message| appended(message, (broker, id)));
+        Ok(sent.filter(|append| is_from_leader(append, self.model.0)))
     }
 
     /// Covers everything that recovery from this write depends on, on both sides.
     fn fingerprint(&self, write: &Write, sent: Option<AppendTxnRecord>) -> u128 {
-        let (model, production) = (self.model, self.production);
+        let model = self.model;
+        let production = self.production;
         let common = (write, sent, model.0.version);
         match write {
             Write::TransactionState { broker, .. } => {
@@ -136,9 +60,9 @@ impl Taken<'_> {
             }
             Write::Batch { partition, .. } | Write::Snapshot { partition } => {
                 let at = usize::from(partition.0);
-                let models = [model.0, model.1].map(|it| (&it.partitions[at], &it.group));
+                let models = [model.0, model.1].map(|side| (&side.partitions[at], &side.group));
                 let replicas = [production.0, production.1]
-                    .map(|it| it.replicas().get(at).ok_or(it.offsets()));
+                    .map(|side| side.replicas().get(at).ok_or(side.offsets()));
                 Fingerprint::of(&(common, models, replicas))
             }
         }
@@ -153,10 +77,11 @@ impl Comparison {
         for write in taken.writes {
             let sent = match write {
                 Write::TransactionState { broker, record } => {
-                    match taken.accepted(*broker, record).map_err(rejected)? {
-                        None => continue,
-                        sent => sent,
-                    }
+                    // A deposed coordinator's record never reaches the disk.
+                    let Some(append) = taken.accepted(*broker, record).map_err(rejected)? else {
+                        continue;
+                    };
+                    Some(append)
                 }
                 Write::Batch { .. } | Write::Snapshot { .. } => None,
             };
@@ -164,7 +89,7 @@ impl Comparison {
             let fingerprint = taken.fingerprint(write, sent);
             let has_passed = self.passed.lock().contains(&fingerprint);
             for moment in Moment::ALL {
-                points.take(kind, moment);
+                points.record(kind, moment);
                 if !has_passed
                     && let Some((model, production)) =
                         crash_at(&frame, taken, (write, sent), moment).map_err(rejected)?
@@ -194,9 +119,13 @@ fn crash_at(
         Write::TransactionState { broker, record } => {
             let epoch = CoordinatorEpoch(frame.before.log.epoch.0 + 1);
             let found = before.recovered_brokers(frame, (*broker, record), epoch, moment)?;
-            let written = sent.as_ref().filter(|_| moment == Moment::After);
+            // Recovery truncates a torn record.
+            let written = match moment {
+                Moment::Before | Moment::Torn => None,
+                Moment::After => sent.as_ref(),
+            };
             let expected = recovered_coordinator(frame, *broker, epoch, written);
-            same_coordinators(&expected, &found)
+            Ok(differing_coordinator(&expected, &found))
         }
         Write::Batch { partition, .. } | Write::Snapshot { partition } => {
             let state = match moment {
@@ -207,11 +136,12 @@ fn crash_at(
             let lags = frame.scenario.pace.apply_lag;
             let applied = lags.then_some(expected.partition.applied);
             let found = before.partitions_after_crash(after, write, moment, applied)?;
-            same_partitions(frame, &expected, found)
+            Ok(differing_partition(frame, &expected, found))
         }
     }
 }
 
+/// The model's and production's state as text, if they differ.
 type Differing = Option<(String, String)>;
 
 /// The transactional ID of a record. One step may write records for several.
@@ -229,7 +159,7 @@ fn appended(message: &Message, by: (BrokerId, TransactionalId)) -> Option<Append
 }
 
 /// Whether the log accepts the record. A deposed coordinator's append is rejected before it is written.
-fn is_leaders(record: &AppendTxnRecord, before: &Actors) -> bool {
+fn is_from_leader(record: &AppendTxnRecord, before: &Actors) -> bool {
     record.coordinator_epoch == before.log.epoch
 }
 
@@ -255,19 +185,18 @@ fn recovered_coordinator(
 }
 
 /// Finds the first coordinator that differs. Producer ID blocks, which the controller owns, and the clock are not in the log.
-fn same_coordinators(
-    expected: &Coordinator,
-    found: &[Coordinator],
-) -> Result<Differing, Difference> {
-    let differs = found.iter().find_map(|found| {
+fn differing_coordinator(expected: &Coordinator, recovered: &[Coordinator]) -> Differing {
+    for found in recovered {
         let expected = Coordinator {
             next_producer_id: found.next_producer_id,
             clock_back: found.clock_back,
             ..expected.clone()
         };
-        (*found != expected).then(|| (format!("{expected:?}"), format!("{found:?}")))
-    });
-    Ok(differs)
+        if *found != expected {
+            return Some((format!("{expected:?}"), format!("{found:?}")));
+        }
+    }
+    None
 }
 
 /// The model's partition after a restart, with the group offsets recovered from its log.
@@ -282,9 +211,10 @@ fn recovered_partition(
     recovered.recover_state(frame.rules);
     let is_offsets = frame.scenario.offsets && partition.0 == frame.scenario.partitions;
     let ctx = Context::new(frame.rules, state.version, frame.blocking);
-    let group = is_offsets
-        .then(|| crate::map::applied_group(state, &ctx))
-        .flatten();
+    let mut group = None;
+    if is_offsets {
+        group = crate::map::applied_group(state, &ctx);
+    }
     RecoveredPartition {
         partition: compared(frame, normal_partition(&recovered, is_offsets)),
         offsets: group.map(|group| without_members(applied_normal_group(&group, &ctx))),
@@ -318,18 +248,18 @@ fn without_members(group: Group) -> Group {
     }
 }
 
-fn same_partitions(
+/// Finds the first recovered partition that differs from the model's.
+fn differing_partition(
     frame: &StepFrame<'_>,
     expected: &RecoveredPartition,
-    found: Vec<RecoveredPartition>,
-) -> Result<Differing, Difference> {
-    let differs = found.into_iter().find_map(|found| {
-        let mut found = RecoveredPartition {
-            partition: compared(frame, found.partition),
-            offsets: found.offsets,
-        };
+    recovered: Vec<RecoveredPartition>,
+) -> Differing {
+    for mut found in recovered {
+        found.partition = compared(frame, found.partition);
         align(&expected.partition, &mut found.partition);
-        (found != *expected).then(|| (format!("{expected:?}"), format!("{found:?}")))
-    });
-    Ok(differs)
+        if found != *expected {
+            return Some((format!("{expected:?}"), format!("{found:?}")));
+        }
+    }
+    None
 }

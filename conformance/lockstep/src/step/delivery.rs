@@ -19,32 +19,32 @@ pub(super) enum Delivery {
     Broker(Box<Actors>),
     /// A client, which has sent the model's messages.
     Client(Box<Actors>),
-    /// Nobody: it belongs to the network or the transaction log, which both sides share.
+    /// No state machine: it belongs to the network or the transaction log, which both sides share.
     Environment,
     /// Production cannot take it.
     Excluded(Exclusion),
 }
 
 impl Comparison {
-    /// Takes one delivery or timer, and compares the messages sent. `crashed` keeps the first difference in the state that production
+    /// Takes one delivery or timer, and compares the messages sent. `crash_result` keeps the first difference in the state that production
     /// recovers after a crash during it.
     pub(super) fn deliver(
         &self,
         before: &Actors,
         action: &BaseAction,
         production: &mut Production,
-        crashed: &mut Result<(), Mismatch>,
-        tally: &mut Counters,
+        crash_result: &mut Result<(), Mismatch>,
+        counters: &mut Counters,
     ) -> Result<Delivery, Mismatch> {
-        let began = production.clone();
+        let previous = production.clone();
         let Outbox {
             messages: sent,
             writes,
         } = match self.take(before, action, production) {
             Ok(StepOutput::Own) => return Ok(Delivery::Environment),
             Ok(StepOutput::Client(producer, output)) => {
-                let then = self.client_step(before, action, (producer, output), tally)?;
-                return Ok(Delivery::Client(Box::new(then)));
+                let next = self.client_step(before, action, (producer, output), counters)?;
+                return Ok(Delivery::Client(Box::new(next)));
             }
             Ok(StepOutput::Excluded(excluded)) => {
                 return Ok(Delivery::Excluded(Exclusion::Action(excluded)));
@@ -55,35 +55,39 @@ impl Comparison {
             Err(difference) => return Err(rejected(difference)),
             Ok(StepOutput::Core(out)) => out,
         };
-        // Only E2 loses an unsent marker without a budget. No delivery follows that, so it is a single step there too.
+        // `single` cannot lose an unsent marker without a budget, but the scenario's own model can. No delivery follows the loss,
+        // so it is a single step there too.
         let model = match action {
             BaseAction::LoseMarker(_) if before.budgets.loses_only_unsent_markers() => &self.model,
             _ => &self.single,
         };
-        let Some(then) = model.take_base(before, action) else {
+        let Some(next) = model.take_base(before, action) else {
             return Err(Mismatch::Refused(
                 "the model's single step is not enabled".to_owned(),
             ));
         };
-        let expected = new_messages(before, action, &then);
+        let expected = new_messages(before, action, &next);
         let known = known_difference(before, action, &expected, &sent);
         let stale = stale_member(&self.frame(before), action, &expected, &sent);
-        match (same_messages(expected.clone(), sent), known) {
-            (Ok(()), _) => {}
-            (Err(_), _) if !self.compares => {}
-            (Err(_), Some(exclusion)) => tally.exclusions.meet(exclusion),
-            (Err(mismatch), None) => tally.exclusions.adapt(stale.ok_or(mismatch)?),
+        if self.compares
+            && let Err(mismatch) = same_messages(expected.clone(), sent)
+        {
+            match (known, stale) {
+                (Some(exclusion), _) => counters.exclusions.record(exclusion),
+                (None, Some(step)) => counters.exclusions.adapt(step),
+                (None, None) => return Err(mismatch),
+            }
         }
-        if self.compares && crashed.is_ok() && !writes.is_empty() {
+        if self.compares && crash_result.is_ok() && !writes.is_empty() {
             let taken = Taken {
-                model: (before, &then),
+                model: (before, &next),
                 sent: &expected,
-                production: (&began, production),
+                production: (&previous, production),
                 writes: &writes,
             };
-            *crashed = self.crash(taken, &mut tally.crash_points);
+            *crash_result = self.crash(taken, &mut counters.crash_points);
         }
-        Ok(Delivery::Broker(Box::new(then)))
+        Ok(Delivery::Broker(Box::new(next)))
     }
 
     /// Takes the step on production, or a different one if a fault is injected.
@@ -126,15 +130,15 @@ impl Comparison {
         &self,
         mut state: Actors,
         production: &mut Production,
-        crashed: &mut Result<(), Mismatch>,
-        tally: &mut Counters,
+        crash_result: &mut Result<(), Mismatch>,
+        counters: &mut Counters,
     ) -> Result<(), Mismatch> {
         if self.model.scenario.granularity == Granularity::E0 {
             return Ok(());
         }
         while let Some(action) = next_to_settle(&state) {
-            match self.deliver(&state, &action, production, crashed, tally)? {
-                Delivery::Broker(then) | Delivery::Client(then) => state = *then,
+            match self.deliver(&state, &action, production, crash_result, counters)? {
+                Delivery::Broker(next) | Delivery::Client(next) => state = *next,
                 // A response to an arbitrary client.
                 Delivery::Environment => consume(&mut state, &action),
                 Delivery::Excluded(_) => {
@@ -152,7 +156,8 @@ impl Comparison {
 fn next_to_settle(state: &Actors) -> Option<BaseAction> {
     for coordinator in &state.coordinators {
         for (id, slot) in (0..).map(TransactionalId).zip(&coordinator.slots) {
-            if let Some(Stage::WritingMarkers { queued, .. }) = slot.pending.map(|it| it.stage)
+            if let Some(Stage::WritingMarkers { queued, .. }) =
+                slot.pending.map(|pending| pending.stage)
                 && let Some(partition) = queued.iter().next()
             {
                 return Some(BaseAction::SendMarker(coordinator.broker, id, partition));

@@ -34,35 +34,35 @@ pub struct After {
 
 impl Comparison {
     /// The initial states of both sides, unless they differ.
-    pub(crate) fn start(&self, tally: &mut Counters) -> Result<(Actors, After), Mismatch> {
+    pub(crate) fn start(&self, counters: &mut Counters) -> Result<(Actors, After), Mismatch> {
         let initial = self.model.initial_actors();
         let production = Production::start(&self.model.scenario, &self.model.rules, &initial)
             .map_err(rejected)?;
-        let found = compare(&self.frame(&initial), &initial, &production, None, tally)?;
+        let found = compare(&self.frame(&initial), &initial, &production, None, counters)?;
         Ok((initial, After { production, found }))
     }
 
-    /// Applies to production the action that took the model from `before` to `after`, and compares the results. `began` must be the
+    /// Applies to production the action that took the model from `before` to `after`, and compares the results. `previous` must be the
     /// result of [`Self::start`] or of the step that led to `before`.
     pub(crate) fn step(
         &self,
         (before, action, after): (&State, &Action, &State),
-        began: &Production,
-        tally: &mut Counters,
+        previous: &Production,
+        counters: &mut Counters,
     ) -> Result<Edge, Mismatch> {
         let frame = self.frame(&before.world);
         let counterpart = self.counterpart(before, action);
-        let mut production = began.clone();
+        let mut production = previous.clone();
         let mut out = Outbox::default();
         match counterpart {
             Counterpart::Step(base) => {
-                return self.compare_step((&before.world, &base, &after.world), began, tally);
+                return self.compare_step((&before.world, &base, &after.world), previous, counters);
             }
-            Counterpart::Excluded(step) => return exclude(step, tally),
+            Counterpart::Excluded(step) => return exclude(step, counters),
             Counterpart::Missing => {
                 return Err(Mismatch::Refused("lockstep lacks this step".to_owned()));
             }
-            Counterpart::Environment => tally.exclusions.meet(Exclusion::Environment),
+            Counterpart::Environment => counters.exclusions.record(Exclusion::Environment),
             Counterpart::Coordinator(broker, input) => {
                 let broker = production.broker(broker).map_err(rejected)?;
                 broker.receive(&frame, input, &mut out).map_err(rejected)?;
@@ -70,49 +70,54 @@ impl Comparison {
             Counterpart::OffsetsFailOver => {
                 let offsets = production.offsets_mut().map_err(rejected)?;
                 if offsets.has_unreplicated_group_record() {
-                    return exclude(LOST_MEMBERSHIP, tally);
+                    return exclude(LOST_MEMBERSHIP, counters);
                 }
                 offsets.fail_over(&mut out).map_err(rejected)?;
             }
         }
         let disabled = || Mismatch::Refused("the model's single step is not enabled".to_owned());
-        let then = self.single.take(before, action).ok_or_else(disabled)?.world;
-        let mut crashed = Ok(());
+        let next = self.single.take(before, action).ok_or_else(disabled)?.world;
+        let mut crash_result = Ok(());
+        // Production has taken no part in a step of the environment, so it has neither messages nor writes.
         if self.compares && counterpart != Counterpart::Environment {
             let sent = self.single.output(before, action).messages;
             same_messages(sent.to_vec(), out.messages)?;
             let taken = Taken {
-                model: (&before.world, &then),
+                model: (&before.world, &next),
                 sent: &sent,
-                production: (began, &production),
+                production: (previous, &production),
                 writes: &out.writes,
             };
-            crashed = self.crash(taken, &mut tally.crash_points);
+            crash_result = self.crash(taken, &mut counters.crash_points);
         }
-        self.settle(then, &mut production, &mut crashed, tally)?;
-        self.conclude((&before.world, &after.world), (began, production), crashed)
+        self.settle(next, &mut production, &mut crash_result, counters)?;
+        self.conclude(
+            (&before.world, &after.world),
+            (previous, production),
+            crash_result,
+        )
     }
 
-    /// [`Self::step`] for an ordinary step, followed by [`Self::count_excluded_fields`].
+    /// Applies an ordinary step to production, compares the results, and counts the fields that are not compared.
     pub(crate) fn base_step(
         &self,
         before: &Actors,
         action: &BaseAction,
         after: &Actors,
         production: &Production,
-        tally: &mut Counters,
+        counters: &mut Counters,
     ) -> Result<Edge, Mismatch> {
-        let edge = self.compare_step((before, action, after), production, tally)?;
+        let edge = self.compare_step((before, action, after), production, counters)?;
         if let Edge::Taken(_) = edge {
-            self.count_excluded_fields(after, tally);
+            self.count_excluded_fields(after, counters);
         }
         Ok(edge)
     }
 
     /// Counts the parts of a state that are not compared. Unlike the rest of a step, that depends on all its actors.
-    pub(crate) fn count_excluded_fields(&self, state: &Actors, tally: &mut Counters) {
+    pub(crate) fn count_excluded_fields(&self, state: &Actors, counters: &mut Counters) {
         if self.compares {
-            count(&self.frame(state), state, &mut tally.exclusions);
+            count(&self.frame(state), state, &mut counters.exclusions);
         }
     }
 
@@ -120,17 +125,17 @@ impl Comparison {
     fn compare_step(
         &self,
         (before, action, after): (&Actors, &BaseAction, &Actors),
-        began: &Production,
-        tally: &mut Counters,
+        previous: &Production,
+        counters: &mut Counters,
     ) -> Result<Edge, Mismatch> {
         let frame = self.frame(before);
         // The model's 8-bit producer IDs wrap around, and production's do not.
         let mut coordinators = before.coordinators.iter().zip(&after.coordinators);
         if coordinators.any(|(old, new)| new.next_producer_id < old.next_producer_id) {
-            return exclude(LAST_PRODUCER_ID, tally);
+            return exclude(LAST_PRODUCER_ID, counters);
         }
         if self.compares
-            && let Some(read) = compare_read(began, &frame, action).map_err(rejected)?
+            && let Some(read) = compare_read(previous, &frame, action).map_err(rejected)?
             && read.model != read.production
         {
             return Err(Mismatch::Value {
@@ -139,25 +144,27 @@ impl Comparison {
                 production: read.production,
             });
         }
-        let mut production = began.clone();
-        let mut crashed = Ok(());
-        match self.deliver(before, action, &mut production, &mut crashed, tally)? {
-            Delivery::Environment => tally.exclusions.meet(Exclusion::Environment),
+        let mut production = previous.clone();
+        let mut crash_result = Ok(());
+        match self.deliver(before, action, &mut production, &mut crash_result, counters)? {
+            Delivery::Environment => counters.exclusions.record(Exclusion::Environment),
             Delivery::Client(_) => {}
             Delivery::Excluded(exclusion) => {
-                tally.exclusions.meet(exclusion);
+                counters.exclusions.record(exclusion);
                 return Ok(Edge::Excluded);
             }
-            Delivery::Broker(then) => self.settle(*then, &mut production, &mut crashed, tally)?,
+            Delivery::Broker(next) => {
+                self.settle(*next, &mut production, &mut crash_result, counters)?
+            }
         }
         if let Some(step) = adaptation(&frame, action) {
-            tally.exclusions.adapt(step);
+            counters.exclusions.adapt(step);
         }
-        let edge = self.conclude((before, after), (began, production), crashed)?;
+        let edge = self.conclude((before, after), (previous, production), crash_result)?;
         if self.compares
             && let BaseAction::FailOver(partition) = *action
         {
-            fail_over::compare_truncated(&frame, after, began, partition)?;
+            fail_over::compare_truncated(&frame, after, previous, partition)?;
         }
         Ok(edge)
     }
@@ -166,8 +173,8 @@ impl Comparison {
     fn conclude(
         &self,
         (before, after): (&Actors, &Actors),
-        (began, mut production): (&Production, Production),
-        crashed: Result<(), Mismatch>,
+        (previous, mut production): (&Production, Production),
+        crash_result: Result<(), Mismatch>,
     ) -> Result<Edge, Mismatch> {
         let frame = self.frame(before);
         if !self.compares {
@@ -176,12 +183,14 @@ impl Comparison {
         }
         let since = Since {
             model: (before, after),
-            production: (began, &production),
+            production: (previous, &production),
         };
         let found = compare_actors(&frame, after, &production, Some(since))?;
-        crashed?;
-        production.probe(began, &frame, after).map_err(rejected)?;
-        production.tick(began);
+        crash_result?;
+        production
+            .probe(previous, &frame, after)
+            .map_err(rejected)?;
+        production.tick(previous);
         Ok(Edge::Taken(Box::new(After { production, found })))
     }
 
@@ -198,6 +207,7 @@ impl Comparison {
         self.base_sides(&before.world, &action, production)
     }
 
+    /// Both sides after a step without a variation, in normal form.
     pub(crate) fn base_sides(
         &self,
         before: &Actors,
@@ -217,7 +227,7 @@ impl Comparison {
     }
 }
 
-fn exclude(step: Excluded, tally: &mut Counters) -> Result<Edge, Mismatch> {
-    tally.exclusions.meet(Exclusion::Action(step));
+fn exclude(step: Excluded, counters: &mut Counters) -> Result<Edge, Mismatch> {
+    counters.exclusions.record(Exclusion::Action(step));
     Ok(Edge::Excluded)
 }

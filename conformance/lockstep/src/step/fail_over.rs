@@ -58,7 +58,9 @@ fn comparable(frame: &StepFrame<'_>, mut partition: Partition) -> Partition {
     // Replaying the log restores expired producers and truncating does not. Open transactions never expire.
     if frame.scenario.budgets.left(Fault::Eviction) > 0 {
         forget_batches(&mut partition);
-        partition.producers.retain(|it| it.open.is_some());
+        partition
+            .producers
+            .retain(|producer| producer.open.is_some());
         for producer in &mut partition.producers {
             producer.coordinator_epoch = None;
         }

@@ -4,19 +4,10 @@
 
 use crate::Exclusion;
 use crate::actors::{Excluded, StepFrame};
+use crate::report::exclusion::STALE_MEMBER;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use fencepost_spec::system::{Actors, BaseAction, Fault};
-
-const STALE_MEMBER: Excluded = Excluded {
-    what: "error code for a static member that expired during verification",
-    reason: "the model has one member per producer; production has a new one for each instance ID",
-};
-
-/// Whether this row of a run's exclusions counts responses that differed, or that were not compared.
-pub(crate) fn counts_responses(row: &str) -> bool {
-    row == STALE_MEMBER.what || row == Exclusion::MarkerAhead.what()
-}
 
 /// The known difference, if any, between the two sides' responses to this step.
 pub(crate) fn known_difference(
@@ -29,11 +20,15 @@ pub(crate) fn known_difference(
     else {
         return None;
     };
-    let waits = matches!(message, Message::OffsetFetch(_))
+    // The model's group has yet to apply a marker that production applied when it appended it.
+    let is_marker_ahead = matches!(message, Message::OffsetFetch(_))
         && !before.group.as_ref()?.unapplied.is_empty()
         && error(model) == Some(ErrorCode::UnstableOffsetCommit)
         && error(production) == Some(ErrorCode::None);
-    waits.then_some(Exclusion::MarkerAhead)
+    if is_marker_ahead {
+        return Some(Exclusion::MarkerAhead);
+    }
+    None
 }
 
 /// Whether both sides reject a verified offset commit of a static member whose instance ID was released and reassigned meanwhile.
@@ -62,7 +57,10 @@ pub(crate) fn stale_member(
         )
     };
     let applies = has(Fault::StaticReplacement) && has(Fault::MemberExpiry) && is_verified;
-    (applies && rejects_member(model) && rejects_member(production)).then_some(STALE_MEMBER)
+    if applies && rejects_member(model) && rejects_member(production) {
+        return Some(STALE_MEMBER);
+    }
+    None
 }
 
 /// The error code, if exactly one response was sent.

@@ -20,13 +20,13 @@ pub(crate) fn consume(state: &mut Actors, action: &BaseAction) {
 pub(crate) fn new_messages(before: &Actors, action: &BaseAction, after: &Actors) -> Vec<Message> {
     let mut old: Vec<Message> = before.network.to_vec();
     if let Some(message) = action.carried()
-        && let Some(at) = old.iter().position(|it| *it == message)
+        && let Some(at) = old.iter().position(|known| *known == message)
     {
         old.swap_remove(at);
     }
     let mut sent = Vec::new();
     for message in &after.network {
-        match old.iter().position(|it| it == message) {
+        match old.iter().position(|known| known == message) {
             Some(at) => {
                 old.swap_remove(at);
             }
@@ -54,7 +54,8 @@ pub(crate) fn same_messages(model: Vec<Message>, production: Vec<Message>) -> Re
         messages.sort_unstable();
         messages
     };
-    let (model, production) = (sorted(model), sorted(production));
+    let model = sorted(model);
+    let production = sorted(production);
     if model == production {
         return Ok(());
     }

@@ -9,22 +9,22 @@ use crate::map::is_to_coordinator;
 use crate::{Counters, Exclusion, Mismatch};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
-use fencepost_spec::system::{Actors, BaseAction};
+use fencepost_spec::system::{Actors, BaseAction, System};
 use fencepost_spec::types::{BrokerId, Payload};
 
 impl Comparison {
     /// Checks every request that is in the network but not enabled, because its response would be a retriable error. Returns
     /// how many there are.
-    pub(crate) fn refusals(
+    pub(crate) fn compare_rejections(
         &self,
         state: &Actors,
         production: &Production,
-        tally: &mut Counters,
+        counters: &mut Counters,
     ) -> Result<u64, (BaseAction, Mismatch)> {
         let mut count = 0;
-        for (message, broker) in requests(state) {
+        for (message, broker) in requests(&self.model, state) {
             let action = BaseAction::Deliver { message, broker };
-            let rejection = self.rejection(state, &action, production, tally);
+            let rejection = self.rejection(state, &action, production, counters);
             count += u64::from(rejection.map_err(|mismatch| (action, mismatch))?);
         }
         Ok(count)
@@ -36,7 +36,7 @@ impl Comparison {
         state: &Actors,
         action: &BaseAction,
         production: &Production,
-        tally: &mut Counters,
+        counters: &mut Counters,
     ) -> Result<bool, Mismatch> {
         if !self.compares || self.model.take_base(state, action).is_some() {
             return Ok(false);
@@ -51,8 +51,9 @@ impl Comparison {
         {
             return Ok(false);
         }
+        // The model's OffsetFetch waits for a marker that production has applied already.
         if production.is_ahead() && is_offset_fetch(action) {
-            tally.exclusions.meet(Exclusion::MarkerAhead);
+            counters.exclusions.record(Exclusion::MarkerAhead);
             return Ok(false);
         }
         let frame = StepFrame {
@@ -67,13 +68,12 @@ impl Comparison {
         let mut expected = new_messages(state, action, &rejection);
         expected.iter_mut().for_each(clear_offset_of_error);
         let known = known_difference(state, action, &expected, &sent);
-        match (same_messages(expected, sent), known) {
-            (Ok(()), _) => {}
-            (Err(_), Some(exclusion)) => {
-                tally.exclusions.meet(exclusion);
-                return Ok(false);
-            }
-            (Err(mismatch), None) => return Err(mismatch),
+        if let Err(mismatch) = same_messages(expected, sent) {
+            let Some(exclusion) = known else {
+                return Err(mismatch);
+            };
+            counters.exclusions.record(exclusion);
+            return Ok(false);
         }
         if probed == *production {
             Ok(true)
@@ -95,16 +95,27 @@ fn clear_offset_of_error(response: &mut Message) {
 }
 
 /// Each distinct request in the network that can wait, with each broker that it may reach.
-pub(crate) fn requests(state: &Actors) -> impl Iterator<Item = (Message, Option<BrokerId>)> {
+pub(crate) fn requests(
+    model: &System,
+    state: &Actors,
+) -> impl Iterator<Item = (Message, Option<BrokerId>)> {
     let distinct = state.network.chunk_by(|one, other| one == other);
-    distinct.map(|copies| &copies[0]).flat_map(|message| {
-        let coordinators = state
-            .coordinators
+    let distinct = distinct.map(|copies| copies[0]);
+    // A late request that the connection fence or an `assume` rule drops reaches no state machine, not even a follower's.
+    let arriving = distinct.filter(move |message| !model.is_lost(state, message));
+    arriving.flat_map(|message| {
+        let (coordinators, group) = if is_to_coordinator(&message) {
+            (&state.coordinators[..], None)
+        } else if matches!(message, Message::OffsetFetch(_)) {
+            // There is one group coordinator, so the delivery names no broker.
+            (&[][..], Some((message, None)))
+        } else {
+            (&[][..], None)
+        };
+        let deliveries = coordinators
             .iter()
-            .filter(|_| is_to_coordinator(message));
-        let group = matches!(message, Message::OffsetFetch(_)).then_some(None);
-        let brokers = coordinators.map(|coordinator| Some(coordinator.broker));
-        brokers.chain(group).map(|broker| (*message, broker))
+            .map(move |to| (message, Some(to.broker)));
+        deliveries.chain(group)
     })
 }
 

@@ -27,7 +27,7 @@ impl Setting {
             let applies = match difference.scope {
                 Scope::StateMachines(_) | Scope::DefaultFix => true,
                 Scope::Optional => has_fixes,
-                Scope::Node | Scope::Adapted(_) => false,
+                Scope::Producer(_) | Scope::Node | Scope::Adapted(_) => false,
             };
             if applies {
                 rules.set(&RuleSetting::read(difference.rule).expect("a rule of the model"));

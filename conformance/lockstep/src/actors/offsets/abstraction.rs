@@ -36,7 +36,7 @@ impl Offsets {
         let before = |offset: Offset| {
             let below = tombstones
                 .iter()
-                .filter(|it| it.get() < i64::from(offset.0));
+                .filter(|tombstone| tombstone.get() < i64::from(offset.0));
             // There are fewer tombstones than offsets.
             Offset(offset.0 - below.count() as u8)
         };
@@ -87,7 +87,8 @@ impl Offsets {
         partition.parked.sort_unstable();
         // The model's group keeps the markers that await their acknowledgement.
         let waiting = self.core.waiting();
-        for (reached, request, response) in waiting.filter(|it| !is_marker(it.1) && it.1 != REQUEST)
+        for (reached, request, response) in
+            waiting.filter(|entry| !is_marker(entry.1) && entry.1 != REQUEST)
         {
             partition.waiting.push(s::Waiting {
                 offset: self.model_offset(ImplOffset::new(reached.get() - 1))?,

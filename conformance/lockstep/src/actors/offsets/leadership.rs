@@ -118,7 +118,7 @@ impl Offsets {
 
     /// The follower fetches through the next record that the model has.
     pub(in crate::actors) fn follow(&mut self) -> Result<(), Difference> {
-        let next = self.unfetched()?.find(|it| it.producer().is_some());
+        let next = self.unfetched()?.find(|batch| batch.producer().is_some());
         let end = next.ok_or_else(no_follower)?.next_offset();
         self.fetch_below(end)
     }
@@ -132,7 +132,9 @@ impl Offsets {
     }
 
     fn fetch_below(&mut self, end: ImplOffset) -> Result<(), Difference> {
-        let batches = self.unfetched()?.take_while(|it| it.next_offset() <= end);
+        let batches = self
+            .unfetched()?
+            .take_while(|batch| batch.next_offset() <= end);
         let event = partition::Event::Replicate {
             batches: batches.cloned().collect(),
             high_watermark: self.partition().high_watermark(),
@@ -162,8 +164,9 @@ impl Offsets {
     pub(crate) fn follower_log(&self) -> Result<Option<List<Record, 6>>, Difference> {
         let records = |follower: &Partition| {
             let batches = follower.log().batches_from(ImplOffset::ZERO);
-            let batches = batches.filter(|it| it.producer().is_some());
-            let record = |(batch, offset)| abstract_batch(batch).map(|it| Record { offset, ..it });
+            let batches = batches.filter(|batch| batch.producer().is_some());
+            let record =
+                |(batch, offset)| abstract_batch(batch).map(|record| Record { offset, ..record });
             batches.zip((0..).map(Offset)).map(record).collect()
         };
         Ok(self.follower.as_deref().map(records).transpose()?)

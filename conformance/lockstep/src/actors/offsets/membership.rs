@@ -105,7 +105,7 @@ impl Offsets {
     /// each producer has its own instance ID.
     pub(in crate::actors) fn with_members(mut self, are_static: bool) -> Result<Self, Difference> {
         if are_static {
-            self.instances = PRODUCERS.map(|it| Some(it.0));
+            self.instances = PRODUCERS.map(|producer| Some(producer.0));
         }
         let first = PRODUCERS[0];
         self.join_helper(LEADER, false)?;
@@ -140,13 +140,16 @@ impl Offsets {
 
     /// The members other than the helpers.
     fn consumers(&self) -> Vec<Consumer> {
-        let members = self.group().into_iter().flat_map(|it| it.members().keys());
+        let members = self
+            .group()
+            .into_iter()
+            .flat_map(|group| group.members().keys());
         members.filter_map(Consumer::named).collect()
     }
 
     fn consumers_of(&self, producer: ProducerIndex) -> Vec<Consumer> {
         let mut consumers = self.consumers();
-        consumers.retain(|it| it.producer == producer);
+        consumers.retain(|consumer| consumer.producer == producer);
         consumers
     }
 
@@ -155,7 +158,7 @@ impl Offsets {
         let own = self.committer(producer);
         let holder = own
             .instance_id()
-            .and_then(|it| self.group()?.static_member(&it));
+            .and_then(|instance| self.group()?.static_member(&instance));
         holder.is_some_and(|holder| *holder != own.member_id())
     }
 
@@ -199,7 +202,7 @@ impl Offsets {
             let instance = Some(self.unused_instance());
             return Consumer { instance, ..own };
         }
-        for other in PRODUCERS.into_iter().filter(|it| *it != producer) {
+        for other in PRODUCERS.into_iter().filter(|other| *other != producer) {
             if own.instance.is_some() && self.committer(other).instance == own.instance {
                 self.instances[usize::from(other.0)] = Some(self.unused_instance());
             }
@@ -208,7 +211,10 @@ impl Offsets {
     }
 
     fn unused_instance(&self) -> u8 {
-        let joined = self.consumers().into_iter().map(|it| it.instance);
+        let joined = self
+            .consumers()
+            .into_iter()
+            .map(|consumer| consumer.instance);
         let used = joined.chain(self.instances).flatten();
         used.max().map_or(0, |highest| highest + 1)
     }
@@ -216,7 +222,8 @@ impl Offsets {
     /// Expires the owner's sessions while all other members keep heartbeating. In the model that also ends all fencing, unless
     /// the owner was fenced itself.
     pub(in crate::actors) fn expire_member(&mut self) -> Result<(), Difference> {
-        let (later, ends_fencing) = (SESSION_MS.into(), !self.is_fenced(self.owner));
+        let later = SESSION_MS.into();
+        let ends_fencing = !self.is_fenced(self.owner);
         self.heartbeats(Some(self.owner), later)?;
         self.tick_after(later)?;
         for producer in PRODUCERS.into_iter().filter(|_| ends_fencing) {
@@ -235,11 +242,14 @@ impl Offsets {
         silent: Option<ProducerIndex>,
         later_ms: i64,
     ) -> Result<(), Difference> {
-        let Some((group, generation)) = self.group().and_then(|it| Some((it, it.generation()?)))
+        let Some((group, generation)) = self
+            .group()
+            .and_then(|group| Some((group, group.generation()?)))
         else {
             return Ok(());
         };
-        let is_silent = |id| Consumer::named(id).is_some_and(|it| Some(it.producer) == silent);
+        let is_silent =
+            |id| Consumer::named(id).is_some_and(|consumer| Some(consumer.producer) == silent);
         let members = group.members().iter();
         let heartbeats: Vec<_> = members
             .filter(|(id, _)| !is_silent(id))
@@ -253,7 +263,7 @@ impl Offsets {
             .collect();
         heartbeats
             .into_iter()
-            .try_for_each(|it| self.member_step(Event::Heartbeat(it), later_ms))
+            .try_for_each(|heartbeat| self.member_step(Event::Heartbeat(heartbeat), later_ms))
     }
 
     /// The producer starts a consumer under each of the owner's instance IDs. Its earlier consumers stay, because the model's
@@ -273,7 +283,8 @@ impl Offsets {
         }
         let own = self.consumers_of(producer);
         if !own.contains(&self.committer(producer)) {
-            self.instances[usize::from(producer.0)] = own.first().and_then(|it| it.instance);
+            self.instances[usize::from(producer.0)] =
+                own.first().and_then(|consumer| consumer.instance);
         }
         self.owner = producer;
         Ok(())
@@ -318,15 +329,21 @@ impl Offsets {
         let group = self.group().ok_or_else(missing)?;
         let generation = group.generation().ok_or_else(missing)?;
         let leader = group.leader().cloned();
-        let owner = self.consumers_of(owner).first().map(|it| it.member_id());
+        let owner = self
+            .consumers_of(owner)
+            .first()
+            .map(|consumer| consumer.member_id());
         let members = group.members().iter();
         let mut members: Vec<_> = members
             .map(|(id, member)| (id.clone(), member.instance_id.clone()))
             .collect();
         members.sort_by_key(|(member, _)| Some(member) != leader.as_ref());
         for (member_id_of, instance_id) in members {
-            let assignments =
-                Vec::from_iter(owner.clone().map(|it| (it, Bytes::from_static(INPUT))));
+            let assignments = Vec::from_iter(
+                owner
+                    .clone()
+                    .map(|member| (member, Bytes::from_static(INPUT))),
+            );
             let sync = Event::SyncGroup(SyncGroup {
                 request: REQUEST,
                 group: GroupId::new(GROUP),
@@ -391,7 +408,11 @@ impl Offsets {
             generation,
             // The model keeps a departed member as the last owner.
             owner: owner(group)?.unwrap_or(self.owner),
-            members: all(&|producer| consumers.iter().any(|it| it.producer == producer)),
+            members: all(&|producer| {
+                consumers
+                    .iter()
+                    .any(|consumer| consumer.producer == producer)
+            }),
             replaced: all(&|producer| self.is_fenced(producer)),
         })
     }

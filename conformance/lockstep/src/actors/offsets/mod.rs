@@ -96,12 +96,16 @@ impl Offsets {
     }
 
     pub(super) fn tick(&mut self) {
-        self.timeline.iter_mut().for_each(|it| it.clock.tick());
+        self.timeline
+            .iter_mut()
+            .for_each(|timeline| timeline.clock.tick());
     }
 
     /// The time of a transaction's request. The members' requests keep the fixed time, which no session outlasts.
     fn now(&self) -> fencepost::types::Timestamp {
-        self.timeline.as_ref().map_or(now(), |it| it.clock.now())
+        self.timeline
+            .as_ref()
+            .map_or(now(), |timeline| timeline.clock.now())
     }
 
     /// When the committed offset is due to expire.
@@ -154,7 +158,8 @@ impl Offsets {
         let mut ahead = self.clone();
         let mut effects = ahead.step_core(Event::OffsetFetch(fetch), now());
         effects.extend(ahead.replicate_up_to(self.partition().log().end_offset()));
-        effects.retain(|it| matches!(it, Output::Reply { request: to, .. } if *to == request));
+        effects
+            .retain(|effect| matches!(effect, Output::Reply { request: to, .. } if *to == request));
         self.effects(effects, out)
     }
 
@@ -273,7 +278,7 @@ impl Offsets {
     pub(super) fn replicate_core(&mut self) -> Vec<Output> {
         let log = self.partition().log();
         let mut unreplicated = log.batches_from(self.partition().high_watermark());
-        let first = unreplicated.find(|it| self.lags && it.producer().is_some());
+        let first = unreplicated.find(|batch| self.lags && batch.producer().is_some());
         let up_to = first.map_or(log.end_offset(), RecordBatch::base_offset);
         drop(unreplicated);
         self.replicate_up_to(up_to)
@@ -325,7 +330,7 @@ impl Offsets {
                 // A response to a member. The harness makes it rejoin separately.
                 Output::Reply { request, .. } if request == REQUEST => {}
                 Output::Reply { request, .. } if self.acknowledged.contains(&request) => {
-                    self.acknowledged.retain(|it| *it != request);
+                    self.acknowledged.retain(|other| *other != request);
                 }
                 Output::Reply {
                     request,

@@ -2,7 +2,7 @@
 
 use super::pre_state::{awaiting, is_current, stored};
 use super::{Production, StepFrame, StepOutput};
-use crate::actors::{ClientInput, Difference, Outbox};
+use crate::actors::{ClientInput, ClientOutput, Difference, Outbox};
 use crate::map::{Clock, impl_error};
 use fencepost::coordinator::MarkerOutcome;
 use fencepost::error_code::ErrorCode as ImplError;
@@ -86,8 +86,12 @@ impl Production {
         producer: ProducerIndex,
         input: &ClientInput,
     ) -> Result<StepOutput, Difference> {
-        let Some(client) = self.clients.get_mut(usize::from(producer.0)) else {
+        if usize::from(producer.0) >= frame.scenario.workloads.len() {
             return Ok(StepOutput::Own);
+        }
+        // In a scenario that names a client library, only the model has producers.
+        let Some(client) = self.clients.get_mut(usize::from(producer.0)) else {
+            return Ok(StepOutput::Client(producer, ClientOutput::default()));
         };
         let output = Arc::make_mut(client).step(frame, producer, input)?;
         Ok(StepOutput::Client(producer, output))
@@ -144,7 +148,8 @@ impl Production {
         if !is_current(frame.before, &response_to(marker)) {
             return Ok(());
         }
-        let (id, partition) = (marker.transactional_id, marker.partition);
+        let id = marker.transactional_id;
+        let partition = marker.partition;
         broker.marker_outcome(id, partition, MarkerOutcome::LeaderNotAvailable, out)
     }
 
@@ -156,13 +161,14 @@ impl Production {
     ) -> Result<(), Difference> {
         let broker = self.broker(marker.broker)?;
         let response = response_to(marker);
-        let awaited =
-            awaiting(frame.before, &response).is_some_and(|it| it.contains(response.partition));
+        let awaited = awaiting(frame.before, &response)
+            .is_some_and(|partitions| partitions.contains(response.partition));
         if !awaited {
             return Ok(());
         }
         let lost = MarkerOutcome::Disconnected;
-        let (id, partition) = (marker.transactional_id, marker.partition);
+        let id = marker.transactional_id;
+        let partition = marker.partition;
         broker.marker_outcome(id, partition, lost, out)
     }
 }

@@ -109,12 +109,12 @@ impl Production {
             }
             BaseAction::CompleteRebalance(owner) => {
                 self.offsets_mut()?
-                    .online(|it| it.complete_rebalance(owner))?;
+                    .online(|offsets| offsets.complete_rebalance(owner))?;
             }
             BaseAction::ExpireMember => self.offsets_mut()?.online(Offsets::expire_member)?,
             BaseAction::ReplaceStaticMember(member) => {
                 self.offsets_mut()?
-                    .online(|it| it.replace_static_member(member))?;
+                    .online(|offsets| offsets.replace_static_member(member))?;
             }
             BaseAction::Start(p) => return self.client(frame, p, &ClientInput::Start),
             BaseAction::End(p, result) => return self.client(frame, p, &ClientInput::End(result)),

@@ -35,7 +35,7 @@ impl Production {
             .chain(self.clients.into_iter().map(Machine::Client))
     }
 
-    /// The same configuration with other state machines.
+    /// Builds a production side from these state machines, with the protocol fixes of this one.
     pub(crate) fn with_machines(&self, machines: impl Iterator<Item = Machine>) -> Self {
         let mut production = Self {
             brokers: Vec::new(),

@@ -5,11 +5,12 @@ mod dispatch;
 mod machines;
 mod pre_state;
 mod probes;
+mod recovery;
 
 pub(crate) use machines::Machine;
 
 use super::replica::seed_batch;
-use super::{Broker, Client, ClientOutput, Difference, Offsets, Outbox, Replica};
+use super::{Broker, Client, ClientOutput, Difference, Offsets, Outbox, Replica, StepFrame};
 pub use crate::deviations::Excluded;
 use crate::map::Topics;
 use fencepost::protocol_fixes::ProtocolFixes;
@@ -21,19 +22,6 @@ use fencepost_spec::system::{Actors, Fault};
 use fencepost_spec::types::*;
 use std::hash::Hash;
 use std::sync::Arc;
-
-/// The context of a step: the scenario, its rules, and the model's state before the step.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct StepFrame<'a> {
-    /// The scenario.
-    pub scenario: &'a Scenario,
-    /// The rules.
-    pub rules: &'a ProtocolRules,
-    /// The model's state before the step.
-    pub before: &'a Actors,
-    /// Whether a request that would get a retriable error is treated as not yet enabled.
-    pub blocking: bool,
-}
 
 /// How the production side took a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -72,7 +60,8 @@ impl Production {
             data: scenario.partitions,
         };
         let brokers = initial.coordinators.iter().map(|coordinator| {
-            let (id, first) = (coordinator.broker, coordinator.next_producer_id);
+            let id = coordinator.broker;
+            let first = coordinator.next_producer_id;
             let version = rules.transaction_version;
             let mut broker = Broker::new(id, topics, version, rules.two_phase, first);
             if initial.log.leader == id {
@@ -109,13 +98,17 @@ impl Production {
         } else {
             None
         };
-        let clients = initial.producers.iter().zip(&scenario.workloads);
-        let clients = clients.map(|(producer, workload)| Client::new(producer, workload));
+        let mut clients = Vec::new();
+        if !rules.clients.are_named() {
+            for (producer, workload) in initial.producers.iter().zip(&scenario.workloads) {
+                clients.push(Arc::new(Client::new(producer, workload)));
+            }
+        }
         let mut production = Self {
             brokers: brokers.collect::<Result<_, Difference>>()?,
             replicas: replicas.collect::<Result<_, Difference>>()?,
             offsets,
-            clients: clients.map(Arc::new).collect(),
+            clients,
             fixes: crate::deviations::protocol_fixes::of(rules),
         };
         production.configure();
@@ -130,10 +123,14 @@ impl Production {
                 Arc::make_mut(broker).core.select_protocol_fixes(fixes);
             }
         }
-        for replica in self.replicas.iter_mut().filter(|it| it.lacks(fixes)) {
+        for replica in self
+            .replicas
+            .iter_mut()
+            .filter(|replica| replica.lacks(fixes))
+        {
             Arc::make_mut(replica).select_protocol_fixes(fixes);
         }
-        if let Some(offsets) = self.offsets.as_mut().filter(|it| it.lacks(fixes)) {
+        if let Some(offsets) = self.offsets.as_mut().filter(|offsets| offsets.lacks(fixes)) {
             Arc::make_mut(offsets).select_protocol_fixes(fixes);
         }
     }
@@ -194,7 +191,7 @@ impl Production {
         fn add<T: Hash>(all: &mut Vec<u128>, own: &[Arc<T>], parent: &[Arc<T>], known: &[u128]) {
             for (own, parent) in own.iter().zip(parent) {
                 let known = known.get(all.len()).filter(|_| Arc::ptr_eq(own, parent));
-                all.push(known.map_or_else(|| Fingerprint::of(own).bits(), |it| *it));
+                all.push(known.map_or_else(|| Fingerprint::of(own).bits(), |known| *known));
             }
         }
         let mut all = Vec::with_capacity(known.len());
@@ -227,7 +224,9 @@ impl Production {
 
     /// Whether production is a step ahead: it has applied a marker that the model has only appended.
     pub fn is_ahead(&self) -> bool {
-        self.offsets.as_ref().is_some_and(|it| it.is_ahead())
+        self.offsets
+            .as_ref()
+            .is_some_and(|offsets| offsets.is_ahead())
     }
 
     pub(crate) fn broker(&mut self, broker: BrokerId) -> Result<&mut Broker, Difference> {
@@ -263,5 +262,5 @@ fn names_generations(scenario: &Scenario) -> bool {
         Fault::MemberExpiry,
         Fault::StaticReplacement,
     ];
-    fetches || faults.iter().any(|it| scenario.budgets.left(*it) > 0)
+    fetches || faults.iter().any(|fault| scenario.budgets.left(*fault) > 0)
 }

@@ -42,7 +42,8 @@ impl Replica {
 }
 
 fn abstract_stopped(empty: s::Partition, stopped: &Stopped) -> Result<s::Partition, Difference> {
-    let (stored, log_end) = (&stopped.stored, stopped.log_end);
+    let stored = &stopped.stored;
+    let log_end = stopped.log_end;
     Ok(s::Partition {
         log: stored
             .batches
@@ -70,18 +71,18 @@ pub(in crate::actors) fn abstract_leading(
     Ok(partition)
 }
 
-/// The same, without the records or the responses to `disconnected` requests.
+/// Abstracts a leading partition to the model's, without its records or the responses to `disconnected` requests.
 pub(in crate::actors) fn abstract_leading_without_log(
     empty: s::Partition,
     core: &Partition,
     disconnected: &[RequestId],
 ) -> Result<s::Partition, Difference> {
     let log = core.log();
-    let aborted = core.aborted().iter().map(|it| {
+    let aborted = core.aborted().iter().map(|txn| {
         Ok(s::AbortedTxn {
-            producer_id: map::spec_producer_id(it.producer_id)?,
-            first: map::spec_offset(it.first_offset)?,
-            last: map::spec_offset(it.last_offset)?,
+            producer_id: map::spec_producer_id(txn.producer_id)?,
+            first: map::spec_offset(txn.first_offset)?,
+            last: map::spec_offset(txn.last_offset)?,
         })
     });
     let verification = core.verifications().iter().map(|(id, entry)| {
@@ -100,7 +101,7 @@ pub(in crate::actors) fn abstract_leading_without_log(
     });
     let waiting = core
         .waiting()
-        .filter(|it| !super::operator::is_operator(it.1) && !disconnected.contains(&it.1));
+        .filter(|entry| !super::operator::is_operator(entry.1) && !disconnected.contains(&entry.1));
     let waiting = waiting.map(|(reached, request, response)| {
         let token = PartitionToken::unpack(request);
         Ok(s::Waiting {
@@ -108,9 +109,9 @@ pub(in crate::actors) fn abstract_leading_without_log(
             answer: partition_response(empty.index, token, response)?,
         })
     });
-    let unreplicated = core.unreplicated().map(|it| {
-        let first = map::spec_offset(it.first_offset)?;
-        Ok((first, map::spec_offset(it.last_offset)?))
+    let unreplicated = core.unreplicated().map(|txn| {
+        let first = map::spec_offset(txn.first_offset)?;
+        Ok((first, map::spec_offset(txn.last_offset)?))
     });
     let mut partition = s::Partition {
         unreplicated: unreplicated.collect::<Result<_, Unmapped>>()?,

@@ -46,8 +46,10 @@ pub(in crate::actors) fn abstract_batch(batch: &RecordBatch) -> Result<s::Record
             .map_or(Sequence::FIRST, map::spec_sequence),
         transactional: batch.header().is_transactional,
         coordinator_epoch: marker
-            .filter(|it| it.coordinator_epoch != fencepost::types::CoordinatorEpoch::OPERATOR)
-            .map(|it| map::spec_coordinator_epoch(it.coordinator_epoch))
+            .filter(|marker| {
+                marker.coordinator_epoch != fencepost::types::CoordinatorEpoch::OPERATOR
+            })
+            .map(|marker| map::spec_coordinator_epoch(marker.coordinator_epoch))
             .transpose()?,
         payload,
         ghost: Ghost::NONE,

@@ -16,11 +16,14 @@ impl Replica {
     pub(in crate::actors) fn compact(&mut self, model: &s::Partition) -> Result<(), Difference> {
         let core = self.core()?;
         let txn = model.aborted.first();
-        let txn = txn.filter(|it| map::offset(it.last) < core.last_stable_offset());
+        let txn = txn.filter(|txn| map::offset(txn.last) < core.last_stable_offset());
         let txn = txn.ok_or_else(|| Difference::Missing("stable abort marker".to_owned()))?;
-        let (first, last) = (map::offset(txn.first), map::offset(txn.last));
+        let first = map::offset(txn.first);
+        let last = map::offset(txn.last);
         let is_in = |batch: &RecordBatch, id, first, last| {
-            batch.producer().is_some_and(|it| it.producer_id == id)
+            batch
+                .producer()
+                .is_some_and(|producer| producer.producer_id == id)
                 && (first..=last).contains(&batch.base_offset())
         };
         let is_own =
@@ -28,10 +31,10 @@ impl Replica {
         let (pass, rest): (Vec<_>, Vec<_>) = self
             .batches()?
             .cloned()
-            .partition(|it| it.base_offset() <= last);
-        let has_records = pass
-            .iter()
-            .any(|it| is_own(it) && !it.header().is_control && it.header().record_count > 0);
+            .partition(|batch| batch.base_offset() <= last);
+        let has_records = pass.iter().any(|batch| {
+            is_own(batch) && !batch.header().is_control && batch.header().record_count > 0
+        });
         let delay_ms = if has_records {
             0
         } else {
@@ -39,7 +42,9 @@ impl Replica {
         };
         let cleaned = compact_in_memory(core, &pass, self.now().plus_millis(delay_ms))
             .map_err(|error| Difference::effect("cleaner", error))?;
-        let is_emptied = cleaned.last().is_some_and(|it| !it.follows_retained_batch);
+        let is_emptied = cleaned
+            .last()
+            .is_some_and(|last| !last.follows_retained_batch);
         let mut log = Vec::new();
         for (batch, cleaned) in pass.into_iter().zip(cleaned) {
             let is_invisible = match batch.header().is_control {
@@ -47,7 +52,7 @@ impl Replica {
                 false => core
                     .aborted()
                     .iter()
-                    .any(|it| is_in(&batch, it.producer_id, it.first_offset, it.last_offset)),
+                    .any(|txn| is_in(&batch, txn.producer_id, txn.first_offset, txn.last_offset)),
             };
             log.extend(match is_invisible && !is_own(&batch) {
                 true => Some(batch),
@@ -60,7 +65,7 @@ impl Replica {
             if is_emptied {
                 core.forget_aborted(&[last]);
             }
-            log.retain(|it| it.next_offset() <= core.log().held_from());
+            log.retain(|batch| batch.next_offset() <= core.log().held_from());
             self.evicted = log;
         }
         Ok(())

@@ -13,10 +13,14 @@ impl Replica {
         (from, upper): (Offset, Offset),
         isolation: IsolationLevel,
     ) -> Result<Consumed, Difference> {
-        let (mut delivered, mut position) = (Vec::new(), from);
+        let mut delivered = Vec::new();
+        let mut position = from;
         while position < upper {
             let mut fetched = self.fetch(position, isolation)?;
-            fetched.data.batches.retain(|it| it.next_offset() <= upper);
+            fetched
+                .data
+                .batches
+                .retain(|batch| batch.next_offset() <= upper);
             let aborted = fetched.aborted_transactions.unwrap_or_default();
             let consumed = read_committed(position, &fetched.data.batches, &aborted)
                 .map_err(|error| Difference::effect("consumer", error))?;
@@ -29,7 +33,7 @@ impl Replica {
         // A consumer passes a compaction gap with the next batch, and the model's at once.
         if !self
             .batches()?
-            .any(|it| (position..upper).contains(&it.base_offset()))
+            .any(|batch| (position..upper).contains(&batch.base_offset()))
         {
             position = position.max(upper);
         }
@@ -47,8 +51,9 @@ impl Replica {
                 Read::Held(fetched) => return Ok(fetched),
                 Read::Stored(range) => {
                     let stored = self.evicted.iter();
-                    let stored = stored
-                        .filter(|it| (range.from()..range.below()).contains(&it.base_offset()));
+                    let stored = stored.filter(|batch| {
+                        (range.from()..range.below()).contains(&batch.base_offset())
+                    });
                     read = core.read_stored(&range, stored.cloned().collect());
                 }
             }

@@ -20,7 +20,7 @@ impl Replica {
 
     /// The follower's records.
     pub(crate) fn follower_log(&self) -> Result<Option<List<s::Record, 6>>, Difference> {
-        let records = |it: &Partition| batches(it).map(abstract_batch).collect();
+        let records = |partition: &Partition| batches(partition).map(abstract_batch).collect();
         Ok(self.follower.as_deref().map(records).transpose()?)
     }
 
@@ -28,7 +28,7 @@ impl Replica {
     pub(in crate::actors) fn follow(&mut self, model: &s::Partition) -> Result<(), Difference> {
         let last = model.follower.as_ref().and_then(|log| log.last());
         let mut records = model.log.iter();
-        let next = records.find(|it| last.is_none_or(|last| it.offset > last.offset));
+        let next = records.find(|record| last.is_none_or(|last| record.offset > last.offset));
         let next = map::offset(next.ok_or_else(no_follower)?.offset);
         let from = self
             .follower
@@ -38,7 +38,7 @@ impl Replica {
             .end_offset();
         let fetched = self
             .batches()?
-            .filter(|it| (from..=next).contains(&it.base_offset()));
+            .filter(|batch| (from..=next).contains(&batch.base_offset()));
         let event = Event::Replicate {
             batches: fetched.cloned().collect(),
             high_watermark: self.core()?.high_watermark(),
@@ -96,8 +96,10 @@ impl Replica {
         }
         self.resign(out)?;
         let log_end = end(self.core()?);
-        self.snapshot.take_if(|it| it.offset > log_end);
-        let batches = self.batches()?.take_while(|it| it.next_offset() <= log_end);
+        self.snapshot.take_if(|snapshot| snapshot.offset > log_end);
+        let batches = self
+            .batches()?
+            .take_while(|batch| batch.next_offset() <= log_end);
         let stored = Stored {
             batches: batches.cloned().collect(),
             snapshot: self.snapshot.clone(),
@@ -158,7 +160,8 @@ impl Replica {
         self.state = State::Deleted {
             is_restarting: false,
         };
-        (self.snapshot, self.follower) = (None, None);
+        self.snapshot = None;
+        self.follower = None;
         self.evicted.clear();
         Ok(())
     }

@@ -135,11 +135,15 @@ impl Replica {
     }
 
     pub(super) fn tick(&mut self) {
-        self.timeline.iter_mut().for_each(|it| it.clock.tick());
+        self.timeline
+            .iter_mut()
+            .for_each(|timeline| timeline.clock.tick());
     }
 
     fn now(&self) -> Timestamp {
-        self.timeline.as_ref().map_or(now(), |it| it.clock.now())
+        self.timeline
+            .as_ref()
+            .map_or(now(), |timeline| timeline.clock.now())
     }
 
     pub(crate) fn leader_epoch(&self) -> Result<LeaderEpoch, Difference> {
@@ -240,7 +244,7 @@ impl Replica {
         if let State::Leading(core) = &self.state {
             let held = core.waiting().map(|(_, request, _)| request);
             self.disconnected
-                .extend(held.filter(|it| PartitionToken::unpack(*it).copied(0) == token));
+                .extend(held.filter(|held| PartitionToken::unpack(*held).copied(0) == token));
             self.disconnected.sort_unstable();
             self.disconnected.dedup();
         }
@@ -390,7 +394,7 @@ impl Replica {
                 }
                 Effect::Reply { request, .. } if operator::is_operator(request) => {}
                 Effect::Reply { request, .. } if self.disconnected.contains(&request) => {
-                    self.disconnected.retain(|it| *it != request);
+                    self.disconnected.retain(|other| *other != request);
                 }
                 Effect::Reply { request, answer } => {
                     let token = PartitionToken::unpack(request);

@@ -32,7 +32,8 @@ impl Replica {
     /// log. Each truncates to the high watermark and is then elected.
     pub(crate) fn truncated_leaders(&self) -> Result<Vec<Self>, Difference> {
         let leader = self.core()?;
-        let (log, high_watermark) = (leader.log(), leader.high_watermark());
+        let log = leader.log();
+        let high_watermark = leader.high_watermark();
         let batches = log.batches_from(log.start_offset()).cloned().collect();
         let mut follower = Partition::new(self.config);
         follower.handle(

@@ -25,7 +25,7 @@ impl Replica {
     pub(crate) fn fetch_from(&mut self, leader: &Self, end: Offset) -> Result<(), Difference> {
         let missing = self.core()?.log().end_offset()..end;
         let batches = leader.batches()?;
-        let batches = batches.filter(|it| missing.contains(&it.base_offset()));
+        let batches = batches.filter(|batch| missing.contains(&batch.base_offset()));
         self.handle(Event::Replicate {
             batches: batches.cloned().collect(),
             high_watermark: leader.core()?.high_watermark(),
@@ -48,9 +48,14 @@ impl Replica {
     pub(crate) fn clean(&mut self, retain_from: Offset) -> Result<(), Difference> {
         let core = self.core()?;
         let end = core.last_stable_offset();
-        let stable = self.batches()?.take_while(|it| it.base_offset() < end);
+        let stable = self
+            .batches()?
+            .take_while(|batch| batch.base_offset() < end);
         let cleaned = clean(core, &Vec::from_iter(stable.cloned()), retain_from)?;
-        let unstable = self.evicted.iter().filter(|it| it.base_offset() >= end);
+        let unstable = self
+            .evicted
+            .iter()
+            .filter(|batch| batch.base_offset() >= end);
         let log: Vec<RecordBatch> = cleaned.log.into_iter().chain(unstable.cloned()).collect();
         if let State::Leading(core) = &mut self.state {
             core.forget(end);

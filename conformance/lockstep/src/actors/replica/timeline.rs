@@ -37,7 +37,8 @@ impl Timeline {
 
     /// A marker carries the time of its append.
     pub(super) fn check_append(&self, batch: &RecordBatch) -> Result<(), Difference> {
-        let (header, now) = (batch.header(), self.clock.now());
+        let header = batch.header();
+        let now = self.clock.now();
         if !header.is_control || header.max_timestamp == now {
             return Ok(());
         }
@@ -66,11 +67,15 @@ impl Timeline {
             Err(Difference::effect("an expiration deadline", difference))
         };
         for (id, state) in core.producers().iter() {
-            let is_own = |it: &&&RecordBatch| it.producer().is_some_and(|it| it.producer_id == id);
+            let is_own = |batch: &&&RecordBatch| {
+                batch
+                    .producer()
+                    .is_some_and(|producer| producer.producer_id == id)
+            };
             let Some(last) = log.iter().rfind(is_own) else {
                 continue;
             };
-            let has = |it: &Partition| it.producers().get(id).is_some();
+            let has = |partition: &Partition| partition.producers().get(id).is_some();
             let found = survives(last.header().max_timestamp, &has);
             if found != [true, state.current_txn_first_offset.is_some()] {
                 return wrong("the state", id, found);
@@ -78,7 +83,9 @@ impl Timeline {
         }
         for (id, _) in core.verifications().iter() {
             let since = self.verifying.get(&id).copied().unwrap_or(self.clock.now());
-            let found = survives(since, &|it| it.verifications().get(id).is_some());
+            let found = survives(since, &|partition| {
+                partition.verifications().get(id).is_some()
+            });
             if found != [true, false] {
                 return wrong("the verification state", id, found);
             }

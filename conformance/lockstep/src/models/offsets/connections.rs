@@ -3,9 +3,7 @@
 use super::driver::same;
 use super::search::Production;
 use crate::Mismatch;
-use fencepost::connection_fence::{
-    ConnectionFence, ConnectionOrder, Request, RequestKind, Verdict,
-};
+use fencepost::connection_fence::{self, ConnectionFence, Request, RequestKind, Verdict};
 use fencepost::types::{
     ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp, TransactionResult, TransactionalId,
 };
@@ -28,19 +26,19 @@ const APIS: [Api; 6] = [
 pub(super) struct Fences {
     by_shard: [ConnectionFence; 2],
     /// The leaders' connections, by their IDs in the model.
-    orders: BTreeMap<u8, ConnectionOrder>,
+    connections: BTreeMap<u8, connection_fence::Connection>,
 }
 
 impl Fences {
     /// Accepts the leaders' new connections, and drops those that no leader has.
     fn update_connections(&mut self, state: &State) {
-        let known = std::mem::take(&mut self.orders);
+        let mut known = std::mem::take(&mut self.connections);
         for connection in &state.connections {
             let shard = connection.node.shard;
             if connection.node == state.leader(shard) {
-                let order = known.get(&connection.id).copied();
-                let order = order.unwrap_or_else(|| self.by_shard[shard].accept());
-                self.orders.insert(connection.id, order);
+                let open = known.remove(&connection.id);
+                let open = open.unwrap_or_else(|| self.by_shard[shard].accept());
+                self.connections.insert(connection.id, open);
             }
         }
     }
@@ -55,11 +53,11 @@ impl Fences {
         epoch: u8,
     ) -> Result<(), Mismatch> {
         let Connection { id, node, .. } = state.connections[index];
-        let Some(&connection) = self.orders.get(&id) else {
+        let Some(connection) = self.connections.get_mut(&id) else {
             return Ok(());
         };
         let request = Request {
-            connection,
+            fingerprint: api.fingerprint() as u64,
             transactional_id: &TransactionalId::new("id"),
             producer: ProducerIdAndEpoch {
                 producer_id: ProducerId::new(1),
@@ -75,9 +73,10 @@ impl Fences {
         };
         let expected = match model.admits(state, index, api, epoch) {
             true => Verdict::Serve,
-            false => Verdict::Close,
+            false => Verdict::Reject,
         };
-        let verdict = self.by_shard[node.shard].admit(request, Timestamp::from_millis(0));
+        let verdict =
+            self.by_shard[node.shard].admit(connection, request, Timestamp::from_millis(0));
         same(
             "connection, request and verdict of the fence",
             (id, api, expected),
@@ -114,6 +113,10 @@ impl Production<Connections> for Fences {
             }
             Action::Elect(node) | Action::Restart(node) => {
                 self.by_shard[node.shard] = ConnectionFence::default();
+                self.update_connections(to);
+                if from.has_led(node) {
+                    self.by_shard[node.shard].retire_all();
+                }
             }
         }
         self.update_connections(to);
@@ -139,12 +142,12 @@ mod tests {
     use fencepost_spec::models::connections::{Entry, MUTANTS};
     use fencepost_spec::scenario::RuleSet;
 
-    /// N07 and N11 change only what a cluster member does around the fence, which the tests of a real cluster cover.
+    /// N11 and N12 change only what a cluster member does around the fence, which the tests of a real cluster cover.
     #[test]
     fn the_fence_diverges_from_each_mutant_of_its_rules() {
         for mutant in MUTANTS
             .iter()
-            .filter(|mutant| !["N07", "N11"].contains(&mutant.id))
+            .filter(|mutant| !["N11", "N12"].contains(&mutant.id))
         {
             let entry = Entry::find(mutant.scenario).unwrap();
             let model = Connections::new(entry, Some(mutant));

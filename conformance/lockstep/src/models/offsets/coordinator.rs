@@ -88,7 +88,8 @@ impl Production<Group> for Coordinator {
             }
             Action::Delete(topic) => {
                 self.send(topics(after));
-                let (name, id) = (partition(topic).topic, Some(topic_id(before, topic)));
+                let name = partition(topic).topic;
+                let id = Some(topic_id(before, topic));
                 (Event::TopicDeleted { name, id }, None)
             }
             Action::Create(_) => (topics(after), None),
@@ -110,7 +111,8 @@ impl Production<Group> for Coordinator {
 
 impl Coordinator {
     fn stage(&mut self, model: &Group, action: Action, after: &State) -> Result<(), Mismatch> {
-        let (mut offsets, mut topic_ids) = (Vec::new(), TopicIds::new());
+        let mut offsets = Vec::new();
+        let mut topic_ids = TopicIds::new();
         for input in &after.member.processed {
             let mut offset = to_commit(input.topic, input.number + 1);
             if action == Action::StageWithout(input.topic) {
@@ -132,14 +134,20 @@ impl Coordinator {
         let results = txn_offset_commit(&mut self.0, commit, topic_ids)?;
         let accepted = results.into_iter().filter(|(_, code)| *code == 0);
         let accepted: Vec<_> = accepted.map(|(partition, _)| partition).collect();
-        let pending = after.offsets.staged.iter().map(|it| partition(it.topic));
+        let pending = after
+            .offsets
+            .staged
+            .iter()
+            .map(|pending| partition(pending.topic));
         same("accepted partitions", pending.collect(), accepted)
     }
 
     fn compare_topic(&mut self, model: &State, topic: u8) -> Result<(), Mismatch> {
         let partition = partition(topic);
-        let expected = |it: Commit| (i64::from(it.offset), i64::from(it.at));
-        let found = |it: &CommittedOffset| (it.value.offset.get(), it.record_offset.get());
+        let expected = |commit: Commit| (i64::from(commit.offset), i64::from(commit.at));
+        let found = |committed: &CommittedOffset| {
+            (committed.value.offset.get(), committed.record_offset.get())
+        };
         let offsets = self.0.offsets();
         let committed = offsets.iter().find(|(key, _)| key.partition == partition);
         let committed = committed.map(|(_, offset)| offset.clone());
@@ -148,14 +156,18 @@ impl Coordinator {
             model.offsets.committed[usize::from(topic)].map(expected),
             committed.as_ref().map(found),
         )?;
-        let pending = model.offsets.staged.iter().find(|it| it.topic == topic);
+        let pending = model
+            .offsets
+            .staged
+            .iter()
+            .find(|pending| pending.topic == topic);
         let staged = offsets
             .staged()
             .find(|(_, key, _)| key.partition == partition);
         same(
             "pending offset and its log position",
-            pending.map(|it| expected(it.commit)),
-            staged.map(|it| found(it.2)),
+            pending.map(|pending| expected(pending.commit)),
+            staged.map(|staged| found(staged.2)),
         )?;
         let fetched = self.send(Event::OffsetFetch(OffsetFetch {
             request: REQUEST,

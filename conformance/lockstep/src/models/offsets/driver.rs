@@ -14,7 +14,8 @@ pub(super) const REQUEST: RequestId = RequestId(0);
 
 /// Handles the event and everything it causes, and returns the responses.
 pub(super) fn send(coordinator: &mut GroupCoordinator, event: Event) -> Vec<Response> {
-    let (mut events, mut responses) = (VecDeque::from([event]), Vec::new());
+    let mut events = VecDeque::from([event]);
+    let mut responses = Vec::new();
     while let Some(event) = events.pop_front() {
         for output in coordinator.handle(event, Clock::default().late()) {
             match output {
@@ -61,11 +62,11 @@ pub(super) fn txn_offset_commit(
     match (&send(coordinator, event)[..], is_by_id) {
         ([Response::Classic(Answer::TxnOffsetCommit(results))], false) => Ok(results
             .iter()
-            .map(|(at, result)| (at.clone(), result.err().map_or(0, |it| it.code())))
+            .map(|(at, result)| (at.clone(), result.err().map_or(0, |error| error.code())))
             .collect()),
         ([Response::TxnOffsetCommitById(results)], true) => Ok(results
             .iter()
-            .map(|(at, result)| (at.clone(), result.err().map_or(0, |it| it.code())))
+            .map(|(at, result)| (at.clone(), result.err().map_or(0, |error| error.code())))
             .collect()),
         (other, _) => Err(Mismatch::Refused(format!(
             "response to TxnOffsetCommit: {other:?}"

@@ -44,7 +44,8 @@ impl Production<ConsumerGroup> for Members {
         config.assignors = vec![Assignor::Range];
         config.assignment_interval_ms = 0;
         coordinator.set_consumer_config(config);
-        let (mut topics, partitions) = (Topics::default(), PARTITIONS as i32);
+        let mut topics = Topics::default();
+        let partitions = PARTITIONS as i32;
         let id = TOPIC_ID;
         topics.insert(TOPIC.into(), Topic { id, partitions });
         send(&mut coordinator, Event::TopicsChanged(topics));
@@ -102,7 +103,8 @@ impl Production<ConsumerGroup> for Members {
             let expected = (!state.is_pending(partition)).then_some(state.committed[partition]);
             same("stable offset", expected.map(i64::from), stable)?;
             for member in 0..model.scenario.members.into() {
-                let (id, epoch) = (member_id(member), state.clients[member].epoch.into());
+                let id = member_id(member);
+                let epoch = state.clients[member].epoch.into();
                 let coordinator = &self.coordinator;
                 let validated = coordinator.may_fetch_offsets(&GROUP.into(), Some(&id), epoch);
                 let fetched = stable.filter(|_| validated.is_ok() && epoch > 0);
@@ -124,7 +126,8 @@ impl Production<ConsumerGroup> for Members {
         let epochs = 1..=state.coordinator.epoch() + 1;
         for (mut copy, when) in [(self.clone(), "before"), (reloaded, "after")] {
             for member in 0..model.scenario.members.into() {
-                for (epoch, partition) in epochs.clone().flat_map(|it| [(it, 0), (it, 1)]) {
+                for (epoch, partition) in epochs.clone().flat_map(|epoch| [(epoch, 0), (epoch, 1)])
+                {
                     let expected = model.validate_commit(state, member, epoch, partition);
                     let found = copy.commit(model, member, epoch, (partition, 1))?;
                     let what = format!(
@@ -165,8 +168,9 @@ impl Members {
                 let assigned = response
                     .assignment
                     .as_ref()
-                    .and_then(|it| it.get(&TOPIC_ID));
-                let is_assigned = |p| assigned.is_some_and(|it| it.contains(&(p as i32)));
+                    .and_then(|topics| topics.get(&TOPIC_ID));
+                let is_assigned =
+                    |p| assigned.is_some_and(|partitions| partitions.contains(&(p as i32)));
                 let partitions: Partitions = from_fn(is_assigned);
                 Ok((response.epoch, partitions))
             }
@@ -174,8 +178,8 @@ impl Members {
             other => return Err(unexpected("ConsumerGroupHeartbeat", other)),
         };
         let expected = model.heartbeat(&mut { *before }, member);
-        let expected = expected.map(|it| (it.epoch.into(), it.partitions));
-        same("heartbeat", expected.map_err(|it| it as i16), found)
+        let expected = expected.map(|response| (response.epoch.into(), response.partitions));
+        same("heartbeat", expected.map_err(|error| error as i16), found)
     }
 
     /// Sends TxnOffsetCommit and returns its error code.
@@ -250,7 +254,9 @@ impl Members {
         };
         match &results[..] {
             [(_, Ok(committed))] => Ok(Some(
-                committed.as_ref().map_or(0, |it| it.value.offset.get()),
+                committed
+                    .as_ref()
+                    .map_or(0, |committed| committed.value.offset.get()),
             )),
             [(_, Err(ErrorCode::UnstableOffsetCommit))] => Ok(None),
             other => Err(unexpected("OffsetFetch", other)),

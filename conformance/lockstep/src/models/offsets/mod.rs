@@ -25,7 +25,8 @@ use members::Members;
 /// After every step, the responses, the log end, the committed and pending offsets and a stable OffsetFetch are compared,
 /// on the running coordinator and on one loaded from its log.
 pub fn run_offsets_case(entry: &Entry, rules: RuleSet) -> Run {
-    let (model, known) = (entry.group(rules, None), entry.known_broken(rules));
+    let model = entry.group(rules, None);
+    let known = entry.known_broken(rules);
     search::run::<_, Coordinator>(&model, entry.name, rules, known)
 }
 
@@ -50,18 +51,19 @@ impl GroupCase {
     /// Every scenario.
     pub fn all() -> impl Iterator<Item = Self> {
         let offsets = CATALOGUE.iter();
-        let offsets = offsets.map(|it| (it.name, it.runs, Source::Offsets(it)));
+        let offsets = offsets.map(|entry| (entry.name, entry.runs, Source::Offsets(entry)));
         let groups = consumer_group::CATALOGUE.iter();
-        let groups = groups.map(|it| (it.name, it.runs, Source::ConsumerGroup(it)));
+        let groups = groups.map(|entry| (entry.name, entry.runs, Source::ConsumerGroup(entry)));
         let connections = connections_model::CATALOGUE.iter();
-        let connections = connections.map(|it| (it.name, it.runs, Source::Connections(it)));
+        let connections =
+            connections.map(|entry| (entry.name, entry.runs, Source::Connections(entry)));
         let case = |(name, runs, source)| Self { name, runs, source };
         offsets.chain(groups).chain(connections).map(case)
     }
 
     /// The scenario with this name, in either letter case.
     pub fn find(name: &str) -> Option<Self> {
-        Self::all().find(|it| it.name.eq_ignore_ascii_case(name))
+        Self::all().find(|case| case.name.eq_ignore_ascii_case(name))
     }
 
     /// Runs it under one rule set.
@@ -81,10 +83,10 @@ impl GroupCase {
         }
     }
 
-    /// As [`replay_replicas`](crate::replay_replicas).
+    /// Replays the path on which each choice is the index of an enabled action.
     ///
     /// # Errors
-    /// As [`replay`](crate::replay()).
+    /// [`ReplayError`] at the first step that cannot be taken or on which the sides differ.
     pub fn replay(self, rules: RuleSet, choices: &[usize]) -> Result<usize, ReplayError> {
         match self.source {
             Source::Offsets(entry) => {
@@ -159,7 +161,10 @@ mod tests {
     /// G08 changes only what the application does.
     #[test]
     fn the_coordinator_diverges_from_each_mutant_of_its_rules() {
-        for mutant in consumer_group::MUTANTS.iter().filter(|it| it.id != "G08") {
+        for mutant in consumer_group::MUTANTS
+            .iter()
+            .filter(|mutant| mutant.id != "G08")
+        {
             let entry = consumer_group::Entry::find(mutant.scenario).unwrap();
             let model = ConsumerGroup::new(entry, RuleSet::Tv2, Some(mutant)).fixed();
             let run = search::run::<_, Members>(&model, entry.name, RuleSet::Tv2, &[]);

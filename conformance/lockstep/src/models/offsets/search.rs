@@ -56,7 +56,11 @@ where
         edges: search.verdicts.steps,
         refused_actions: 0,
         impl_states: coordinators.len() as u64,
-        hidden_states: search.seen.values().filter(|it| it.len() > 1).count() as u64,
+        hidden_states: search
+            .seen
+            .values()
+            .filter(|variants| variants.len() > 1)
+            .count() as u64,
         hidden_reasons: Vec::new(),
         complete,
         properties: Properties::new(&search.verdicts, known, complete),
@@ -104,7 +108,8 @@ impl Search {
         P: Production<M>,
     {
         let initial = model.init_states().into_iter();
-        let mut queue = VecDeque::from_iter(initial.map(|it| (P::new(&it), it, Vec::new())));
+        let mut queue =
+            VecDeque::from_iter(initial.map(|state| (P::new(&state), state, Vec::new())));
         while let Some((production, state, path)) = queue.pop_front() {
             // Every edge is compared, also one that leads to a known state.
             if let Err(mismatch) = production.compare(model, &state) {
@@ -115,7 +120,7 @@ impl Search {
             if !seen.insert(fingerprint) {
                 continue;
             }
-            if P::probe_key(&state).is_some_and(|it| self.probed.insert((it.bits(), fingerprint)))
+            if P::probe_key(&state).is_some_and(|key| self.probed.insert((key.bits(), fingerprint)))
                 && let Err(mismatch) = production.probe(model, &state)
             {
                 return Some(divergence(&path, &mismatch));
@@ -128,7 +133,8 @@ impl Search {
             self.verdicts.production = self.verdicts.model;
             for (action, next) in steps {
                 self.verdicts.steps += 1;
-                let (mut production, path) = (production.clone(), [&path[..], &[action]].concat());
+                let mut production = production.clone();
+                let path = [&path[..], &[action]].concat();
                 if let Err(mismatch) = production.take(model, (&state, action, &next)) {
                     return Some(divergence(&path, &mismatch));
                 }

@@ -19,7 +19,7 @@ impl Followers {
         let followers = initial.data_followers().iter();
         Self(
             followers
-                .map(|it| (it.number, leader.new_follower()))
+                .map(|follower| (follower.number, leader.new_follower()))
                 .collect(),
         )
     }
@@ -34,7 +34,7 @@ impl Followers {
             if !before
                 .data_followers()
                 .iter()
-                .any(|it| it.log == model.log && it.number == model.number)
+                .any(|other| other.log == model.log && other.number == model.number)
             {
                 let end = map::offset(model.log.log_end);
                 self.get(model.number)?.fetch_from(leader, end)?;
@@ -53,7 +53,10 @@ impl Followers {
         match event {
             Event::Elect | Event::ElectUnclean => self.elect(leader, number)?,
             Event::Clean => {
-                let ends = before.data_followers().iter().map(|it| it.log.log_end);
+                let ends = before
+                    .data_followers()
+                    .iter()
+                    .map(|follower| follower.log.log_end);
                 let lowest = ends.fold(before.world.partitions[0].log_end, Ord::min);
                 let replica = self.0.get_mut(&number).unwrap_or(leader);
                 replica.clean(map::offset(lowest))?;
@@ -67,14 +70,16 @@ impl Followers {
     }
 
     fn elect(&mut self, leader: &mut Replica, number: u8) -> Result<(), Difference> {
-        let old_number = (0..).find(|it| !self.0.contains_key(it)).unwrap_or(0);
+        let old_number = (0..)
+            .find(|number| !self.0.contains_key(number))
+            .unwrap_or(0);
         let epoch = LeaderEpoch::new(leader.leader_epoch()?.get() + 1);
         let old = std::mem::replace(leader, self.get(number)?.clone());
         self.0.remove(&number);
         self.0.insert(old_number, old);
         leader.become_leader(epoch)?;
         let mut followers = self.0.values_mut();
-        followers.try_for_each(|it| it.become_follower(leader))
+        followers.try_for_each(|follower| follower.become_follower(leader))
     }
 
     /// Compares each follower's log, high watermark, producer state and aborted transactions.
@@ -84,8 +89,8 @@ impl Followers {
             let mut found = follower.abstract_state(None).map_err(rejected)?;
             // Until the marker follows, an emptied batch opens a transaction in production, as in Kafka, and not in the model.
             for producer in &mut found.producers {
-                let first = producer.open.and_then(|it| expected.record_at(it));
-                if first.is_some_and(|it| it.kind == RecordKind::Emptied) {
+                let first = producer.open.and_then(|offset| expected.record_at(offset));
+                if first.is_some_and(|record| record.kind == RecordKind::Emptied) {
                     producer.open = None;
                 }
             }

@@ -23,7 +23,7 @@ pub fn run_replicas_case(entry: &Entry, rules: RuleSet, options: Options) -> Run
 /// Replays the path on which each choice is the index of an enabled action under Kafka's rules.
 ///
 /// # Errors
-/// As [`replay`](crate::replay()).
+/// [`ReplayError`] at the first step that cannot be taken or on which the sides differ.
 pub fn replay_replicas(
     entry: &Entry,
     rules: RuleSet,
@@ -77,7 +77,10 @@ mod tests {
     /// I03 and I04 change what a follower does. The others change when it may, which the harness takes from the model.
     #[test]
     fn followers_diverge_from_each_mutant_of_their_rules() {
-        for mutant in MUTANTS.iter().filter(|it| ["I03", "I04"].contains(&it.id)) {
+        for mutant in MUTANTS
+            .iter()
+            .filter(|mutant| ["I03", "I04"].contains(&mutant.id))
+        {
             let entry = Entry::find(mutant.scenario).expect("a scenario");
             let model = Replicas::new(entry, RuleSet::Tv2, Some(mutant));
             let run = search::run(model.clone(), entry, RuleSet::Tv2, Options::default());

@@ -74,14 +74,18 @@ pub(super) fn run(model: Replicas, entry: &Entry, rules: RuleSet, options: Optio
         edges: search.verdicts.steps,
         refused_actions: search.refused,
         impl_states: productions.len() as u64,
-        hidden_states: search.seen.values().filter(|it| it.len() > 1).count() as u64,
+        hidden_states: search
+            .seen
+            .values()
+            .filter(|variants| variants.len() > 1)
+            .count() as u64,
         hidden_reasons: Vec::new(),
         complete,
         properties: Properties::new(&search.verdicts, known, has_all),
         crash_points: crash_rows(&search.counters.crash_points),
         exclusions: rows(&search.counters.exclusions),
         seconds: began.elapsed().as_secs_f64(),
-        divergence: divergence.map(|it| search.divergence(*it)),
+        divergence: divergence.map(|found| search.divergence(*found)),
     }
 }
 
@@ -125,12 +129,13 @@ impl Search {
     fn follow_edge(&mut self, pair: &Pair, action: Action, next: State) -> Result<(), Found> {
         self.verdicts.steps += 1;
         self.take(pair, action, &next)
-            .and_then(|(cluster, found)| self.meet(next, cluster, found, Some((pair, action))))
+            .and_then(|(cluster, found)| self.visit(next, cluster, found, Some((pair, action))))
             .map_err(|mismatch| Box::new((Some((pair.index, action)), mismatch)))
     }
 
     fn explore(&mut self, max_pairs: Option<usize>) -> Result<(), Found> {
-        self.start().map_err(|it| Box::new((None, it)))?;
+        self.start()
+            .map_err(|mismatch| Box::new((None, mismatch)))?;
         while max_pairs.is_none_or(|most| self.links.len() <= most)
             && let Some(pair) = self.queue.pop_front()
         {
@@ -158,7 +163,7 @@ impl Search {
                 .then(|| TxnLogs::new(&state)),
             leaders: production,
         };
-        self.meet(state, cluster, found, None)
+        self.visit(state, cluster, found, None)
     }
 
     /// Takes one step and compares the results. Also returns the leaders' state in the model's terms.
@@ -168,7 +173,8 @@ impl Search {
         action: Action,
         after: &State,
     ) -> Result<(Cluster, Actors), Mismatch> {
-        let (mut cluster, states) = (pair.cluster.clone(), (&pair.state, after));
+        let mut cluster = pair.cluster.clone();
+        let states = (&pair.state, after);
         let found = match action {
             Action::Step(step) => self.leader_step(&mut cluster, step, states)?,
             Action::Replica(topic, number, event) => {
@@ -286,7 +292,7 @@ impl Search {
     }
 
     /// Queues a new pair, and checks its waiting requests and its properties.
-    fn meet(
+    fn visit(
         &mut self,
         state: State,
         cluster: Cluster,
@@ -305,7 +311,7 @@ impl Search {
         }
         let rejected = self
             .lockstep
-            .refusals(&state.world, leaders, &mut self.counters);
+            .compare_rejections(&state.world, leaders, &mut self.counters);
         self.refused += rejected.map_err(|(_, mismatch)| mismatch)?;
         self.check_properties(&state, found)?;
         self.queue.push_back(Pair {
@@ -326,10 +332,10 @@ impl Search {
         self.model.actions(state, &mut actions);
         let is_terminal = actions
             .into_iter()
-            .all(|it| self.model.next_state(state, it).is_none());
-        let [model, production] = [state, &production].map(|it| match is_terminal {
-            true => self.model.violated(it) | self.model.violated_terminally(it),
-            false => self.model.violated(it),
+            .all(|action| self.model.next_state(state, action).is_none());
+        let [model, production] = [state, &production].map(|side| match is_terminal {
+            true => self.model.violated(side) | self.model.violated_terminally(side),
+            false => self.model.violated(side),
         });
         self.verdicts.states += 1;
         self.verdicts.terminal_states += u64::from(is_terminal);

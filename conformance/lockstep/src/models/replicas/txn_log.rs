@@ -27,16 +27,16 @@ impl TxnLogs {
         let followers = initial.txn_logs().1.iter();
         Self {
             leader: Vec::new(),
-            followers: followers.map(|it| (it.number, Vec::new())).collect(),
+            followers: followers
+                .map(|follower| (follower.number, Vec::new()))
+                .collect(),
         }
     }
 
     /// Appends the record that the model commits in this step. The coordinator's own bytes were found equal to these.
     pub(super) fn commit(&mut self, topics: Topics, before: &State) -> Result<(), Difference> {
-        let (record, form) = (
-            before.world.log.appended[0],
-            RecordForm::at(Clock::default()),
-        );
+        let record = before.world.log.appended[0];
+        let form = RecordForm::at(Clock::default());
         let record = log_record(topics, form, record.transactional_id, record.value.as_ref())?;
         let end = map::offset(before.txn_logs().0.end_offset());
         self.leader.push(log_batch(end, &record)?);
@@ -51,7 +51,7 @@ impl TxnLogs {
             let batches = self.leader.iter();
             log.extend(
                 batches
-                    .filter(|it| missing.contains(&it.base_offset()))
+                    .filter(|batch| missing.contains(&batch.base_offset()))
                     .cloned(),
             );
         }
@@ -65,18 +65,20 @@ impl TxnLogs {
         let (leader, followers) = before.txn_logs();
         match event {
             Event::Elect | Event::ElectUnclean => {
-                let old_number = (0..).find(|it| !self.followers.contains_key(it));
+                let old_number = (0..).find(|number| !self.followers.contains_key(number));
                 let elected = self.followers.remove(&number).unwrap_or_default();
                 let old = std::mem::replace(&mut self.leader, elected);
                 self.followers.insert(old_number.unwrap_or(0), old);
-                let elected = followers.iter().find(|it| it.number == number);
-                let end = elected.map_or(Offset::ZERO, |it| map::offset(it.log.end_offset()));
+                let elected = followers.iter().find(|follower| follower.number == number);
+                let end = elected.map_or(Offset::ZERO, |follower| {
+                    map::offset(follower.log.end_offset())
+                });
                 for log in self.followers.values_mut() {
-                    log.retain(|it| it.base_offset() < end);
+                    log.retain(|batch| batch.base_offset() < end);
                 }
             }
             Event::Clean => {
-                let ends = followers.iter().map(|it| it.log.end_offset());
+                let ends = followers.iter().map(|follower| follower.log.end_offset());
                 let lowest = map::offset(ends.fold(leader.end_offset(), Ord::min));
                 let log = self.followers.get_mut(&number).unwrap_or(&mut self.leader);
                 *log = clean(&partition_of(log), log, lowest)?.log;
@@ -123,12 +125,15 @@ fn same_records(
 ) -> Result<(), Mismatch> {
     let ghost = Ghost::NONE;
     let expected = model.records();
-    let expected =
-        expected.map(|(at, id, it)| (at, id, it.map(|it| TransactionMetadata { ghost, ..it })));
-    let (expected, found) = (
-        effective(expected.collect()),
-        effective(decode(topics, log).map_err(rejected)?),
-    );
+    let expected = expected.map(|(at, id, it)| {
+        (
+            at,
+            id,
+            it.map(|metadata| TransactionMetadata { ghost, ..metadata }),
+        )
+    });
+    let expected = effective(expected.collect());
+    let found = effective(decode(topics, log).map_err(rejected)?);
     if expected == found {
         return Ok(());
     }

@@ -1,0 +1,18 @@
+//! What every state machine may read during a step.
+
+use fencepost_spec::rules::ProtocolRules;
+use fencepost_spec::scenario::Scenario;
+use fencepost_spec::system::Actors;
+
+/// The context of a step: the scenario, its rules, and the model's state before the step.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct StepFrame<'a> {
+    /// The scenario.
+    pub scenario: &'a Scenario,
+    /// The rules.
+    pub rules: &'a ProtocolRules,
+    /// The model's state before the step.
+    pub before: &'a Actors,
+    /// Whether a request that would get a retriable error is treated as not yet enabled.
+    pub blocking: bool,
+}
