@@ -3,20 +3,11 @@
 use fencepost_spec::rules::Rule;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{Entry, RuleSet};
-use serde::Serialize;
 
 use crate::input::Input;
 use crate::model::Model;
-use crate::report::{Difference, classify};
+use crate::report::{Difference, Explanation, classify};
 use crate::state::State;
-
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-pub struct Explanation {
-    /// As `--rule` takes it.
-    pub rule: String,
-    /// Its KIPs and Kafka issues.
-    pub source: &'static str,
-}
 
 pub(crate) struct Explainer {
     model: Model,

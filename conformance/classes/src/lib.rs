@@ -11,9 +11,10 @@ mod kafka;
 mod model;
 mod producer;
 mod report;
+mod scope;
 mod search;
 mod state;
 
 pub use producer::Violation;
-pub use report::{Difference, Report};
+pub use report::{Difference, Report, Search};
 pub use search::compare;

@@ -14,7 +14,8 @@ use fencepost_spec::system::{
 use fencepost_spec::types::*;
 use itertools::Itertools;
 
-use crate::input::{CORRUPT, Focus, Input, MAX_TIMEOUT_MS, UNREPLICATED, names};
+use crate::input::{CORRUPT, Input, MAX_TIMEOUT_MS, UNREPLICATED, names};
+use crate::scope::Focus;
 use crate::state::{Append, State};
 
 /// It supplies the budgets of the faults that only [`System`] has.

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use itertools::Itertools;
 use serde::Serialize;
 
-use crate::explain::Explanation;
 use crate::producer::Producer;
 
 #[derive(Default, Serialize)]
@@ -43,6 +42,15 @@ pub struct Difference {
     pub exception: Option<String>,
     /// Each of these rules makes the model agree with Kafka in this sequence.
     pub explained_by: Vec<Explanation>,
+}
+
+/// A rule under which the model behaves like Kafka.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub struct Explanation {
+    /// The rule and its value, in the syntax of `--rule`.
+    pub rule: String,
+    /// Its KIPs and Kafka issues.
+    pub source: &'static str,
 }
 
 /// Fields whose difference leaves both sides in step. Older releases lack them, which would otherwise hide everything else.

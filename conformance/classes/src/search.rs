@@ -13,10 +13,11 @@ use fencepost_spec::scenario::{self, Entry, RuleSet};
 use itertools::Itertools;
 
 use crate::explain::Explainer;
-use crate::input::{Input, SCOPES, Scope};
+use crate::input::Input;
 use crate::kafka::{self, Kafka, Observation};
 use crate::model::{Model, SCENARIO, Step};
 use crate::report::{Difference, Report, Search, classify};
+use crate::scope::{SCOPES, Scope};
 use crate::state::State;
 
 /// The limit on Kafka states for one model state. A patch may add a counter, which has no bound.
@@ -60,12 +61,14 @@ struct Comparison<'a> {
 }
 
 /// Compares the classes with the model, under a variant of Kafka's rules and further settings. An error means no verdict.
+/// `on_search` receives each finished search of the coordinator.
 pub fn compare(
     classpath: &str,
     sets: &[RuleSet],
     variant: impl Fn(&'static Entry) -> &'static Entry,
     settings: &[Setting],
     progress: impl Fn(&str),
+    on_search: impl Fn(&Search),
 ) -> io::Result<Report> {
     let entry = variant(scenario::named(SCENARIO).expect("a valid scenario"));
     let without = |setting| {
@@ -102,7 +105,9 @@ pub fn compare(
         .filter(|scope| !scope.versions(sets).is_empty())
     {
         progress(&format!("searching: {}", scope.name));
-        report.searches.push(comparison.search(scope)?);
+        let search = comparison.search(scope)?;
+        on_search(&search);
+        report.searches.push(search);
     }
     for (setting, _, steps) in comparison.settings {
         report.rules.insert(setting.to_string(), steps);

@@ -8,7 +8,7 @@ use fencepost_spec::actors::coordinator::{
 use fencepost_spec::message::{AppendTxnRecord, WriteTxnMarkers};
 use fencepost_spec::types::*;
 
-use crate::input::{Focus, Scope};
+use crate::scope::{Focus, Scope};
 
 pub(crate) const FIRST_ID: ProducerId = ProducerId(42);
 /// The transaction timeout in the initial record. InitProducerId requests another.

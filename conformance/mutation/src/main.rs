@@ -1,4 +1,4 @@
-//! Measures how many random mutants of the implementation the tests kill (docs/results/mutation-testing.md).
+//! Measures how many random mutants of the implementation the tests kill (see `README.md`).
 //!
 //! It draws a [sample], compiles all of it into one [copy] of the repository behind run-time [switches](switch), and
 //! [searches](search) for a check that fails with each mutant.

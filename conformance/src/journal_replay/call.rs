@@ -46,7 +46,7 @@ pub(super) trait Server {
     /// Handles a client's request, and returns the response.
     fn respond(&mut self, frame: Bytes) -> Result<Bytes, String>;
 
-    /// The same for a request that only reads. It sees uncommitted state, and does not involve the commit gate.
+    /// Responds to a request that only reads. It sees uncommitted state, and does not involve the commit gate.
     fn respond_ungated(&mut self, frame: Bytes) -> Result<Bytes, String>;
 
     fn call<R: Request + 'static>(

@@ -104,7 +104,7 @@ pub fn replay(entry: &Entry, rules: RuleSet, paths: u64) -> Replay {
     }
 }
 
-/// As [`replay`], for a scenario of the cluster model.
+/// Replays paths through a scenario of the cluster model on the production code.
 pub fn replay_cluster(entry: &ClusterEntry, rules: RuleSet, paths: u64) -> Replay {
     let mut model = Cluster::new(entry, rules, None);
     enable_default_fixes(&mut model.leader.system.rules);
@@ -116,7 +116,7 @@ pub fn replay_cluster(entry: &ClusterEntry, rules: RuleSet, paths: u64) -> Repla
     }
 }
 
-/// As [`replay`], for a scenario of the shards model.
+/// Replays paths through a scenario of the shards model on the production code.
 #[doc(hidden)]
 pub fn replay_shards(entry: &ShardsEntry, rules: RuleSet, paths: u64) -> Replay {
     let mut model = Shards::new(entry, rules, None);
@@ -149,7 +149,7 @@ pub fn replay_shards_trace(
     Ok(())
 }
 
-/// The same node, responding even if the error is retriable or the client no longer waits, as the broker does.
+/// A copy of the node that responds even if the error is retriable or the client no longer waits, as the broker does.
 fn responding(model: &Node) -> Node {
     let mut scenario = model.scenario.clone();
     scenario.actors.prune = false;

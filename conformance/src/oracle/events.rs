@@ -64,7 +64,7 @@ impl Oracle {
         self.restart();
     }
 
-    /// The same without a restart.
+    /// Sets every ID to this epoch in the log and in memory, without a restart.
     pub(crate) fn set_epochs(&mut self, epoch: i16) {
         let epoch = ProducerEpoch(epoch);
         for state in &mut self.states {

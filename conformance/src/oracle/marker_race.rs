@@ -1,7 +1,7 @@
 //! The race between a marker and a write to an open transaction.
 //!
 //! Kafka skips verification if the transaction is open, then appends under another lock. A marker in between leaves the write
-//! unverified, giving INVALID_TXN_STATE. The model checks and appends in one step (docs/results/kafka-violations.md), so this module adds that
+//! unverified, giving INVALID_TXN_STATE. The model checks and appends in one step (spec/README.md, "Abstractions"), so this module adds that
 //! error.
 
 use fencepost_spec::error_code::ErrorCode;

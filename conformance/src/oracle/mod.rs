@@ -92,7 +92,7 @@ impl Oracle {
         }
     }
 
-    /// The same for a broker that follows the rules exactly.
+    /// Makes the oracle reject the repairs that it otherwise allows, for a broker that follows the rules exactly.
     #[cfg(test)]
     pub(crate) fn without_repairs(self) -> Self {
         Self {

@@ -18,10 +18,10 @@ use crate::suite::loopback::{Loopback, LoopbackConfig};
 const LENGTH: usize = 4;
 
 impl Loopback {
-    /// As [`Self::start`], and writes the broker's events to `log`, one per line, for [`Validator`](super::Validator).
+    /// Starts the broker, and writes its events to `log`, one per line, for [`Validator`](super::Validator).
     ///
     /// # Errors
-    /// As [`Self::start`].
+    /// If the address cannot be bound.
     pub fn start_logged(config: LoopbackConfig, log: Box<dyn Write + Send>) -> io::Result<Self> {
         Self::begin(config, watch(Box::new(Lines(log))))
     }

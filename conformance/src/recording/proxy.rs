@@ -102,7 +102,7 @@ impl Proxy {
         Self::on(TcpListener::bind(listen)?, bootstrap, out)
     }
 
-    /// The same on an address that is bound already.
+    /// Starts the proxy on an address that is bound already.
     ///
     /// # Errors
     /// If the listener has no address or cannot be made non-blocking.
@@ -114,11 +114,11 @@ impl Proxy {
         Self::for_endpoint(listener, &bootstrap.into(), out)
     }
 
-    /// As [`Self::on`], with the endpoint's TLS and SASL settings towards the brokers. Clients connect in plaintext, and
+    /// Starts the proxy with the endpoint's TLS and SASL settings towards the brokers. Clients connect in plaintext, and
     /// act as the endpoint's principal.
     ///
     /// # Errors
-    /// As [`Self::on`].
+    /// If the listener has no address or cannot be made non-blocking.
     pub fn for_endpoint(
         listener: TcpListener,
         bootstrap: &Endpoint,
@@ -130,7 +130,7 @@ impl Proxy {
     /// A proxy that passes the traffic to an interceptor instead of recording it.
     ///
     /// # Errors
-    /// As [`Self::on`].
+    /// If the listener has no address or cannot be made non-blocking.
     pub fn intercepted(
         listener: TcpListener,
         bootstrap: SocketAddr,

@@ -102,6 +102,18 @@ pub enum Need {
     Judge(Configuration),
 }
 
+/// The need for one version of a request, as in `api!(EndTxn, 5)`.
+macro_rules! api {
+    ($key:ident, $version:expr) => {
+        $crate::suite::Need::Api {
+            key: kafka_protocol::messages::ApiKey::$key as i16,
+            name: stringify!($key),
+            version: $version,
+        }
+    };
+}
+pub(super) use api;
+
 impl std::fmt::Display for Need {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {

@@ -147,7 +147,7 @@ fn config(run: &InProcessRun) -> LoopbackConfig {
 /// of the clock, disk or log.
 ///
 /// # Errors
-/// As [`run`](super::run).
+/// [`SuiteError`] if no case matches or no broker responds.
 pub fn run_fencepost_only_cases(broker: &ManagedBroker) -> Result<Report, SuiteError> {
     let options = Options {
         level: Some(Level::Fault),
@@ -167,7 +167,7 @@ pub fn run_fencepost_only_cases(broker: &ManagedBroker) -> Result<Report, SuiteE
 /// Tests two brokers at a time, stopping at the first failure.
 ///
 /// # Errors
-/// As [`run`](super::run), and where no port can be bound.
+/// [`SuiteError`] if no case matches or no port can be bound.
 pub fn run_all_in_process(runs: &[InProcessRun]) -> Result<InProcessReport, SuiteError> {
     let next = AtomicUsize::new(0);
     let run_all = || {
@@ -207,7 +207,7 @@ fn has_bad(report: &Report) -> bool {
 /// Tests one broker, optionally with an injected fault, stopping at the first failure.
 ///
 /// # Errors
-/// As [`run`](super::run), and where no port can be bound.
+/// [`SuiteError`] if no case matches or no port can be bound.
 pub fn run_in_process(run: &InProcessRun, tamper: Tamper) -> Result<Report, SuiteError> {
     let loopback = Loopback::start(LoopbackConfig {
         tamper,

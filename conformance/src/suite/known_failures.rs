@@ -40,7 +40,7 @@ impl KnownFailures {
             if id.is_empty() {
                 continue;
             }
-            let is_seeded = super::runner::seeded(id).is_some_and(|case| case.id == id);
+            let is_seeded = super::seeded(id).is_some_and(|case| case.id == id);
             if !is_seeded && !cases.iter().any(|case| case.id == id) {
                 return Err(UnreadableLine {
                     line: index + 1,

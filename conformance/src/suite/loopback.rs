@@ -80,7 +80,7 @@ impl Loopback {
         Self::begin(config, Box::new(Unwatched))
     }
 
-    /// The same, reporting internal events to `watch`.
+    /// Starts the broker, which reports its internal events to `watch`.
     pub(crate) fn begin(config: LoopbackConfig, watch: Box<dyn Watch>) -> io::Result<Self> {
         let mut server = ServerConfig::new(config.listen);
         server.max_request_bytes = MAX_FRAME;

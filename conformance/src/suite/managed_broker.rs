@@ -81,8 +81,11 @@ enum Server {
 }
 
 /// Settings for `fencepost serve` that enable every case and avoid rebalance delays.
-const SERVED: [&str; 9] = [
+const SERVED: [&str; 11] = [
     "--orders",
+    // The broker shares our stderr, where a line for every topic would bury the progress line.
+    "--log",
+    "warn",
     "--set",
     "transaction.two.phase.commit.enable=true",
     "--set",
@@ -116,7 +119,7 @@ impl ManagedBroker {
     /// Starts Apache Kafka at a `transaction.version`.
     ///
     /// # Errors
-    /// As [`KafkaServer::start`].
+    /// [`StartError`] if Java or Maven is missing, or Kafka does not start.
     pub fn start(
         configuration: Configuration,
         transaction_version: i16,
@@ -146,7 +149,7 @@ impl ManagedBroker {
     /// Starts a killable process that accepts the arguments of `fencepost serve`.
     ///
     /// # Errors
-    /// As [`Serve::start`].
+    /// If the program does not start, or does not print `ready`.
     pub fn serve(program: &Path, transaction_version: i16) -> io::Result<Self> {
         let level = transaction_version.to_string();
         let mut arguments = vec!["--transaction-version", &level];
@@ -248,7 +251,7 @@ impl ManagedBroker {
     /// Stops the first broker with SIGKILL, or SIGTERM if `gently`, and restarts it on its data.
     ///
     /// # Errors
-    /// As [`KafkaServer::restart`].
+    /// [`StartError`] if the broker does not start again.
     pub fn restart(&self, gently: bool) -> Result<(), StartError> {
         match &self.server {
             Server::Kafka(server) => {

@@ -18,6 +18,7 @@ mod cases;
 mod context;
 mod in_process;
 mod known_failures;
+mod leftovers;
 mod listing;
 pub mod loopback;
 mod observation;
@@ -64,7 +65,7 @@ pub use tour::{Command, UNDRIVEN, Undriven, is_toured};
 pub use trace_replay::{NotDrivable, plan, replay, replay_on};
 pub use walk::Walks;
 #[doc(hidden)]
-pub use {observation::Observation, trace_replay::observe_replay};
+pub use {leftovers::leftovers_at_exit, observation::Observation, trace_replay::observe_replay};
 
 // Names of earlier releases.
 pub use self::{
@@ -81,4 +82,9 @@ pub fn all() -> Vec<Case> {
     cases.extend(tour::cases());
     cases.extend(cases::broker_faults::CASES);
     cases
+}
+
+/// The walk or workload that an ID names by its seed.
+fn seeded(id: &str) -> Option<Case> {
+    walk::named(id).or_else(|| workload::named(id))
 }

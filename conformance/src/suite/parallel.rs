@@ -3,6 +3,8 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::mpsc;
 
+use kafka_protocol::messages::ApiKey;
+
 use super::case::{Case, Need};
 use super::result::{CaseResult, Verdict};
 use super::walk::{self, Walks};
@@ -13,7 +15,10 @@ use super::walk::{self, Walks};
 fn is_alone(case: &Case) -> bool {
     case.needs.iter().any(|need| match need {
         Need::Judge(_) | Need::SecondBroker => true,
-        Need::Api { key, version, .. } => matches!((key, version), (0, ..=10) | (28, ..=3)),
+        Need::Api { key, version, .. } => matches!(
+            (ApiKey::try_from(*key), version),
+            (Ok(ApiKey::Produce), ..=10) | (Ok(ApiKey::TxnOffsetCommit), ..=3)
+        ),
         Need::TransactionVersion(_) => false,
     })
 }

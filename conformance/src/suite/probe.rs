@@ -7,6 +7,7 @@ use fencepost_wire::{
     ApiVersionsResponse, Connection, CoordinatorKey, Endpoint, ErrorCode, InitProducerId, Router,
     WireError,
 };
+use kafka_protocol::messages::ApiKey;
 use serde::Serialize;
 
 use super::case::{Case, Level, Need};
@@ -74,25 +75,25 @@ pub fn probe(bootstrap: SocketAddr, timeout: Duration) -> Result<Probe, SuiteErr
     Ok(probed(bootstrap, timeout)?.probe)
 }
 
-/// The same, with what probing leaves behind.
+/// Reports which levels a broker supports, and what probing has left behind.
 ///
 /// # Errors
-/// As [`probe`].
+/// [`SuiteError`] if no broker responds.
 pub fn probed(bootstrap: SocketAddr, timeout: Duration) -> Result<Probed, SuiteError> {
     probe_on(&bootstrap.into(), timeout)
 }
 
-/// As [`probed`], for a listener of any security protocol.
+/// Probes a listener of any security protocol, and reports what that has left behind.
 ///
 /// # Errors
-/// As [`probe`].
+/// [`SuiteError`] if no broker responds.
 pub fn probe_on(bootstrap: &Endpoint, timeout: Duration) -> Result<Probed, SuiteError> {
     let response = api_versions(bootstrap, timeout)?;
     let mut route = Router::new(bootstrap.clone(), timeout, Instant::now() + timeout);
     // If Metadata fails, assume one broker, as a run would.
     let brokers = route.any().and_then(Connection::brokers);
     let mut left = Vec::new();
-    let no_two_phase = match lacks_request(&response, 22, 6) {
+    let no_two_phase = match lacks_request(&response, ApiKey::InitProducerId as i16, 6) {
         true => None,
         false => probe_two_phase(&mut route, &mut left).unwrap_or(Some(
             "the broker lacks support for InitProducerId v6 with enable2Pc",
@@ -189,19 +190,19 @@ fn needed(why: &str) -> String {
 }
 
 /// The APIs that transactional clients need.
-const OF_TRANSACTIONS: [(i16, &str); 6] = [
-    (10, "FindCoordinator"),
-    (22, "InitProducerId"),
-    (24, "AddPartitionsToTxn"),
-    (25, "AddOffsetsToTxn"),
-    (26, "EndTxn"),
-    (28, "TxnOffsetCommit"),
+const OF_TRANSACTIONS: [ApiKey; 6] = [
+    ApiKey::FindCoordinator,
+    ApiKey::InitProducerId,
+    ApiKey::AddPartitionsToTxn,
+    ApiKey::AddOffsetsToTxn,
+    ApiKey::EndTxn,
+    ApiKey::TxnOffsetCommit,
 ];
 
 /// The transactional APIs that a broker lacks. Cases that need them are skipped, which would otherwise hide the gap.
 ///
 /// # Errors
-/// As [`probe`].
+/// [`SuiteError`] if no broker responds.
 pub fn lacks_transactions(
     bootstrap: SocketAddr,
     timeout: Duration,
@@ -209,13 +210,13 @@ pub fn lacks_transactions(
     Ok(no_transactions(&api_versions(&bootstrap.into(), timeout)?))
 }
 
-/// As [`lacks_transactions`], from an ApiVersions response.
+/// Names the transactional APIs that an ApiVersions response lacks, if there are any.
 #[must_use]
 pub fn no_transactions(response: &ApiVersionsResponse) -> Option<String> {
     let missing = OF_TRANSACTIONS
         .iter()
-        .filter(|(key, _)| !response.apis.contains_key(key));
-    let missing: Vec<&str> = missing.map(|(_, name)| *name).collect();
+        .filter(|key| !response.apis.contains_key(&(**key as i16)));
+    let missing = Vec::from_iter(missing.map(|key| format!("{key:?}")));
     (!missing.is_empty()).then(|| {
         let missing = missing.join(", ");
         format!("INCOMPLETE TRANSACTION SUPPORT: the broker does not support {missing}, which transactional clients need")

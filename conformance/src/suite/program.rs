@@ -27,10 +27,10 @@ pub fn run_on_program(
     Ok(assess_program(program, transaction_version, options, at_once, progress)?.report)
 }
 
-/// As [`run_on_program`], with the verdicts on the guarantees.
+/// Starts `program`, runs the selected cases concurrently, and judges the guarantees.
 ///
 /// # Errors
-/// As [`run_on_program`].
+/// [`SuiteError`] if no case matches, or the program does not start.
 pub fn assess_program(
     program: &Path,
     transaction_version: i16,

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use super::case::{Case, Level};
 use super::context::{Exchange, RunConfig, Stop, TestContext};
 use super::guarantees::Verdicts;
+use super::leftovers;
 use super::steps::coordinator::DEFAULT_TIMEOUT_MS;
 use super::steps::observe::Missing;
 use super::steps::{cleanup, observe, setup};
@@ -143,6 +144,7 @@ pub(super) fn run_case(
         .name(case.id.to_owned())
         .spawn(move || {
             let mut s = TestContext::new(&config, case.id);
+            leftovers::add(s.topics.name());
             let started = Instant::now();
             let outcome = setup::create_topic(&mut s).and_then(|()| case.body.execute(&mut s));
             let (exchanges, mut stop) = s.finish(outcome);
@@ -152,6 +154,9 @@ pub(super) fn run_case(
             let verdicts = config.verdicts.as_ref();
             let violation = verdicts.and_then(|it| judge(&mut s, &case, is_listed, &mut stop, it));
             let left = cleanup::remove_resources(&mut s);
+            if left.is_empty() {
+                leftovers::remove(s.topics.name());
+            }
             // The receiver is gone if the case timed out.
             let _ = sender.send(CaseRun {
                 stop,

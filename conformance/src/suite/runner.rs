@@ -21,9 +21,9 @@ use super::probe::{api_versions, lacks};
 use super::protocol_fixes;
 use super::result::{Assessment, CaseResult, Report, Verdict};
 use super::run_case::{CaseRun, run_case};
-use super::walk::{self, Walks};
+use super::walk::Walks;
 use super::watchdog::{GIVEN_UP, OUT_OF_TIME, Watchdog};
-use super::workload;
+use super::{seeded, workload};
 
 /// Case selection and time limits.
 #[derive(Clone, Debug)]
@@ -86,7 +86,7 @@ pub fn run(
 /// the report in case order.
 ///
 /// # Errors
-/// As [`run`].
+/// [`SuiteError`] if no case matches or no broker responds.
 pub fn run_concurrently(
     bootstrap: SocketAddr,
     options: &Options,
@@ -96,10 +96,10 @@ pub fn run_concurrently(
     run_on(&bootstrap.into(), options, at_once, progress)
 }
 
-/// As [`run_concurrently`], for a listener of any security protocol.
+/// Runs cases concurrently on a listener of any security protocol.
 ///
 /// # Errors
-/// As [`run`].
+/// [`SuiteError`] if no case matches or no broker responds.
 pub fn run_on(
     bootstrap: &Endpoint,
     options: &Options,
@@ -116,11 +116,11 @@ pub fn run_on(
     )
 }
 
-/// As [`run_on`], and judges the guarantees. Cases therefore continue after a difference, and a run of the whole core
+/// Runs cases concurrently, and judges the guarantees. Cases therefore continue after a difference, and a run of the whole core
 /// level ends with a workload of concurrent clients.
 ///
 /// # Errors
-/// As [`run`].
+/// [`SuiteError`] if no case matches or no broker responds.
 pub fn assess(
     bootstrap: &Endpoint,
     options: &Options,
@@ -225,10 +225,10 @@ pub fn selected_ids(options: &Options) -> Result<Vec<String>, SuiteError> {
         .collect())
 }
 
-/// The same for [`assess`].
+/// The IDs of the cases that [`assess`] would execute, in order.
 ///
 /// # Errors
-/// As [`selected_ids`].
+/// [`SuiteError::NoCase`] if there is none.
 #[doc(hidden)]
 pub fn assessed_ids(options: &Options) -> Result<Vec<String>, SuiteError> {
     let cases = assessed(options)?;
@@ -242,11 +242,6 @@ pub(super) fn assessed(options: &Options) -> Result<Vec<Case>, SuiteError> {
         cases.extend(workload::named(workload::AREA));
     }
     Ok(cases)
-}
-
-/// The walk or workload that an ID names by its seed.
-pub(super) fn seeded(id: &str) -> Option<Case> {
-    walk::named(id).or_else(|| workload::named(id))
 }
 
 pub(super) fn chosen(options: &Options) -> Result<Vec<Case>, SuiteError> {

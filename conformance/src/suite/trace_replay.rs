@@ -15,7 +15,7 @@ use fencepost_spec::trace::TraceFile;
 use fencepost_spec::types::{Identity, ProducerId, TransactionVersion, TransactionalId};
 use fencepost_wire::Endpoint;
 
-use super::case::{Body, Case, Level, Need, Requirement, Script};
+use super::case::{Body, Case, Level, Need, Requirement, Script, api};
 use super::context::{Outcome, SendMode, TestContext};
 use super::error::SuiteError;
 use super::observation::{Observation, Observed};
@@ -54,7 +54,7 @@ struct Timed {
 }
 
 impl Timed {
-    /// As a client sends it that overtakes nothing.
+    /// A command that waits for all markers, and retries retriable errors.
     const fn patient(command: Command) -> Self {
         Self {
             command,
@@ -89,8 +89,12 @@ fn timed_plan(file: &TraceFile) -> Result<Vec<Timed>, NotDrivable> {
     if world.scenario.partitions > 2 {
         return Err(reject(0, "it has more than two partitions"));
     }
-    if file.scenario.changes_environment() {
-        return Err(reject(0, "it has an `assume` or `allow` rule"));
+    let rules = &world.rules;
+    if rules.allow.older_coordinator || rules.allow.early_topic_deletion {
+        return Err(reject(
+            0,
+            "its scenario has an `allow` rule, which changes what the network or an operator may do",
+        ));
     }
     let actions = fencepost_lockstep::trace_actions(file)
         .map_err(|it| reject(it.step, "the model does not enable it"))?;
@@ -102,6 +106,15 @@ fn timed_plan(file: &TraceFile) -> Result<Vec<Timed>, NotDrivable> {
         let system::Action::Step(action) = action else {
             return Err(reject(step, "a fault inside a broker"));
         };
+        if let BaseAction::Deliver { message, .. } = action
+            && file.scenario.changes_environment()
+            && world.is_lost(&state, message)
+        {
+            return Err(reject(
+                step,
+                "an `assume` rule makes the network lose a message",
+            ));
+        }
         let request = command(action).map_err(|why| reject(step, why))?;
         let overtakes_markers = is_ending(&state) && !has_new_marker;
         let (next, cell) = world
@@ -253,18 +266,7 @@ const fn at(who: Identity, partition: u8) -> Target {
     Target { who, partition }
 }
 
-const NEEDS: &[Need] = &[
-    Need::Api {
-        key: 22,
-        name: "InitProducerId",
-        version: 4,
-    },
-    Need::Api {
-        key: 26,
-        name: "EndTxn",
-        version: 4,
-    },
-];
+const NEEDS: &[Need] = &[api!(InitProducerId, 4), api!(EndTxn, 4)];
 const NEEDS_TV2: &[Need] = &[Need::TransactionVersion(2)];
 
 /// Sends the requests of `file`, and checks each response against the unmutated rules.
@@ -281,10 +283,10 @@ pub fn replay(
     replay_on(&bootstrap.into(), file, commands, options, progress)
 }
 
-/// As [`replay`], for a listener of any security protocol.
+/// Replays the requests of `file` on a listener of any security protocol.
 ///
 /// # Errors
-/// As [`replay`].
+/// [`SuiteError`] if no broker responds.
 pub fn replay_on(
     bootstrap: &Endpoint,
     file: &TraceFile,
@@ -295,10 +297,10 @@ pub fn replay_on(
     observe_replay(bootstrap, file, commands, options, progress).map(|(report, _)| report)
 }
 
-/// As [`replay_on`]. If the broker agrees with the model, it also returns what the broker did.
+/// Replays the requests of `file`. If the broker agrees with the model, it also returns what the broker did.
 ///
 /// # Errors
-/// As [`replay`].
+/// [`SuiteError`] if no broker responds.
 pub fn observe_replay(
     bootstrap: &Endpoint,
     file: &TraceFile,

@@ -1,16 +1,18 @@
 //! Which version of a request the suite sends to a broker.
 
 use fencepost_wire::VersionRange;
+use kafka_protocol::messages::ApiKey;
 
 /// The lowest version that has the same semantics as `version`, apart from error codes.
-const fn lowest_alike(key: i16, version: i16) -> i16 {
-    match (key, version) {
+fn lowest_alike(key: i16, version: i16) -> i16 {
+    match (ApiKey::try_from(key), version) {
         // Produce, until it adds its partition by itself.
-        (0, 3..=11) => 3,
+        (Ok(ApiKey::Produce), 3..=11) => 3,
         // AddPartitionsToTxn of clients, AddOffsetsToTxn, EndTxn without a producer ID and epoch in its response.
-        (24, 0..=3) | (25, 0..=4) | (26, 0..=4) => 0,
+        (Ok(ApiKey::AddPartitionsToTxn), 0..=3)
+        | (Ok(ApiKey::AddOffsetsToTxn | ApiKey::EndTxn), 0..=4) => 0,
         // InitProducerId, since it has an expected epoch.
-        (22, 4) => 3,
+        (Ok(ApiKey::InitProducerId), 4) => 3,
         _ => version,
     }
 }

@@ -54,7 +54,7 @@ fn transaction_abortable_depends_on_a_concurrent_clients_version() {
     let Some(mut facts) = started(Facts::start(&KafkaConfig::one_node(2))) else {
         return;
     };
-    let partition = &facts.sequence("old clients").partition.clone();
+    let partition = &facts.new_partition();
     facts.await_group(GROUP);
     let facts = &facts;
     for (version, right) in [(3, OLD), (4, NEW)] {

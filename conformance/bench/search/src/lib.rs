@@ -61,14 +61,22 @@ pub fn run(repeats: usize, large: bool, json: bool) -> Result<Exit, Failure> {
     };
     let mut measured =
         bench_known_models(effort, large).map_err(|error| Failure::Internal(error.to_string()))?;
+    let mut table = Table {
+        is_shown: !json,
+        printed_rows: 0,
+    };
+    table.print_new_rows(&measured)?;
     let checks = combined::checks()?;
     for (name, rules) in MEASURED {
         let model = Combined(system(name, rules)?);
         let name = format!("{name}_{}", rules.name());
         measured.compare(&name, &model, &checks, effort);
+        table.print_new_rows(&measured)?;
     }
     against_actors(&mut measured, &checks, effort)?;
+    table.print_new_rows(&measured)?;
     default_set::measure(&mut measured)?;
+    table.print_new_rows(&measured)?;
     let report = Report {
         results: measured.rows.into_iter().map(Row::from).collect(),
         ratios: measured.ratios.into_iter().collect(),
@@ -76,7 +84,9 @@ pub fn run(repeats: usize, large: bool, json: bool) -> Result<Exit, Failure> {
     if json {
         print_json(true, &report)?;
     } else {
-        print_verbatim(&text(&report))?;
+        for (name, ratio) in &report.ratios {
+            print_verbatim(&format!("{name}: {ratio:.2}\n"))?;
+        }
     }
     Ok(Exit::AsExpected)
 }
@@ -139,8 +149,30 @@ impl From<BenchRow> for Row {
     }
 }
 
-fn text(report: &Report) -> String {
-    let mut text = bold(&format!(
+/// The text report. It is printed in parts, so that an interrupted run shows what it has measured.
+struct Table {
+    is_shown: bool,
+    printed_rows: usize,
+}
+
+impl Table {
+    fn print_new_rows(&mut self, measured: &BenchReport) -> Result<(), Failure> {
+        if !self.is_shown {
+            return Ok(());
+        }
+        if self.printed_rows == 0 {
+            print_verbatim(&header())?;
+        }
+        for row in &measured.rows[self.printed_rows..] {
+            print_verbatim(&line(row))?;
+        }
+        self.printed_rows = measured.rows.len();
+        Ok(())
+    }
+}
+
+fn header() -> String {
+    let titles = format!(
         "{:<18} {:<10} {:>7} {:>11} {:>12} {:>6} {:>8} {:>11} {:>9}",
         "search",
         "tool",
@@ -151,26 +183,24 @@ fn text(report: &Report) -> String {
         "seconds",
         "states/s",
         "B/state"
-    ));
-    text.push('\n');
-    for row in &report.results {
-        let bytes = row
-            .bytes_per_state
-            .map_or_else(|| "-".to_owned(), |b| format!("{b:.1}"));
-        text.push_str(&format!(
-            "{:<18} {:<10} {:>7} {:>11} {:>12} {:>6} {:>8.2} {:>11.0} {bytes:>9}\n",
-            row.name,
-            row.tool,
-            row.threads,
-            row.distinct,
-            row.generated,
-            row.depth,
-            row.seconds,
-            row.per_second
-        ));
-    }
-    for (name, ratio) in &report.ratios {
-        text.push_str(&format!("{name}: {ratio:.2}\n"));
-    }
-    text
+    );
+    bold(&titles) + "\n"
+}
+
+fn line(row: &BenchRow) -> String {
+    let bytes = match row.bytes_per_state {
+        Some(bytes) => format!("{bytes:.1}"),
+        None => "-".to_owned(),
+    };
+    format!(
+        "{:<18} {:<10} {:>7} {:>11} {:>12} {:>6} {:>8.2} {:>11.0} {bytes:>9}\n",
+        row.name,
+        row.tool,
+        row.threads,
+        row.distinct,
+        row.generated,
+        row.depth,
+        row.seconds,
+        row.per_second
+    )
 }

@@ -36,10 +36,13 @@ pub(super) use messages::Operation;
 use messages::{Sequences, sequence_after};
 pub(super) use mismatch::{Cause, Mismatch};
 use offset_commits::OffsetCommits;
-pub(super) use projections::{OperationId, Projections};
+pub(super) use projections::Projections;
 pub(super) use search::Options;
 use search::{Did, Reached, Unseen};
 use truncation::{Marker, deciding_markers};
+
+/// Identifies an operation: the exchange, and the index within its request.
+pub(crate) type OperationId = (u64, usize);
 
 /// The number of data partitions of the model. With internal events, further ones are merged into the last.
 pub(super) const DATA_PARTITIONS: u8 = 4;

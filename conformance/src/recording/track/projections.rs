@@ -14,14 +14,11 @@ use fencepost_spec::system::System;
 use super::compare::is_of_outage;
 use super::history::{Entry, History};
 use super::projection::Projection;
-use super::{Cause, Mismatch, Track};
+use super::{Cause, Mismatch, OperationId, Track};
 use crate::recording::event::{InternalEventKind, PartitionId};
 
 /// With internal events, each failed request may double the states of a search that can no longer prove a violation.
 const MAX_STATES_AFTER_OUTAGE: usize = 10_000;
-
-/// Identifies an operation: the exchange, and the index within its request.
-pub(crate) type OperationId = (u64, usize);
 
 #[derive(Debug)]
 pub(crate) struct Projections {

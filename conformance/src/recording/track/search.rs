@@ -107,7 +107,7 @@ impl Track {
         Ok(Vec::new())
     }
 
-    /// As [`Self::advance`], for a response that shows no fault. If no other request can interfere, a fault before it has the same
+    /// Advances to a response that shows no fault. If no other request can interfere, a fault before it has the same
     /// effect as one after it, so a replay leaves that to the next search.
     pub(super) fn advance_routinely(
         &self,
@@ -215,7 +215,7 @@ pub(super) enum Unseen {
     OffsetExpiry,
     /// The partitions evict the producer where it has no open transaction (`producer.id.expiration.ms`).
     ProducerExpiry,
-    /// The same, and a marker then creates entries that have an epoch but no sequence number.
+    /// Producer state expires, and a marker then creates entries that have an epoch but no sequence number.
     SequenceExpiry,
     FailedAppend,
     Reload,

@@ -7,7 +7,7 @@ use crate::suite::context::{Abort, Commit};
 use crate::suite::steps::{compare, coordinator, setup};
 
 const KIP_664: &str = "KIP-664: describe and list transactions";
-const LIST: Need = api(66, "ListTransactions", 1);
+const LIST: Need = api!(ListTransactions, 1);
 
 pub(super) const CASES: &[Case] = &[
     core(
@@ -31,13 +31,7 @@ pub(super) const CASES: &[Case] = &[
     core(
         "admin/02",
         "producers-along-a-transaction",
-        &[
-            INIT_4,
-            ADD_3,
-            PRODUCE_11,
-            END_4,
-            api(61, "DescribeProducers", 0),
-        ],
+        &[INIT_4, ADD_3, PRODUCE_11, END_4, api!(DescribeProducers, 0)],
         KIP_664,
         "DescribeProducers shows epoch, last sequence and the open transaction's first offset.",
         |s| {

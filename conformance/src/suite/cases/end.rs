@@ -176,7 +176,7 @@ pub(super) const CASES: &[Case] = &[
     core(
         "end/12",
         "old-versions-know-no-fenced",
-        &[INIT_4, ADD_3, PRODUCE_11, api(26, "EndTxn", 1), END_4],
+        &[INIT_4, ADD_3, PRODUCE_11, api!(EndTxn, 1), END_4],
         "KIP-588: PRODUCER_FENCED since v2",
         "A fenced producer gets INVALID_PRODUCER_EPOCH below v2, and PRODUCER_FENCED from v2.",
         |s| {

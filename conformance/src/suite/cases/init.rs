@@ -123,7 +123,7 @@ pub(super) const CASES: &[Case] = &[
     core(
         "init/11",
         "version-3-knows-no-fenced",
-        &[INIT_4, api(22, "InitProducerId", 3)],
+        &[INIT_4, api!(InitProducerId, 3)],
         "KIP-588: PRODUCER_FENCED since v4",
         "Below v4 a fenced producer gets INVALID_PRODUCER_EPOCH.",
         |s| {

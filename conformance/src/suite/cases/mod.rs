@@ -17,7 +17,7 @@ mod tv2;
 mod two_phase;
 mod visible;
 
-use super::case::{Body, Case, Level, Need, Requirement};
+use super::case::{Body, Case, Level, Need, Requirement, api};
 use super::context::{Outcome, TestContext};
 
 /// Every case, in the order of the areas and of the IDs.
@@ -85,23 +85,19 @@ impl Case {
 
 const OBSERVED: &str = "observed on Kafka 4.4.0";
 
-const fn api(key: i16, name: &'static str, version: i16) -> Need {
-    Need::Api { key, name, version }
-}
-
-const PRODUCE_11: Need = api(0, "Produce", 11);
-const PRODUCE_12: Need = api(0, "Produce", 12);
-const INIT_4: Need = api(22, "InitProducerId", 4);
-const ADD_3: Need = api(24, "AddPartitionsToTxn", 3);
-const ADD_4: Need = api(24, "AddPartitionsToTxn", 4);
-const OFFSETS_3: Need = api(25, "AddOffsetsToTxn", 3);
-const END_4: Need = api(26, "EndTxn", 4);
-const END_5: Need = api(26, "EndTxn", 5);
-const MARKERS_1: Need = api(27, "WriteTxnMarkers", 1);
-const MARKERS_2: Need = api(27, "WriteTxnMarkers", 2);
-const STAGE_3: Need = api(28, "TxnOffsetCommit", 3);
-const STAGE_5: Need = api(28, "TxnOffsetCommit", 5);
-const DESCRIBE_0: Need = api(65, "DescribeTransactions", 0);
+const PRODUCE_11: Need = api!(Produce, 11);
+const PRODUCE_12: Need = api!(Produce, 12);
+const INIT_4: Need = api!(InitProducerId, 4);
+const ADD_3: Need = api!(AddPartitionsToTxn, 3);
+const ADD_4: Need = api!(AddPartitionsToTxn, 4);
+const OFFSETS_3: Need = api!(AddOffsetsToTxn, 3);
+const END_4: Need = api!(EndTxn, 4);
+const END_5: Need = api!(EndTxn, 5);
+const MARKERS_1: Need = api!(WriteTxnMarkers, 1);
+const MARKERS_2: Need = api!(WriteTxnMarkers, 2);
+const STAGE_3: Need = api!(TxnOffsetCommit, 3);
+const STAGE_5: Need = api!(TxnOffsetCommit, 5);
+const DESCRIBE_0: Need = api!(DescribeTransactions, 0);
 const TV1: Need = Need::TransactionVersion(1);
 const TV2: Need = Need::TransactionVersion(2);
 

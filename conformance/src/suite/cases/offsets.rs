@@ -96,7 +96,7 @@ pub(super) const CASES: &[Case] = &[
     core(
         "offsets/04",
         "not-added-v4",
-        &[INIT_4, api(28, "TxnOffsetCommit", 4)],
+        &[INIT_4, api!(TxnOffsetCommit, 4)],
         "KIP-890 part 1: verification",
         "Without AddOffsetsToTxn a TxnOffsetCommit v4 returns TRANSACTION_ABORTABLE and stores no offset.",
         |s| {
@@ -158,7 +158,7 @@ pub(super) const CASES: &[Case] = &[
     core(
         "offsets/10",
         "old-form-without-generation",
-        &[INIT_4, OFFSETS_3, api(28, "TxnOffsetCommit", 0), END_4],
+        &[INIT_4, OFFSETS_3, api!(TxnOffsetCommit, 0), END_4],
         "KIP-447: v0 to v2 carry no group metadata",
         "A commit without group metadata is accepted although the group has members.",
         |s| {

@@ -130,7 +130,7 @@ pub(super) const CASES: &[Case] = &[
     core("parts/14", "offsets-no-mapping", &[OFFSETS_3], "KIP-98: AddOffsetsToTxn",
         "An uninitialised transactional ID returns INVALID_PRODUCER_ID_MAPPING.",
         |s| coordinator::add_offsets(s, 3, s.unassigned())),
-    core("parts/15", "old-versions-know-no-fenced", &[INIT_4, api(24, "AddPartitionsToTxn", 0), api(24, "AddPartitionsToTxn", 1)],
+    core("parts/15", "old-versions-know-no-fenced", &[INIT_4, api!(AddPartitionsToTxn, 0), api!(AddPartitionsToTxn, 1)],
         "KIP-588: PRODUCER_FENCED since v2",
         "A fenced producer gets INVALID_PRODUCER_EPOCH below v2, and PRODUCER_FENCED in v2 and v3.",
         |s| {
@@ -140,7 +140,7 @@ pub(super) const CASES: &[Case] = &[
             }
             Ok(())
         }),
-    core("parts/16", "old-offsets-versions-know-no-fenced", &[INIT_4, api(25, "AddOffsetsToTxn", 0), api(25, "AddOffsetsToTxn", 1)],
+    core("parts/16", "old-offsets-versions-know-no-fenced", &[INIT_4, api!(AddOffsetsToTxn, 0), api!(AddOffsetsToTxn, 1)],
         "KIP-588: PRODUCER_FENCED since v2",
         "AddOffsetsToTxn returns INVALID_PRODUCER_EPOCH below v2, and PRODUCER_FENCED from v2.",
         |s| {
@@ -163,7 +163,7 @@ pub(super) const CASES: &[Case] = &[
             s.topics.select(0);
             compare::log(s)
         }),
-    core("parts/18", "oldest-version-works", &[INIT_4, api(24, "AddPartitionsToTxn", 0), PRODUCE_11, api(26, "EndTxn", 0)],
+    core("parts/18", "oldest-version-works", &[INIT_4, api!(AddPartitionsToTxn, 0), PRODUCE_11, api!(EndTxn, 0)],
         "KIP-98; librdkafka sends v0 only",
         "A client that supports only v0 can run a transaction.",
         |s| {

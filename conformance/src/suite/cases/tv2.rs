@@ -15,7 +15,7 @@ pub(super) const CASES: &[Case] = &[
             partition::produce(s, 11, s.me(), 0)?;
             compare::log(s)
         }),
-    core("tv2/02", "unadded-partition-v10", &[INIT_4, api(0, "Produce", 10)], PART_1,
+    core("tv2/02", "unadded-partition-v10", &[INIT_4, api!(Produce, 10)], PART_1,
         "Produce v10 to a partition outside the transaction returns INVALID_TXN_STATE.",
         |s| {
             setup::empty(s, 1)?;

@@ -5,7 +5,7 @@ use crate::suite::context::{Abort, Commit};
 use crate::suite::steps::{compare, coordinator, setup};
 
 const KIP_939: &str = "KIP-939: two-phase commit";
-const INIT_6: Need = api(22, "InitProducerId", 6);
+const INIT_6: Need = api!(InitProducerId, 6);
 
 pub(super) const CASES: &[Case] = &[
     core(

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use fencepost_wire::VersionRange;
+use kafka_protocol::messages::ApiKey;
 
 use super::outcome::Stop;
 use crate::suite::versions::negotiate;
@@ -24,8 +25,8 @@ impl Features {
     }
 
     /// Those of `versions` that the broker supports.
-    pub(crate) fn supported(&self, key: i16, versions: RangeInclusive<i16>) -> Vec<i16> {
-        let range = self.apis.get(&key);
+    pub(crate) fn supported(&self, key: ApiKey, versions: RangeInclusive<i16>) -> Vec<i16> {
+        let range = self.apis.get(&(key as i16));
         let is_supported =
             |version: &i16| range.is_some_and(|it| (it.min..=it.max).contains(version));
         versions.filter(is_supported).collect()
@@ -49,14 +50,19 @@ impl Features {
         self.transaction_version >= 1
     }
 
-    /// The version to send; stops the case where the broker speaks none with the same rules.
-    pub(crate) fn require(&self, key: i16, name: &str, version: i16) -> Result<i16, Stop> {
-        let Some(range) = self.apis.get(&key) else {
-            return Err(Stop::Skip(format!("the broker does not support {name}")));
+    /// Whether the broker supports this version, or another with the same rules.
+    pub(crate) fn supports(&self, key: ApiKey, version: i16) -> bool {
+        self.require(key, version).is_ok()
+    }
+
+    /// The version to send. The case is skipped if the broker supports none with the same rules.
+    pub(crate) fn require(&self, key: ApiKey, version: i16) -> Result<i16, Stop> {
+        let Some(range) = self.apis.get(&(key as i16)) else {
+            return Err(Stop::Skip(format!("the broker does not support {key:?}")));
         };
-        negotiate(key, version, *range).ok_or_else(|| {
+        negotiate(key as i16, version, *range).ok_or_else(|| {
             Stop::Skip(format!(
-                "{name} v{version} is required, but the broker supports {} to {}",
+                "{key:?} v{version} is required, but the broker supports {} to {}",
                 range.min, range.max
             ))
         })

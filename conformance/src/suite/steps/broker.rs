@@ -72,7 +72,7 @@ pub(crate) fn advance(s: &mut TestContext, elapsed: Elapsed) -> Outcome {
     setup::settle(s)
 }
 
-/// The same in milliseconds, leaving the expected effects to the case.
+/// Advances the clock by milliseconds, and leaves the expected effects to the case.
 pub(crate) fn advance_ms(s: &mut TestContext, millis: u64) -> Outcome {
     s.faults
         .apply(FaultCommand::Pass(Duration::from_millis(millis)))

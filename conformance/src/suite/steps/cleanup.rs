@@ -3,15 +3,13 @@
 use std::time::{Duration, Instant};
 
 use fencepost_wire::{CoordinatorKey, ErrorCode, InitProducerId};
+use kafka_protocol::messages::ApiKey;
 
-use super::setup::DESCRIBE_TRANSACTIONS;
-use super::setup::administer;
+use super::controller::administer;
 use super::{broker, consumer};
 use crate::suite::context::{RETRY_DELAY, SendMode, Stop, TRANSIENT, TestContext};
 
-const DELETE_TOPICS: i16 = 20;
 const DELETE_TOPICS_VERSION: i16 = 4;
-const DELETE_GROUPS: i16 = 42;
 const DELETE_GROUPS_VERSION: i16 = 1;
 
 /// How long a broker may take to complete an abort. A broker that never completes it delays each case by this long.
@@ -46,7 +44,7 @@ pub(crate) fn remove_resources(s: &mut TestContext) -> Vec<String> {
 
 /// InitProducerId fences and aborts at any epoch. It is retried until the abort completes.
 fn end_transaction(s: &mut TestContext, id: &str) -> Result<(), Stop> {
-    let can_describe = s.features.require(DESCRIBE_TRANSACTIONS, "", 0).is_ok();
+    let can_describe = s.features.supports(ApiKey::DescribeTransactions, 0);
     loop {
         let coordinator = s.router.coordinator(CoordinatorKey::Transaction(id))?;
         let found = match can_describe {
@@ -97,7 +95,7 @@ fn delete_group(s: &mut TestContext) -> Result<(), Stop> {
 
 fn delete_empty_group(s: &mut TestContext, group: &str) -> Result<(), Stop> {
     s.features
-        .require(DELETE_GROUPS, "DeleteGroups", DELETE_GROUPS_VERSION)?;
+        .require(ApiKey::DeleteGroups, DELETE_GROUPS_VERSION)?;
     loop {
         let coordinator = s.router.coordinator(CoordinatorKey::Group(group))?;
         let error = coordinator.delete_group(group)?;
@@ -112,7 +110,7 @@ fn delete_empty_group(s: &mut TestContext, group: &str) -> Result<(), Stop> {
 
 fn delete_topics(s: &mut TestContext) -> Result<(), Stop> {
     s.features
-        .require(DELETE_TOPICS, "DeleteTopics", DELETE_TOPICS_VERSION)?;
+        .require(ApiKey::DeleteTopics, DELETE_TOPICS_VERSION)?;
     for topic in Vec::from_iter(s.topics.all().map(ToOwned::to_owned)) {
         match administer(s, |broker| broker.delete_topic(&topic))? {
             ErrorCode::NONE | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => {}

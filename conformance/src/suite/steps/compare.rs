@@ -8,6 +8,7 @@ use fencepost_spec::actors::partition::{RecordKind, read_committed_view};
 use fencepost_spec::system::Actors;
 use fencepost_spec::types::{Offset, TransactionResult};
 use fencepost_wire::{BatchView, Connection, CoordinatorKey, IsolationLevel, TopicPartition};
+use kafka_protocol::messages::ApiKey;
 
 use super::observe::{self, MAX_FETCHES, delivered};
 use crate::oracle::OFFSETS;
@@ -67,7 +68,7 @@ impl PartitionLog {
     }
 }
 
-/// As [`log`], and returns what it has read.
+/// Compares the active partition's log with the model's, and returns it.
 pub(crate) fn read_log(s: &mut TestContext) -> Result<PartitionLog, Stop> {
     let (partition, start) = (s.topics.partition(), s.topics.log_start());
     let leader = s.router.leader(&partition)?;
@@ -107,7 +108,7 @@ pub(crate) fn transaction(s: &mut TestContext) -> Outcome {
 }
 
 fn describe_transaction(s: &mut TestContext) -> Outcome {
-    if s.features.require(65, "DescribeTransactions", 0).is_err() {
+    if !s.features.supports(ApiKey::DescribeTransactions, 0) {
         return Ok(());
     }
     let id = s.producers.id();
@@ -148,7 +149,7 @@ pub(crate) fn producers(s: &mut TestContext) -> Outcome {
 }
 
 fn describe_producers(s: &mut TestContext) -> Outcome {
-    if s.features.require(61, "DescribeProducers", 0).is_err() {
+    if !s.features.supports(ApiKey::DescribeProducers, 0) {
         return Ok(());
     }
     let partition = s.topics.partition();
@@ -195,7 +196,7 @@ pub(crate) fn transactions(
     min_duration_ms: i64,
     allowed: &str,
 ) -> Outcome {
-    s.features.require(66, "ListTransactions", 1)?;
+    s.features.require(ApiKey::ListTransactions, 1)?;
     let id = s.producers.id();
     let producer_id = if own_producer_id {
         s.wire(s.me()).id

@@ -7,6 +7,7 @@ use crate::suite::context::{Outcome, RETRY_DELAY, Stop, TRANSIENT, TestContext};
 use fencepost_wire::{
     AssignedPartitions, ConsumerHeartbeat, CoordinatorKey, ErrorCode, GroupMember, timed_out,
 };
+use kafka_protocol::messages::ApiKey;
 
 const KIP: &str = "KIP-848";
 /// The timeout for convergence. Kafka computes at most one assignment per second.
@@ -128,7 +129,7 @@ pub(crate) fn new_member(s: &TestContext, name: &'static str) -> Consumer {
     }
 }
 
-/// The same with an instance ID.
+/// A member with an instance ID, which has not joined yet.
 pub(crate) fn new_static_member(
     s: &TestContext,
     name: &'static str,
@@ -156,7 +157,7 @@ pub(crate) fn converges_to(s: &mut TestContext, of: &mut Consumer, expected: &st
     converges_to_any(s, of, &[expected])
 }
 
-/// The same, with several allowed outcomes.
+/// Sends heartbeats until the member has one of the allowed epochs and assignments.
 pub(crate) fn converges_to_any(
     s: &mut TestContext,
     of: &mut Consumer,
@@ -189,7 +190,7 @@ pub(super) fn await_next_assignment(s: &mut TestContext) -> Result<bool, Stop> {
 
 fn send_heartbeat(s: &mut TestContext, of: &mut Consumer, beat: Heartbeat) -> Result<String, Stop> {
     s.features
-        .require(68, "ConsumerGroupHeartbeat", beat.version)?;
+        .require(ApiKey::ConsumerGroupHeartbeat, beat.version)?;
     await_topics(s)?;
     let group = beat.group_id.map_or(s.group.id(), str::to_owned);
     let name = |it: &&str| format!("{}{it}", s.topics.name());
@@ -252,7 +253,7 @@ fn send_heartbeat(s: &mut TestContext, of: &mut Consumer, beat: Heartbeat) -> Re
 /// Repeats ConsumerGroupDescribe until it shows this state, group and assignment epochs, assignor, and each member's epoch,
 /// assignment and differing target.
 pub(crate) fn group_becomes(s: &mut TestContext, expected: &str) -> Outcome {
-    s.features.require(69, "ConsumerGroupDescribe", 1)?;
+    s.features.require(ApiKey::ConsumerGroupDescribe, 1)?;
     let since = Instant::now();
     loop {
         let found = group_described(s)?;

@@ -7,6 +7,7 @@ use fencepost_spec::message::{self, Message};
 use fencepost_spec::types::*;
 use fencepost_wire as wire;
 use fencepost_wire::{CoordinatorKey, ErrorCode, Producer, TransactionToAdd};
+use kafka_protocol::messages::ApiKey;
 
 use crate::oracle::OFFSETS;
 use crate::suite::context::format::pair;
@@ -36,14 +37,14 @@ pub(crate) fn init_version(
     init_timed(s, version, expected, DEFAULT_TIMEOUT_MS)
 }
 
-/// The same with a transaction timeout that the broker accepts.
+/// InitProducerId with a transaction timeout that the broker accepts.
 pub(crate) fn init_timed(
     s: &mut TestContext,
     version: i16,
     expected: Option<Identity>,
     timeout_ms: i32,
 ) -> Result<Option<Identity>, Stop> {
-    let version = s.features.require(22, "InitProducerId", version)?;
+    let version = s.features.require(ApiKey::InitProducerId, version)?;
     let message = Message::InitProducerId(message::InitProducerId {
         expected,
         ..plain_init(s)
@@ -87,7 +88,7 @@ fn plain_init(s: &mut TestContext) -> message::InitProducerId {
 
 /// InitProducerId v2 of an idempotent producer.
 pub(crate) fn init_idempotent(s: &mut TestContext) -> Result<Identity, Stop> {
-    s.features.require(22, "InitProducerId", 2)?;
+    s.features.require(ApiKey::InitProducerId, 2)?;
     let message = Message::InitProducerId(message::InitProducerId {
         transactional_id: None,
         ..plain_init(s)
@@ -121,7 +122,7 @@ pub(crate) fn init_two_phase(
     s: &mut TestContext,
     keep_prepared_txn: bool,
 ) -> Result<Option<Identity>, Stop> {
-    s.features.require(22, "InitProducerId", 6)?;
+    s.features.require(ApiKey::InitProducerId, 6)?;
     let message = Message::InitProducerId(message::InitProducerId {
         enable_2pc: true,
         keep_prepared_txn,
@@ -160,7 +161,7 @@ pub(crate) fn init_two_phase(
 /// InitProducerId that asks for a transaction timeout: in range from 1 ms to
 /// `transaction.max.timeout.ms`, which no broker sets to `i32::MAX`.
 pub(crate) fn init_with_timeout(s: &mut TestContext, timeout_ms: i32) -> Outcome {
-    let version = s.features.require(22, "InitProducerId", 4)?;
+    let version = s.features.require(ApiKey::InitProducerId, 4)?;
     let message = Message::InitProducerId(message::InitProducerId {
         timeout_in_range: (1..i32::MAX).contains(&timeout_ms),
         ..plain_init(s)
@@ -196,7 +197,7 @@ pub(crate) fn init_rejected(
     allowed: &[&str],
     source: &'static str,
 ) -> Outcome {
-    let version = s.features.require(22, "InitProducerId", 4)?;
+    let version = s.features.require(ApiKey::InitProducerId, 4)?;
     let response = s.router.any()?.init_producer_id(version, request)?;
     if request.transactional_id == Some("")
         && response.error == ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED
@@ -219,14 +220,14 @@ pub(crate) fn add(s: &mut TestContext, version: i16, who: Identity) -> Outcome {
     check_add(s, version, who, None)
 }
 
-/// The same, unless a batched request has already returned a result for the active partition. A retry is sent alone.
+/// AddPartitionsToTxn, unless a batched request has already returned a result for the active partition. A retry is sent alone.
 pub(crate) fn check_add(
     s: &mut TestContext,
     version: i16,
     who: Identity,
     mut received: Option<ErrorCode>,
 ) -> Outcome {
-    let version = s.features.require(24, "AddPartitionsToTxn", version)?;
+    let version = s.features.require(ApiKey::AddPartitionsToTxn, version)?;
     let message = Message::AddPartitionsToTxn(addition(s, who, PartitionIndex(s.topics.index())));
     let (id, sent, partition) = (s.producers.id(), s.wire(who), s.topics.partition());
     let request = format!(
@@ -248,7 +249,7 @@ pub(crate) fn check_add(
 
 /// AddOffsetsToTxn for the case's group.
 pub(crate) fn add_offsets(s: &mut TestContext, version: i16, who: Identity) -> Outcome {
-    let version = s.features.require(25, "AddOffsetsToTxn", version)?;
+    let version = s.features.require(ApiKey::AddOffsetsToTxn, version)?;
     let message = Message::AddOffsetsToTxn(addition(s, who, OFFSETS));
     let (id, sent, group) = (s.producers.id(), s.wire(who), s.group.id());
     let request = format!("AddOffsetsToTxn v{version} {}", pair(who));
@@ -285,7 +286,7 @@ pub(crate) fn add_by_broker(s: &mut TestContext, version: i16, who: Identity) ->
 }
 
 fn by_broker(s: &mut TestContext, version: i16, who: Identity, verify_only: bool) -> Outcome {
-    let version = s.features.require(24, "AddPartitionsToTxn", version)?;
+    let version = s.features.require(ApiKey::AddPartitionsToTxn, version)?;
     let message = Message::VerifyPartition(message::VerifyPartition {
         partition: PartitionIndex(s.topics.index()),
         transactional_id: s.producers.model_id(),
@@ -335,7 +336,7 @@ pub(crate) fn end(
     who: Identity,
     result: TransactionResult,
 ) -> Outcome {
-    let version = s.features.require(26, "EndTxn", version)?;
+    let version = s.features.require(ApiKey::EndTxn, version)?;
     if version >= 5 && !s.features.accepts_tv2() {
         return Err(Stop::Skip(
             "EndTxn v5 is rejected at transaction.version 0".to_owned(),

@@ -3,6 +3,7 @@
 use fencepost_spec::message::{self, Message};
 use fencepost_spec::types::*;
 use fencepost_wire::{CoordinatorKey, ErrorCode, GroupMember, TxnOffsetCommit, timed_out};
+use kafka_protocol::messages::ApiKey;
 use uuid::Uuid;
 
 use super::partition::abortable_since;
@@ -106,7 +107,7 @@ fn txn_offset_commit_as(
     offset: u8,
     generation: Option<u8>,
 ) -> Outcome {
-    s.features.require(28, "TxnOffsetCommit", version)?;
+    s.features.require(ApiKey::TxnOffsetCommit, version)?;
     if version >= 5 && !s.features.accepts_tv2() {
         return Err(Stop::Skip(
             "TxnOffsetCommit v5 cannot add its partition at transaction.version 0".to_owned(),
@@ -171,7 +172,7 @@ pub(crate) fn txn_offset_commit_rejected(
     unmodelled_commit(s, (version, None), member, allowed, source)
 }
 
-/// The same in version 6, for a topic ID.
+/// TxnOffsetCommit v6, which names its topic by ID.
 pub(crate) fn txn_offset_commit_by_id(
     s: &mut TestContext,
     topic_id: Uuid,
@@ -196,7 +197,7 @@ fn unmodelled_commit(
     allowed: &[&str],
     source: &'static str,
 ) -> Outcome {
-    s.features.require(28, "TxnOffsetCommit", version)?;
+    s.features.require(ApiKey::TxnOffsetCommit, version)?;
     let (id, group, producer) = (s.producers.id(), s.group.id(), s.wire(s.me()));
     let words = format!(
         "TxnOffsetCommit v{version} {} generation {} member {:?} instance {:?}",
@@ -258,7 +259,7 @@ pub(crate) fn offset_commit(s: &mut TestContext, offset: u8) -> Outcome {
 
 /// OffsetFetch v7, checked against the model's group.
 pub(crate) fn fetch_offset(s: &mut TestContext, require_stable: bool) -> Outcome {
-    s.features.require(9, "OffsetFetch", 7)?;
+    s.features.require(ApiKey::OffsetFetch, 7)?;
     let (group, partition) = (s.group.id(), s.topics.partition());
     let seen = |state: &fencepost_spec::system::Actors| {
         let group = state.group.as_deref().cloned().unwrap_or_default();

@@ -2,7 +2,7 @@
 
 use super::consumer;
 use super::consumer::Consumer;
-use super::setup::administer;
+use super::controller::administer;
 use crate::suite::context::{Outcome, RETRY_DELAY, TRANSIENT, TestContext};
 use fencepost_wire::{CoordinatorKey, GroupMember, TopicPartition, TopicSpec};
 

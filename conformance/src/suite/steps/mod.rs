@@ -5,6 +5,7 @@ pub(super) mod classic;
 pub(super) mod cleanup;
 pub(super) mod compare;
 pub(super) mod consumer;
+mod controller;
 pub(super) mod coordinator;
 pub(super) mod group;
 pub(super) mod group_admin;

@@ -53,7 +53,7 @@ pub(crate) fn request_member_id(s: &mut TestContext, client: &mut ClassicMember)
     s.expect(&request, &found, &["MEMBER_ID_REQUIRED"], "KIP-394")
 }
 
-/// The same for a member whose ID is no longer valid.
+/// Requests a new member ID for a member whose ID is no longer valid.
 pub(crate) fn request_member_id_again(s: &mut TestContext, client: &mut ClassicMember) -> Outcome {
     client.member.member_id.clear();
     request_member_id(s, client)
@@ -103,7 +103,7 @@ pub(crate) fn joined(s: &mut TestContext, client: &mut ClassicMember, allowed: &
     s.expect(&request, &found, &[allowed], CLASSIC)
 }
 
-/// The same for a restarted static member, whose previous ID is reported as the leader.
+/// Checks the JoinGroup response of a restarted static member, whose previous ID is reported as the leader.
 pub(crate) fn joined_after(
     s: &mut TestContext,
     client: &mut ClassicMember,
@@ -140,7 +140,7 @@ pub(crate) fn send_sync(
     send_assignments(s, client, &assignments)
 }
 
-/// The same of a leader that assigns something to itself as well.
+/// Sends the SyncGroup of a leader that assigns something to itself as well.
 pub(crate) fn send_sync_of_leader(
     s: &mut TestContext,
     client: &mut ClassicMember,

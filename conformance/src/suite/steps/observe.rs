@@ -5,8 +5,9 @@ use std::time::{Duration, Instant, SystemTime};
 
 use fencepost_spec::types::PartitionIndex;
 use fencepost_wire::{Batch, BatchView, CoordinatorKey, ErrorCode, Producer};
+use kafka_protocol::messages::ApiKey;
 
-use super::{broker, coordinator};
+use super::coordinator;
 use crate::oracle::{DATA_PARTITIONS, OFFSETS};
 use crate::suite::context::{Outcome, SendMode, Stop, TestContext};
 use crate::suite::guarantees::{Guarantee, Read, Violation};
@@ -36,7 +37,7 @@ pub(crate) fn outcome(
     if !s.history.is_judged() {
         return Ok(Missing::Overdue(Vec::new()));
     }
-    broker::resume(s)?;
+    s.faults.heal(&mut s.oracle)?;
     s.stop_comparing();
     s.set_mode(SendMode::Retrying);
     s.router.reset();
@@ -110,7 +111,7 @@ fn read_everything(s: &mut TestContext, round: u32) -> Outcome {
         consume(s, 1, max_wait)?;
         consume(s, usize::MAX, max_wait)?;
     }
-    if s.history.has_written(OFFSETS) && s.features.require(9, "OffsetFetch", 7).is_ok() {
+    if s.history.has_written(OFFSETS) && s.features.supports(ApiKey::OffsetFetch, 7) {
         s.topics.select(0);
         let group = s.group.id();
         let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
@@ -129,7 +130,7 @@ fn read_everything(s: &mut TestContext, round: u32) -> Outcome {
 
 /// A consumer that receives this record is not blocked, whatever offsets the broker reports.
 fn append_sentinel(s: &mut TestContext) -> Outcome {
-    let version = s.features.require(0, "Produce", 11)?;
+    let version = s.features.require(ApiKey::Produce, 11)?;
     let mut batch = Batch::transactional(Producer::NONE, -1, &SENTINEL.to_string());
     batch.transactional = false;
     let partition = s.topics.partition();

@@ -6,9 +6,10 @@ use fencepost_spec::error_code::ErrorCode as ModelError;
 use fencepost_spec::message::{self, Message};
 use fencepost_spec::types::*;
 use fencepost_wire::{Batch, ErrorCode, IsolationLevel, Marker, TopicPartition, timed_out};
+use kafka_protocol::messages::ApiKey;
 
+use super::controller::administer;
 use super::coordinator::on_wire;
-use super::setup::administer;
 use crate::oracle::OUR_ROUND;
 use crate::suite::context::format::pair;
 use crate::suite::context::{Observed, Outcome, Stop, TestContext};
@@ -49,7 +50,7 @@ fn produce_batch(
     sequence: i32,
     transactional: bool,
 ) -> Outcome {
-    let version = s.features.require(0, "Produce", version)?;
+    let version = s.features.require(ApiKey::Produce, version)?;
     if version >= 12 && !s.features.accepts_tv2() {
         return Err(Stop::Skip(
             "Produce v12 cannot add its partition at transaction.version 0".to_owned(),
@@ -168,7 +169,7 @@ pub(crate) fn marker(
         MarkerForm::V1 => 1,
         MarkerForm::V2 => 2,
     };
-    s.features.require(27, "WriteTxnMarkers", version)?;
+    s.features.require(ApiKey::WriteTxnMarkers, version)?;
     if coordinator_epoch > 0 || who.producer_epoch.0 == i16::MAX {
         s.faults.set_coordinator_fenced();
     }

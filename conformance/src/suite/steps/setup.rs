@@ -4,20 +4,18 @@ use std::time::{Duration, Instant};
 
 use fencepost_spec::types::TransactionResult;
 use fencepost_wire::{
-    Connection, CoordinatorKey, ErrorCode, InitProducerId, IsolationLevel, Router, TopicPartition,
-    TopicSpec, WireError, timed_out,
+    CoordinatorKey, ErrorCode, InitProducerId, IsolationLevel, Router, TopicPartition, TopicSpec,
+    timed_out,
 };
+use kafka_protocol::messages::ApiKey;
 use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use kafka_protocol::messages::{CreateTopicsRequest, TopicName};
 
+use super::controller::administer;
 use super::{coordinator, observe, partition};
 use crate::suite::context::{Outcome, Stop, TestContext};
 use crate::suite::managed_broker::Configuration;
 
-/// API key.
-pub(super) const DESCRIBE_TRANSACTIONS: i16 = 65;
-const CREATE_TOPICS: i16 = 19;
-const NOT_CONTROLLER: ErrorCode = ErrorCode(41);
 /// A century, because some records have timestamp 0. Not every broker reads -1 as unlimited.
 const RETENTION: (&str, &str) = ("retention.ms", "3153600000000");
 /// The last epoch that a producer receives.
@@ -51,7 +49,7 @@ pub(crate) fn create_named_topic(s: &mut TestContext, name: &str) -> Outcome {
             configs: vec![(RETENTION.0.to_owned(), RETENTION.1.to_owned())],
             ..TopicSpec::one_partition(name)
         })?
-    } else if s.features.supported(CREATE_TOPICS, 2..=5).is_empty() {
+    } else if s.features.supported(ApiKey::CreateTopics, 2..=5).is_empty() {
         // Auto-creation uses the broker's default partition count. With only one partition, the wait below ends the case.
         s.router.any()?.ask_for_topic(name)?;
         ErrorCode::NONE
@@ -76,18 +74,6 @@ pub(crate) fn create_named_topic(s: &mut TestContext, name: &str) -> Outcome {
         }
     }
     Ok(())
-}
-
-/// Sends a request that only the controller handles. Kafka's brokers forward it, but those of kfake return NOT_CONTROLLER.
-pub(super) fn administer(
-    s: &mut TestContext,
-    send: impl Fn(&mut Connection) -> Result<ErrorCode, WireError>,
-) -> Result<ErrorCode, Stop> {
-    // Kafka names a random broker as the controller, which may be one that a case has paused.
-    match send(s.router.any()?)? {
-        NOT_CONTROLLER => Ok(send(s.router.controller()?)?),
-        error => Ok(error),
-    }
 }
 
 /// Prefers the default replication factor and long retention, but a broker's policy may reject either.
@@ -182,7 +168,7 @@ pub(crate) fn complete(
 
 /// Waits until the broker has nothing left to do for either ID.
 pub(crate) fn settle(s: &mut TestContext) -> Outcome {
-    if s.features.require(DESCRIBE_TRANSACTIONS, "", 0).is_err() {
+    if !s.features.supports(ApiKey::DescribeTransactions, 0) {
         // Unobservable steps may still be pending; the oracle allows for that.
         s.router.pause(Duration::from_millis(200));
         return Ok(());

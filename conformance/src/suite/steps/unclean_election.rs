@@ -13,7 +13,7 @@ pub(crate) fn produce_again(s: &mut TestContext, sequence: i32, allowed: &str) -
     produce_several(s, sequence, 1, allowed)
 }
 
-/// The same with a batch of this many records.
+/// Produces a batch of this many records.
 pub(crate) fn produce_several(
     s: &mut TestContext,
     sequence: i32,

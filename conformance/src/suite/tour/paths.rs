@@ -10,6 +10,7 @@ use super::cell_id::cell_id;
 use super::command::{Command, UnreadableCommand};
 use super::drive::drive;
 use super::trouble;
+use crate::suite::case::api;
 use crate::suite::case::{Body, Case, Level, Need, Requirement, Script};
 use crate::suite::context::{Outcome, SendMode, Stop, TestContext};
 use crate::suite::managed_broker::Configuration;
@@ -202,26 +203,25 @@ fn needs(tv1: &[Command], tv2: &[Command]) -> Vec<Need> {
 }
 
 fn need(command: &Command) -> Option<Need> {
-    let api = |key, name, version| Some(Need::Api { key, name, version });
     let version = |version: &TransactionVersion, tv1, tv2| match version {
         TransactionVersion::Tv1 => tv1,
         TransactionVersion::Tv2 => tv2,
     };
     match command {
         Command::Init(_) | Command::InitIdempotent | Command::InitTooLong => {
-            api(22, "InitProducerId", 4)
+            Some(api!(InitProducerId, 4))
         }
-        Command::Add(_) => api(24, "AddPartitionsToTxn", 3),
-        Command::AddOffsets(_) => api(25, "AddOffsetsToTxn", 3),
-        Command::Verify(_) | Command::AddByBroker(_) => api(24, "AddPartitionsToTxn", 4),
-        Command::End(v, ..) => api(26, "EndTxn", version(v, 4, 5)),
-        Command::Produce(v, ..) => api(0, "Produce", version(v, 11, 12)),
-        Command::ProducePlain(..) => api(0, "Produce", 11),
-        Command::Stage(v, ..) => api(28, "TxnOffsetCommit", version(v, 4, 5)),
-        Command::FetchOffset => api(9, "OffsetFetch", 7),
-        Command::Marker(v, ..) => api(27, "WriteTxnMarkers", version(v, 1, 2)),
-        Command::Join | Command::Rebalance => api(11, "JoinGroup", 5),
-        Command::DeleteTopic => api(20, "DeleteTopics", 4),
+        Command::Add(_) => Some(api!(AddPartitionsToTxn, 3)),
+        Command::AddOffsets(_) => Some(api!(AddOffsetsToTxn, 3)),
+        Command::Verify(_) | Command::AddByBroker(_) => Some(api!(AddPartitionsToTxn, 4)),
+        Command::End(v, ..) => Some(api!(EndTxn, version(v, 4, 5))),
+        Command::Produce(v, ..) => Some(api!(Produce, version(v, 11, 12))),
+        Command::ProducePlain(..) => Some(api!(Produce, 11)),
+        Command::Stage(v, ..) => Some(api!(TxnOffsetCommit, version(v, 4, 5))),
+        Command::FetchOffset => Some(api!(OffsetFetch, 7)),
+        Command::Marker(v, ..) => Some(api!(WriteTxnMarkers, version(v, 1, 2))),
+        Command::Join | Command::Rebalance => Some(api!(JoinGroup, 5)),
+        Command::DeleteTopic => Some(api!(DeleteTopics, 4)),
         Command::HoldLog => Some(Need::Judge(Configuration::ReplicatedLog)),
         Command::Elsewhere => Some(Need::SecondBroker),
         Command::Switch | Command::Unanswered => None,

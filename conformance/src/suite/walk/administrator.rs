@@ -3,6 +3,7 @@
 use fencepost_spec::types::Payload;
 use fencepost_storage::Random;
 use fencepost_wire::{CoordinatorKey, ErrorCode};
+use kafka_protocol::messages::ApiKey;
 use kafka_protocol::messages::DeleteRecordsRequest;
 use kafka_protocol::messages::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
@@ -39,7 +40,9 @@ impl Administrator {
     /// New partitions do not affect the others.
     fn grow_topic(&mut self, s: &mut TestContext) -> Outcome {
         // An automatically created topic has an unknown number of partitions.
-        if s.features.require(37, "", 3).is_err() || s.features.require(19, "", 5).is_err() {
+        if !s.features.supports(ApiKey::CreatePartitions, 3)
+            || !s.features.supports(ApiKey::CreateTopics, 5)
+        {
             return Ok(());
         }
         self.partitions += 1;
@@ -62,7 +65,7 @@ fn delete_records(s: &mut TestContext, client: &mut Client, random: &mut Random)
         });
         (index, random.below(u64::from(stable) + 1) as i64)
     }));
-    let Some(version) = client.version(s, 21, 0..=2) else {
+    let Some(version) = client.version(s, ApiKey::DeleteRecords, 0..=2) else {
         return Ok(());
     };
     let partitions = parts.iter().map(|(index, offset)| {
@@ -114,23 +117,23 @@ fn change_offset(s: &mut TestContext, random: &mut Random) -> Outcome {
     }
     s.topics.select(0);
     let (id, partition) = (s.group.id(), s.topics.partition());
-    let supports = |key, version| s.features.require(key, "", version).is_ok();
+    let supports = |key, version| s.features.supports(key, version);
     let key = CoordinatorKey::Group(&id);
     let (request, error) = match choice {
         _ if stored.committed == Payload(0) || choice == 0 => {
-            if supports(8, 7) {
+            if supports(ApiKey::OffsetCommit, 7) {
                 group::offset_commit(s, offset)?;
             }
             return group::fetch_offset(s, true);
         }
-        1 if supports(47, 0) => {
+        1 if supports(ApiKey::OffsetDelete, 0) => {
             let coordinator = s.router.coordinator(key)?;
             (
                 "OffsetDelete v0",
                 coordinator.offset_delete(&id, &partition)?,
             )
         }
-        2 if supports(42, 1) => (
+        2 if supports(ApiKey::DeleteGroups, 1) => (
             "DeleteGroups",
             s.router.coordinator(key)?.delete_group(&id)?,
         ),

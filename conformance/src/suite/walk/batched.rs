@@ -7,6 +7,7 @@ use fencepost_storage::Random;
 use fencepost_wire::{
     Connection, CoordinatorKey, ErrorCode, TopicPartition, TransactionToAdd, WireError,
 };
+use kafka_protocol::messages::ApiKey;
 use kafka_protocol::messages::describe_producers_request::TopicRequest;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{DescribeProducersRequest, ProduceRequest, TransactionalId};
@@ -104,7 +105,7 @@ pub(super) fn add(
     who: Identity,
     random: &mut Random,
 ) -> Outcome {
-    let version = s.features.require(24, "AddPartitionsToTxn", version)?;
+    let version = s.features.require(ApiKey::AddPartitionsToTxn, version)?;
     let indexes = partitions(random, 20);
     let named = indexes.iter();
     let named = Vec::from_iter(named.map(|it| TopicPartition::new(s.topics.name(), *it)));
@@ -177,7 +178,7 @@ fn to_leader(s: &mut TestContext) -> Result<&mut Connection, WireError> {
 
 /// Both transactional IDs and an unknown one.
 pub(super) fn describe_transactions(s: &mut TestContext, random: &mut Random) -> Outcome {
-    if s.features.require(65, "DescribeTransactions", 0).is_err() {
+    if !s.features.supports(ApiKey::DescribeTransactions, 0) {
         return Ok(());
     }
     let mut ids = s.producers.initialized();
@@ -193,7 +194,7 @@ pub(super) fn describe_transactions(s: &mut TestContext, random: &mut Random) ->
 }
 
 pub(super) fn describe_producers(s: &mut TestContext, random: &mut Random) -> Outcome {
-    if s.features.require(61, "DescribeProducers", 0).is_err() {
+    if !s.features.supports(ApiKey::DescribeProducers, 0) {
         return Ok(());
     }
     let (name, indexes) = (topic_name(s), partitions(random, 50));
@@ -215,7 +216,7 @@ pub(super) fn describe_producers(s: &mut TestContext, random: &mut Random) -> Ou
 
 /// A broker's request that verifies both partitions for both transactional IDs.
 pub(super) fn verify(s: &mut TestContext, version: i16, random: &mut Random) -> Result<(), Stop> {
-    let version = s.features.require(24, "AddPartitionsToTxn", version)?;
+    let version = s.features.require(ApiKey::AddPartitionsToTxn, version)?;
     let mut parts = Vec::new();
     for _ in 0..2 {
         for index in partitions(random, 0) {

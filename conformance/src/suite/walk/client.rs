@@ -3,6 +3,7 @@
 use std::ops::RangeInclusive;
 
 use fencepost_storage::Random;
+use kafka_protocol::messages::ApiKey;
 
 use crate::suite::context::TestContext;
 
@@ -30,31 +31,42 @@ impl Client {
     pub(super) fn version(
         &mut self,
         s: &TestContext,
-        key: i16,
+        key: ApiKey,
         versions: RangeInclusive<i16>,
     ) -> Option<i16> {
-        let (number, supported) = (self.random.number(), s.features.supported(key, versions));
-        let count = supported.len() as u64;
-        supported
-            .into_iter()
-            .nth(number.checked_rem(count)? as usize)
+        // The number is drawn even if there is no choice, so that later choices do not depend on the broker.
+        let number = self.random.number();
+        let supported = s.features.supported(key, versions);
+        if supported.is_empty() {
+            return None;
+        }
+        Some(supported[(number % supported.len() as u64) as usize])
     }
 
-    /// The same, or else the highest of `versions`, for which the step skips the walk.
-    pub(super) fn any(&mut self, s: &TestContext, key: i16, versions: RangeInclusive<i16>) -> i16 {
+    /// One of `versions` that the broker supports. Without one, it is the highest, so that the step that needs it skips the walk.
+    pub(super) fn any(
+        &mut self,
+        s: &TestContext,
+        key: ApiKey,
+        versions: RangeInclusive<i16>,
+    ) -> i16 {
         let highest = *versions.end();
         self.version(s, key, versions).unwrap_or(highest)
     }
 
-    /// Produce under TV1.
+    /// A version of Produce under TV1. Version 11 is the first with TRANSACTION_ABORTABLE.
     pub(super) fn produce(&mut self, s: &TestContext) -> i16 {
-        let old = self.version(s, 0, 3..=10).filter(|_| self.is_old);
-        old.unwrap_or(11)
+        match self.version(s, ApiKey::Produce, 3..=10) {
+            Some(version) if self.is_old => version,
+            Some(_) | None => 11,
+        }
     }
 
-    /// TxnOffsetCommit under TV1.
+    /// A version of TxnOffsetCommit under TV1. Version 4 is the first with TRANSACTION_ABORTABLE.
     pub(super) fn txn_offset_commit(&mut self, s: &TestContext) -> i16 {
-        let old = self.version(s, 28, 0..=3).filter(|_| self.is_old);
-        old.unwrap_or(4)
+        match self.version(s, ApiKey::TxnOffsetCommit, 0..=3) {
+            Some(version) if self.is_old => version,
+            Some(_) | None => 4,
+        }
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use fencepost_storage::Random;
 use fencepost_wire::{ErrorCode, IsolationLevel, read_batches};
+use kafka_protocol::messages::ApiKey;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
@@ -57,7 +58,7 @@ impl Consumer {
     ) -> Result<Option<Self>, Stop> {
         use IsolationLevel::{ReadCommitted, ReadUncommitted};
         let level = pick(random, &[ReadCommitted, ReadCommitted, ReadUncommitted]);
-        let Some(version) = client.version(s, 1, 4..=18) else {
+        let Some(version) = client.version(s, ApiKey::Fetch, 4..=18) else {
             return Ok(None);
         };
         Ok(Some(Self {
@@ -335,7 +336,7 @@ impl Consumer {
         let order = shuffled(random, vec![0, 1]).into_iter();
         let parts = Vec::from_iter(order.map(|it| (it, pick(random, &[LATEST, LATEST, EARLIEST]))));
         let first_version = 1 + i16::from(self.level.code());
-        let Some(version) = client.version(s, 2, first_version..=10) else {
+        let Some(version) = client.version(s, ApiKey::ListOffsets, first_version..=10) else {
             return Ok(());
         };
         let partitions = parts.iter().map(|(index, timestamp)| {

@@ -6,6 +6,7 @@
 use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_storage::Random;
 use fencepost_wire::CoordinatorKey;
+use kafka_protocol::messages::ApiKey;
 
 use super::pick;
 use crate::suite::context::{Outcome, Stop, TestContext};
@@ -117,7 +118,7 @@ impl Deadlines {
 
     /// Checks the timeout and start time of the active ID's open transaction.
     pub(super) fn check(&mut self, s: &mut TestContext) -> Outcome {
-        let can_describe = s.features.require(65, "DescribeTransactions", 0).is_ok();
+        let can_describe = s.features.supports(ApiKey::DescribeTransactions, 0);
         let Some(began) = self.active(s).began.filter(|_| can_describe) else {
             return Ok(());
         };

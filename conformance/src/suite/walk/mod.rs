@@ -15,9 +15,10 @@ use std::sync::Arc;
 use fencepost_spec::types::TransactionVersion::{Tv1, Tv2};
 use fencepost_spec::types::*;
 use fencepost_storage::Random;
+use kafka_protocol::messages::ApiKey;
 use kafka_protocol::messages::TopicName;
 
-use super::case::{Body, Case, Level, Need, Requirement};
+use super::case::{Body, Case, Level, Need, Requirement, api};
 use super::context::{Abort, Commit, Outcome, SendMode, Stop, TestContext};
 use super::steps::{broker, compare, coordinator, group, partition, setup};
 use administrator::Administrator;
@@ -54,36 +55,12 @@ impl Default for Walks {
 }
 
 const NEEDS: &[Need] = &[
-    Need::Api {
-        key: 0,
-        name: "Produce",
-        version: 11,
-    },
-    Need::Api {
-        key: 22,
-        name: "InitProducerId",
-        version: 4,
-    },
-    Need::Api {
-        key: 24,
-        name: "AddPartitionsToTxn",
-        version: 4,
-    },
-    Need::Api {
-        key: 25,
-        name: "AddOffsetsToTxn",
-        version: 3,
-    },
-    Need::Api {
-        key: 26,
-        name: "EndTxn",
-        version: 4,
-    },
-    Need::Api {
-        key: 28,
-        name: "TxnOffsetCommit",
-        version: 4,
-    },
+    api!(Produce, 11),
+    api!(InitProducerId, 4),
+    api!(AddPartitionsToTxn, 4),
+    api!(AddOffsetsToTxn, 3),
+    api!(EndTxn, 4),
+    api!(TxnOffsetCommit, 4),
 ];
 
 /// The walk of a seed.
@@ -208,7 +185,11 @@ impl Walk {
             _ if !(self.batches && is_settled) => Ok(()),
             0 => batched::describe_transactions(s, random),
             1 => batched::describe_producers(s, random),
-            _ => batched::verify(s, self.client.any(s, 24, 4..=5), random),
+            _ => batched::verify(
+                s,
+                self.client.any(s, ApiKey::AddPartitionsToTxn, 4..=5),
+                random,
+            ),
         }
     }
 
@@ -223,15 +204,22 @@ impl Walk {
         match random.below(100) {
             0..6 => self.init(s, None),
             6..10 => self.init(s, Some(who)),
-            10..24 if is_batched => batched::add(s, client.any(s, 24, 0..=3), who, random),
-            10..24 => coordinator::add(s, client.any(s, 24, 0..=3), who),
-            24..28 => coordinator::add_offsets(s, client.any(s, 25, 0..=4), who),
-            28..34 => coordinator::verify(s, client.any(s, 24, 4..=5), who),
+            10..24 if is_batched => batched::add(
+                s,
+                client.any(s, ApiKey::AddPartitionsToTxn, 0..=3),
+                who,
+                random,
+            ),
+            10..24 => coordinator::add(s, client.any(s, ApiKey::AddPartitionsToTxn, 0..=3), who),
+            24..28 => {
+                coordinator::add_offsets(s, client.any(s, ApiKey::AddOffsetsToTxn, 0..=4), who)
+            }
+            28..34 => coordinator::verify(s, client.any(s, ApiKey::AddPartitionsToTxn, 4..=5), who),
             34..40 if s.features.accepts_tv2() => {
-                coordinator::add_by_broker(s, client.any(s, 24, 4..=5), who)
+                coordinator::add_by_broker(s, client.any(s, ApiKey::AddPartitionsToTxn, 4..=5), who)
             }
             34..58 if ends_tv2 => coordinator::end(s, 5, who, result),
-            34..58 => coordinator::end(s, client.any(s, 26, 0..=4), who, result),
+            34..58 => coordinator::end(s, client.any(s, ApiKey::EndTxn, 0..=4), who, result),
             // The records have timestamp 0, so the state of a producer without a marker expires at the broker's next check.
             58..60 if self.produces == Tv1 && !self.deadlines.controls_clock() => {
                 // A plain batch of a later epoch would fence its own coordinator's markers permanently.
@@ -251,7 +239,7 @@ impl Walk {
 
     fn init(&mut self, s: &mut TestContext, expected: Option<Identity>) -> Outcome {
         let first = if expected.is_some() { 3 } else { 0 };
-        let version = self.client.any(s, 22, first..=5);
+        let version = self.client.any(s, ApiKey::InitProducerId, first..=5);
         let timeout_ms = pick(&mut self.random, &TIMEOUTS_MS);
         if coordinator::init_timed(s, version, expected, timeout_ms)?.is_some() {
             self.deadlines.initialized(s, timeout_ms);
@@ -260,7 +248,7 @@ impl Walk {
     }
 
     /// Sends a request that the leader may verify with the coordinator. Kafka gives all verifications that it batches the error
-    /// codes of the first one's client (docs/results/kafka-violations.md), so an old client's request is sent alone.
+    /// codes of the first one's client (conformance/findings.md), so an old client's request is sent alone.
     fn verified(
         &mut self,
         s: &mut TestContext,
@@ -276,9 +264,11 @@ impl Walk {
         let sequences = [0, 1].map(|index| sequence(s, who, index, &mut self.random));
         let version = match self.produces {
             Tv1 => self.client.produce(s),
-            Tv2 => self.client.any(s, 0, 12..=if is_batched { 13 } else { 12 }),
+            Tv2 => self
+                .client
+                .any(s, ApiKey::Produce, 12..=if is_batched { 13 } else { 12 }),
         };
-        let version = s.features.require(0, "Produce", version)?;
+        let version = s.features.require(ApiKey::Produce, version)?;
         match is_batched {
             true => batched::produce(s, version, who, sequences, &mut self.random),
             false => partition::produce(s, version, who, sequences[usize::from(s.topics.index())]),

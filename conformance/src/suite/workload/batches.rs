@@ -19,11 +19,20 @@ pub(super) const CODECS: [Compression; 5] = {
 /// One record in this many is large.
 const LARGE_EVERY: u64 = 64;
 const LARGE_BYTES: usize = 40 << 10;
+
+/// The size of a batch's header, and the positions of its fields.
 const HEADER: usize = 61;
-/// The position of the attributes' low byte, and two of its fields.
+/// The length counts the bytes after it.
+const LENGTH: Range<usize> = 8..12;
+/// The CRC covers the bytes after it.
+const CRC: Range<usize> = 17..21;
+/// The low byte of the attributes, and two of its fields.
 const ATTRIBUTES: usize = 22;
 const CODEC: u8 = 0x07;
 const CONTROL: u8 = 0x20;
+/// The position of the type in a control record's key, and its value for an abort.
+const MARKER_TYPE: Range<usize> = 2..4;
+const ABORT: &[u8] = &[0, 0];
 
 /// A batch with a record for each value.
 #[derive(Clone)]
@@ -35,9 +44,10 @@ pub(super) struct Batch {
 }
 
 impl Batch {
-    /// What a broker's sequence check depends on.
+    /// Describes the epoch and the sequence numbers, on which a broker's sequence check depends.
     pub(super) fn numbering(&self) -> String {
-        let (epoch, count) = (self.producer.epoch, self.values.end - self.values.start);
+        let epoch = self.producer.epoch;
+        let count = self.values.end - self.values.start;
         format!(
             "(epoch {epoch}, sequence {}, record count {count})",
             self.sequence
@@ -52,7 +62,8 @@ impl Batch {
             transactional,
             records: self.values.clone().map(record).collect(),
         };
-        let (plain, mut records) = (batch.encode_at(SystemTime::now()), Vec::new());
+        let plain = batch.encode_at(SystemTime::now());
+        let mut records = Vec::new();
         let mut encoder = KafkaCodecs::for_log().encoder(self.codec, &mut records)?;
         encoder.write_all(&plain[HEADER..])?;
         encoder.finish()?;
@@ -88,7 +99,8 @@ pub(super) fn key(partition: usize, value: u64) -> Option<Bytes> {
 pub(super) fn decode(mut log: Bytes) -> Result<Vec<BatchView>, WireError> {
     let mut batches = Vec::new();
     while log.len() >= HEADER {
-        let size = (&log[8..]).get_u32() as usize + 12;
+        let size = (&log[LENGTH]).get_u32() as usize + LENGTH.end;
+        // The byte limit of a Fetch may cut off the last batch.
         if !(HEADER..=log.len()).contains(&size) {
             break;
         }
@@ -100,16 +112,18 @@ pub(super) fn decode(mut log: Bytes) -> Result<Vec<BatchView>, WireError> {
         }
         let codec = CODECS.get(usize::from(batch[ATTRIBUTES] & CODEC));
         let codec = *codec.ok_or_else(|| WireError::Malformed("unknown codec".to_owned()))?;
-        let (codecs, mut records) = (KafkaCodecs::for_log(), Vec::new());
+        let codecs = KafkaCodecs::for_log();
+        let mut records = Vec::new();
         codecs
             .decoder(codec, &batch[HEADER..])?
             .read_to_end(&mut records)?;
+        // The shared reader handles no compression, and would require a whole control record. It gets a plain data batch.
         let plain = rewrite(&batch, batch[ATTRIBUTES] & !(CODEC | CONTROL), &records);
         for mut view in wire::read_batches(&plain)? {
             if is_control {
                 let key = view.records.drain(..).find_map(|record| record.key);
                 view.control = key.map(|key| ControlRecord {
-                    committed: key.get(2..4) != Some(&[0, 0]),
+                    committed: key.get(MARKER_TYPE) != Some(ABORT),
                     coordinator_epoch: -1,
                 });
             }
@@ -119,13 +133,13 @@ pub(super) fn decode(mut log: Bytes) -> Result<Vec<BatchView>, WireError> {
     Ok(batches)
 }
 
-/// The batch with other attributes and records, and their length and CRC.
+/// Copies a batch with other attributes and records, and corrects its length and CRC.
 fn rewrite(batch: &[u8], attributes: u8, records: &[u8]) -> Bytes {
     let mut batch = [&batch[..HEADER], records].concat();
-    let length = batch.len() as u32 - 12;
-    batch[8..12].copy_from_slice(&length.to_be_bytes());
+    let length = (batch.len() - LENGTH.end) as u32;
+    batch[LENGTH].copy_from_slice(&length.to_be_bytes());
     batch[ATTRIBUTES] = attributes;
-    let crc = crc32c::crc32c(&batch[21..]);
-    batch[17..21].copy_from_slice(&crc.to_be_bytes());
+    let crc = crc32c::crc32c(&batch[CRC.end..]);
+    batch[CRC].copy_from_slice(&crc.to_be_bytes());
     batch.into()
 }

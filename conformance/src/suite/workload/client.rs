@@ -9,21 +9,29 @@ use std::time::{Duration, Instant};
 use fencepost::batch::Compression;
 use fencepost_storage::Random;
 use fencepost_wire::{ErrorCode, Router, TopicPartition, WireError};
+use kafka_protocol::ResponseError::{self, *};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
-use kafka_protocol::messages::{MetadataRequest, TopicName};
+use kafka_protocol::messages::{ApiKey, MetadataRequest, TopicName};
 use uuid::Uuid;
 
 use super::batches::CODECS;
-use super::history::{Fact, History, PARTITIONS, Subject, sentinel};
+use super::history::{Entry, FIRST_ORDINARY_VALUE, Fact, History, PARTITIONS, Subject};
 use crate::suite::context::{RETRIABLE, Stop, TRANSIENT, TestContext};
 use crate::suite::steps::setup;
 
-/// REQUEST_TIMED_OUT, both NOT_ENOUGH_REPLICAS errors and CONCURRENT_TRANSACTIONS: the request went to the right broker.
-const BUSY: [i16; 4] = [7, 19, 20, 51];
-/// UNKNOWN_TOPIC_ID and INCONSISTENT_TOPIC_ID, after which clients refresh their metadata.
-const STALE_TOPIC_ID: [i16; 2] = [100, 103];
-/// UNKNOWN_PRODUCER_ID and TRANSACTION_ABORTABLE, from which a producer recovers by an epoch bump or an abort.
-const RECOVERABLE: [i16; 2] = [59, 120];
+/// The request went to the right broker, so a retry needs no new metadata.
+const BUSY: [ResponseError; 4] = [
+    RequestTimedOut,
+    NotEnoughReplicas,
+    NotEnoughReplicasAfterAppend,
+    ConcurrentTransactions,
+];
+/// Clients refresh their metadata, and retry.
+const STALE_TOPIC_ID: [ResponseError; 2] = [UnknownTopicId, InconsistentTopicId];
+/// A producer recovers by an epoch bump or an abort.
+const RECOVERABLE: [ResponseError; 2] = [UnknownProducerId, TransactionAbortable];
+/// A request is given up after its connection has closed this many times.
+const MAX_DISCONNECTS: u32 = 5;
 pub(super) const BACKOFF: Duration = Duration::from_millis(20);
 
 /// The resources and limits of one run.
@@ -32,7 +40,7 @@ pub(super) struct Run {
     pub partitions: Vec<TopicPartition>,
     /// Empty if the broker lacks the APIs for transactional offsets.
     pub groups: Vec<String>,
-    pub codecs: &'static [Compression],
+    pub codecs: Vec<Compression>,
     /// For the retries of one request.
     pub retry_limit: Duration,
     /// How long a consumer may stay blocked after the last request.
@@ -55,9 +63,15 @@ impl Run {
         }
         let partition = |index: usize| TopicPartition::new(&topics[index / 2], index as i32 % 2);
         let supports = |key, versions| !s.features.supported(key, versions).is_empty();
+        let mut codecs = CODECS.to_vec();
         // Only Fetch v10 and later can return zstd.
-        let codecs = &CODECS[..if supports(1, 10..=12) { 5 } else { 4 }];
-        if supports(9, 7..=8) && supports(25, 0..=3) && supports(28, 0..=4) {
+        if !supports(ApiKey::Fetch, 10..=12) {
+            codecs.retain(|codec| *codec != Compression::Zstd);
+        }
+        if supports(ApiKey::OffsetFetch, 7..=8)
+            && supports(ApiKey::AddOffsetsToTxn, 0..=3)
+            && supports(ApiKey::TxnOffsetCommit, 0..=4)
+        {
             s.group.others = vec![s.group.id() + "-0", s.group.id() + "-1"];
         }
         Ok(Self {
@@ -69,7 +83,7 @@ impl Run {
             hang_limit: s.hang_limit(),
             history: History::default(),
             fatal_error: OnceLock::new(),
-            numbers: AtomicU64::new(sentinel(2, 0)),
+            numbers: AtomicU64::new(FIRST_ORDINARY_VALUE),
         })
     }
 
@@ -82,7 +96,7 @@ impl Run {
     /// The index of a partition that a response names.
     pub(super) fn index(&self, topic: &str, partition: i32) -> Option<usize> {
         let wanted = TopicPartition::new(topic, partition);
-        self.partitions.iter().position(|it| *it == wanted)
+        self.partitions.iter().position(|known| *known == wanted)
     }
 
     /// Arranges partitions by topic, each with its index and its number within the topic.
@@ -97,16 +111,24 @@ impl Run {
     }
 }
 
+pub(super) fn is_one_of(error: ErrorCode, errors: &[ResponseError]) -> bool {
+    errors.iter().any(|other| other.code() == error.0)
+}
+
 fn is_retriable(error: ErrorCode) -> bool {
     TRANSIENT.contains(&error.0)
         || RETRIABLE.contains(&error.0)
-        || STALE_TOPIC_ID.contains(&error.0)
+        || is_one_of(error, &STALE_TOPIC_ID)
 }
 
 /// The first of a response's error codes that is not NONE. OPERATION_NOT_ATTEMPTED only accompanies another.
 pub(super) fn first_error(codes: impl IntoIterator<Item = i16>) -> ErrorCode {
     let errors = codes.into_iter().filter(|code| *code != 0);
-    ErrorCode(errors.min_by_key(|code| *code == 55).unwrap_or(0))
+    ErrorCode(
+        errors
+            .min_by_key(|code| *code == OperationNotAttempted.code())
+            .unwrap_or(0),
+    )
 }
 
 /// A client with its own connections and random numbers.
@@ -140,14 +162,19 @@ impl<'a> Client<'a> {
     }
 
     pub(super) fn record(&self, subject: Subject, fact: Fact, text: String) {
-        let source = (self.number, self.txn);
-        self.run.history.record(source, subject, fact, text);
+        self.run.history.record(Entry {
+            client: self.number,
+            txn: self.txn,
+            subject,
+            fact,
+            text,
+        });
     }
 
     /// Fails the run if the request was valid, and a client cannot recover from the error.
     pub(super) fn check_rejection(&self, request: &str, error: ErrorCode) {
         let is_valid = self.valid_until.is_none_or(|end| Instant::now() < end);
-        if is_valid && !is_retriable(error) && !RECOVERABLE.contains(&error.0) {
+        if is_valid && !is_retriable(error) && !is_one_of(error, &RECOVERABLE) {
             let text = format!("a valid {request} fails with {error}, which is fatal");
             self.run.fatal_error.get_or_init(|| text);
         }
@@ -216,14 +243,14 @@ impl<'a> Client<'a> {
                 Ok(error) if is_retriable(error) => error,
                 Ok(error) => return Err(self.rejected(api, error)),
                 Err(Stop::ResponseFailure(failure))
-                    if failure.is_malformed() && disconnects < 5 =>
+                    if failure.is_malformed() && disconnects < MAX_DISCONNECTS =>
                 {
                     disconnects += 1;
                     ErrorCode::NETWORK_EXCEPTION
                 }
                 Err(stop) => return Err(Stop::Unclear(format!("{api}: {}", stop.reason()))),
             };
-            if !BUSY.contains(&error.0) {
+            if !is_one_of(error, &BUSY) {
                 self.router.reset();
                 self.leaders.clear();
             }

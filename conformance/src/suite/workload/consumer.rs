@@ -41,16 +41,19 @@ impl Session {
         wanted: BTreeMap<usize, (i64, i32)>,
     ) -> FetchRequest {
         let mut request = FetchRequest::default().with_max_wait_ms(MAX_WAIT_MS);
-        (request.min_bytes, request.max_bytes) = (1, 8 * LARGE_BYTES);
-        (request.session_id, request.session_epoch) = (self.id, self.epoch);
+        request.min_bytes = 1;
+        request.max_bytes = 8 * LARGE_BYTES;
+        request.session_id = self.id;
+        request.session_epoch = self.epoch;
         request.isolation_level = IsolationLevel::ReadCommitted.code();
         let old = std::mem::replace(&mut self.partitions, wanted);
-        let changed = (0..PARTITIONS).filter(|it| old.get(it) != self.partitions.get(it));
+        let changed = (0..PARTITIONS).filter(|index| old.get(index) != self.partitions.get(index));
         for (name, partitions) in client.run.by_topic(&Vec::from_iter(changed)) {
             let id = client.topic_ids.get(&name).copied().unwrap_or_default();
             let mut topic = FetchTopic::default().with_topic(name.clone());
             let mut forgotten = ForgottenTopic::default().with_topic(name);
-            (topic.topic_id, forgotten.topic_id) = (id, id);
+            topic.topic_id = id;
+            forgotten.topic_id = id;
             for (index, number) in partitions {
                 let Some(&limits) = self.partitions.get(&index) else {
                     forgotten.partitions.push(number);
@@ -112,8 +115,13 @@ impl Consumer {
         for (partition, position) in self.positions.iter_mut().enumerate() {
             position.awaited = Some(sentinel(phase, partition));
         }
-        let (mut is_idle, mut idle_fetches) = (false, 0);
-        while let Some(partition) = self.positions.iter().position(|it| it.awaited.is_some()) {
+        let mut is_idle = false;
+        let mut idle_fetches = 0;
+        while let Some(partition) = self
+            .positions
+            .iter()
+            .position(|position| position.awaited.is_some())
+        {
             let subject = Subject::Records(partition);
             // Only a Fetch that begins after the deadline counts, however long this thread was suspended.
             let overdue = match deadline.get() {
@@ -133,9 +141,9 @@ impl Consumer {
             if overdue > Some(client.run.hang_limit) {
                 return Err(Stop::Unclear(format!("Fetch never finishes {subject}")));
             }
-            let before = self.positions.map(|it| it.offset);
+            let before = self.positions.map(|position| position.offset);
             client.retry("Fetch", |client| self.poll(client, is_idle))?;
-            is_idle = before == self.positions.map(|it| it.offset);
+            is_idle = before == self.positions.map(|position| position.offset);
             if is_idle {
                 idle_fetches += u32::from(overdue.is_some());
                 std::thread::sleep(BACKOFF);
@@ -156,7 +164,7 @@ impl Consumer {
             if !is_idle && client.random.chance(20) {
                 partitions.truncate(partitions.len().div_ceil(2));
             }
-            let wanted = |it: &usize| (*it, (self.positions[*it].offset, max_bytes));
+            let wanted = |index: &usize| (*index, (self.positions[*index].offset, max_bytes));
             let wanted = BTreeMap::from_iter(partitions.iter().map(wanted));
             // After any failure, the session is gone and the next Fetch is a full one.
             let mut session = self.sessions.remove(&partitions[0]).unwrap_or_default();
@@ -185,12 +193,15 @@ impl Consumer {
             let count: usize = response
                 .responses
                 .iter()
-                .map(|it| it.partitions.len())
+                .map(|topic| topic.partitions.len())
                 .sum();
             for mut topic in response.responses {
                 if version >= TOPIC_ID_VERSION {
-                    let known = client.topic_ids.iter().find(|it| *it.1 == topic.topic_id);
-                    topic.topic = known.map(|it| it.0.clone()).unwrap_or_default();
+                    let known = client
+                        .topic_ids
+                        .iter()
+                        .find(|(_, id)| **id == topic.topic_id);
+                    topic.topic = known.map(|(name, _)| name.clone()).unwrap_or_default();
                 }
                 for data in topic.partitions {
                     let nth = errors.len();
@@ -206,7 +217,8 @@ impl Consumer {
                 return Ok(first_error(errors));
             }
             if self.uses_sessions && response.session_id != 0 {
-                (session.id, session.epoch) = (response.session_id, session.epoch + 1);
+                session.id = response.session_id;
+                session.epoch += 1;
                 self.sessions.insert(partitions[0], session);
             }
         }
@@ -229,17 +241,19 @@ impl Consumer {
         batches.retain(|batch| batch.last_offset >= from);
         for record in batches.iter_mut().flat_map(|batch| &mut batch.records) {
             let value = String::from_utf8_lossy(record.value.as_deref().unwrap_or_default());
+            // A record whose key does not match its value was altered or misplaced, and counts as one that no producer wrote.
             if record.key != batches::key(partition, value.parse().unwrap_or(0)) {
                 record.value = None;
             }
         }
         let aborted = data.aborted_transactions.iter().flatten();
-        let aborted = Vec::from_iter(aborted.map(|it| (it.producer_id.0, it.first_offset)));
+        let aborted = Vec::from_iter(aborted.map(|txn| (txn.producer_id.0, txn.first_offset)));
         let mut records = delivered(&batches, &aborted);
         records.retain(|(offset, _)| *offset >= from);
         if let Some(last) = batches.last() {
             position.offset = last.last_offset.saturating_add(1);
         }
+        // The next Fetch may then start in the middle of a batch.
         if is_small && records.len() > 1 {
             records.truncate(1 + client.random.below(records.len() as u64) as usize);
             position.offset = records[records.len() - 1].0.saturating_add(1);

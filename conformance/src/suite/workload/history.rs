@@ -13,22 +13,27 @@ use fencepost_simulation::minimise;
 use crate::suite::guarantees::Guarantee::{self, *};
 
 /// The most checks spent on minimising one violation.
-const TRIES: usize = 2000;
+const MAX_MINIMISATION_CHECKS: usize = 2000;
 /// Two of each of three topics. Clients refer to a partition by its index.
 pub(super) const PARTITIONS: usize = 6;
-pub(super) const ABANDONS: &str = "abandons its transaction, whose timeout is 3 s";
+pub(super) const ABANDONED_TEXT: &str = "abandons its transaction, whose timeout is 3 s";
 
 /// The value of the last record that a partition receives in phase 0 or 1.
 pub(super) const fn sentinel(phase: usize, partition: usize) -> u64 {
     (phase * PARTITIONS + partition) as u64
 }
 
+/// The values below this one are the sentinels of both phases.
+pub(super) const FIRST_ORDINARY_VALUE: u64 = sentinel(2, 0);
+
 /// What an entry is about.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Subject {
+    /// A partition's records.
     Records(usize),
     /// A group's committed offset for a partition.
     Offset(usize, usize),
+    /// Every partition and offset, as at the end of a transaction.
     All,
 }
 
@@ -52,23 +57,24 @@ pub(super) enum Fact {
     Ended { kind: Kind, is_atomic: bool },
     /// A `read_committed` consumer received a record.
     Delivered { offset: i64, value: u64 },
-    /// It received something that is no record of this partition.
+    /// A consumer received something that is no record of this partition.
     Unwritten,
     /// An OffsetFetch is sent.
     Fetching,
-    /// It returned a stable offset.
+    /// An OffsetFetch returned a stable offset.
     Fetched { offset: i64 },
     /// A consumer made no progress until its deadline.
     Blocked,
 }
 
-struct Entry {
-    client: u32,
-    txn: u64,
-    subject: Subject,
-    fact: Fact,
+/// One observation of a client.
+pub(super) struct Entry {
+    pub client: u32,
+    pub txn: u64,
+    pub subject: Subject,
+    pub fact: Fact,
     /// Its line in a report, if any.
-    text: String,
+    pub text: String,
 }
 
 /// The entries of concurrent clients, in the order of their occurrence.
@@ -89,32 +95,28 @@ impl History {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn record(&self, source: (u32, u64), subject: Subject, fact: Fact, text: String) {
-        let (mut log, (client, txn)) = (self.log(), source);
+    pub(super) fn record(&self, entry: Entry) {
+        let mut log = self.log();
         let position = log.entries.len();
-        if let Fact::Delivered { offset, value } = fact {
+        if let Fact::Delivered { offset, value } = entry.fact {
             log.delivered.entry(value).or_insert((position, offset));
-        } else if let Fact::Sent { value, offset } = fact
+        } else if let Fact::Sent { value, offset } = entry.fact
             && offset.is_some()
         {
-            let records = log.acknowledged.entry(txn).or_default();
+            let records = log.acknowledged.entry(entry.txn).or_default();
             records.insert(value, position);
         }
-        log.entries.push(Entry {
-            client,
-            txn,
-            subject,
-            fact,
-            text,
-        });
+        log.entries.push(entry);
     }
 
+    /// Whether the broker has acknowledged a record of the transaction.
     pub(super) fn has_written(&self, txn: u64) -> bool {
         self.log().acknowledged.contains_key(&txn)
     }
 
+    /// Whether a consumer has received an acknowledged record of the transaction.
     pub(super) fn has_delivered(&self, txn: u64) -> bool {
-        self.log().record_of(txn, true).is_some()
+        self.log().delivered_record(txn).is_some()
     }
 
     /// The first record that a consumer found elsewhere than its Produce response said. This breaks no guarantee.
@@ -123,7 +125,8 @@ impl History {
     /// is misplaced: the broker then returns no true offsets at all, which the other cases report.
     pub(super) fn wrong_offset(&self) -> Option<String> {
         let log = self.log();
-        let (mut attempted, mut first) = (BTreeSet::new(), None);
+        let mut attempted = BTreeSet::new();
+        let mut first = None;
         for entry in &log.entries {
             if let Fact::Sent { value, offset } = entry.fact
                 && attempted.insert(value)
@@ -131,7 +134,7 @@ impl History {
                 && let Some(&(_, found)) = log.delivered.get(&value)
                 && found != acknowledged
             {
-                if value < sentinel(2, 0) {
+                if value < FIRST_ORDINARY_VALUE {
                     return None;
                 }
                 first.get_or_insert_with(|| format!("{}, but it is at {found}", entry.text));
@@ -142,21 +145,28 @@ impl History {
 
     /// The first violation of each guarantee, with its reason and minimal history. `is_complete` says whether the consumers have
     /// read everything.
-    pub(super) fn judge(&self, is_complete: bool) -> Vec<(Guarantee, String, Vec<String>)> {
+    pub(super) fn violations(&self, is_complete: bool) -> Vec<(Guarantee, String, Vec<String>)> {
         let mut log = self.log();
-        log.settle(is_complete);
+        log.infer_outcomes(is_complete);
         let mut found = BTreeMap::new();
         for subject in BTreeSet::from_iter(log.entries.iter().map(|entry| entry.subject)) {
             // Without complete reads, a commit that failed may have been applied.
             if !is_complete && matches!(subject, Subject::Offset(..)) {
                 continue;
             }
-            let relevant = log.positions(|it| it.subject == subject || it.subject == Subject::All);
+            let relevant =
+                log.positions(|entry| entry.subject == subject || entry.subject == Subject::All);
             for violation in log.check(&relevant) {
                 let guarantee = guarantee(subject, violation.property);
                 found.entry(guarantee).or_insert_with(|| {
                     let fails = |shorter: &Vec<usize>| log.check(shorter).contains(&violation);
-                    let shown = minimise(relevant.clone(), TRIES, Vec::len, without, fails);
+                    let shown = minimise(
+                        relevant.clone(),
+                        MAX_MINIMISATION_CHECKS,
+                        Vec::len,
+                        without,
+                        fails,
+                    );
                     (violation.says.replace("process ", "client "), shown)
                 });
             }
@@ -168,25 +178,38 @@ impl History {
             }
         }
         let found = found.into_iter();
-        Vec::from_iter(found.map(|(it, (reason, shown))| (it, reason, log.lines(shown))))
+        Vec::from_iter(
+            found.map(|(guarantee, (reason, shown))| (guarantee, reason, log.lines(shown))),
+        )
     }
 }
 
 impl Log {
-    /// The value of an acknowledged record of this transaction that consumers have, or have not, received.
-    fn record_of(&self, txn: u64, is_delivered: bool) -> Option<u64> {
+    /// The value of an acknowledged record of this transaction that a consumer has received.
+    fn delivered_record(&self, txn: u64) -> Option<u64> {
         let mut values = self.acknowledged.get(&txn)?.keys().copied();
-        values.find(|value| self.delivered.contains_key(value) == is_delivered)
+        values.find(|value| self.delivered.contains_key(value))
     }
 
-    /// Takes from the reads what producers could not know: whether a failed commit was applied, and where their records are.
-    fn settle(&mut self, is_complete: bool) {
+    /// The value of an acknowledged record of this transaction that no consumer has received.
+    fn missing_record(&self, txn: u64) -> Option<u64> {
+        let mut values = self.acknowledged.get(&txn)?.keys().copied();
+        values.find(|value| !self.delivered.contains_key(value))
+    }
+
+    /// Infers from the reads what producers could not know: whether a failed commit was applied, and where their records are.
+    fn infer_outcomes(&mut self, is_complete: bool) {
         let mut committed = BTreeSet::new();
+        // Backwards, so that a transaction's outcome is known before its records are reached.
         for position in (0..self.entries.len()).rev() {
             let Entry { txn, mut fact, .. } = self.entries[position];
             if let Fact::Ended { kind, .. } = &mut fact {
+                // The commit failed, so only the consumers know the outcome.
                 if *kind == Kind::Info {
-                    *kind = self.record_of(txn, true).map_or(Kind::Fail, |_| Kind::Ok);
+                    *kind = match self.delivered_record(txn) {
+                        Some(_) => Kind::Ok,
+                        None => Kind::Fail,
+                    };
                 }
                 if *kind == Kind::Ok {
                     committed.insert(txn);
@@ -203,7 +226,8 @@ impl Log {
         }
     }
 
-    /// What the checker has no notion of: the violation that this entry shows, with the positions of further evidence.
+    /// Finds the violations that the simulator's checker does not look for. Returns the one that this entry shows, with the positions
+    /// of further evidence.
     fn check_entry(
         &self,
         entry: &Entry,
@@ -216,12 +240,12 @@ impl Log {
             }
             Fact::Blocked => {
                 let reason = "a consumer stays blocked after every transaction ended or timed out";
-                let abandoned = self.positions(|it| it.text == ABANDONS);
+                let abandoned = self.positions(|other| other.text == ABANDONED_TEXT);
                 Some((NoHangingTransaction, reason.to_owned(), abandoned))
             }
             Fact::Ended { is_atomic, .. } if is_atomic && is_complete => {
-                let present = self.record_of(entry.txn, true)?;
-                let absent = self.record_of(entry.txn, false)?;
+                let present = self.delivered_record(entry.txn)?;
+                let absent = self.missing_record(entry.txn)?;
                 let reason = format!(
                     "record {present} took effect without record {absent} of the same transaction"
                 );
@@ -233,19 +257,20 @@ impl Log {
     }
 
     fn positions(&self, is_wanted: impl Fn(&Entry) -> bool) -> Vec<usize> {
-        Vec::from_iter((0..self.entries.len()).filter(|at| is_wanted(&self.entries[*at])))
+        Vec::from_iter(
+            (0..self.entries.len()).filter(|position| is_wanted(&self.entries[*position])),
+        )
     }
 
     /// Runs the checker on the entries at these positions.
     fn check(&self, positions: &[usize]) -> Vec<Violation> {
         let mut open = BTreeMap::<u64, Txn>::new();
         let mut events = Vec::new();
-        for entry in positions.iter().map(|at| &self.entries[*at]) {
-            let (key, txn) = (
-                entry.subject.to_string(),
-                open.entry(entry.txn).or_default(),
-            );
-            let (time, process) = (Duration::ZERO, Some(entry.client));
+        for entry in positions.iter().map(|position| &self.entries[*position]) {
+            let key = entry.subject.to_string();
+            let txn = open.entry(entry.txn).or_default();
+            let time = Duration::ZERO;
+            let process = Some(entry.client);
             let mut push = |kind, what| {
                 events.push(Event {
                     time,
@@ -260,6 +285,7 @@ impl Log {
             };
             match entry.fact {
                 Fact::Sent { value, offset } => {
+                    // A retry is the same record, so the checker must not see it as a second one.
                     match txn.sent.iter_mut().find(|earlier| earlier.value == value) {
                         Some(earlier) => earlier.offset = earlier.offset.or(offset),
                         None => txn.sent.push(Sent { key, value, offset }),
@@ -288,23 +314,30 @@ impl Log {
             Fact::Fetched { offset } | Fact::Committing { offset } => Some(offset),
             _ => None,
         };
-        let numbers = Vec::from_iter(shown.iter().filter_map(|at| number(&self.entries[*at])));
-        let mut writes = self.positions(|it| number(it).is_some_and(|it| numbers.contains(&it)));
-        writes.retain(|at| {
+        let numbers = Vec::from_iter(
+            shown
+                .iter()
+                .filter_map(|position| number(&self.entries[*position])),
+        );
+        let mut writes =
+            self.positions(|entry| number(entry).is_some_and(|value| numbers.contains(&value)));
+        writes.retain(|position| {
             matches!(
-                self.entries[*at].fact,
+                self.entries[*position].fact,
                 Fact::Sent { .. } | Fact::Committing { .. }
             )
         });
-        let txns = Vec::from_iter(writes.iter().map(|at| self.entries[*at].txn));
-        let ends = self.positions(|it| it.subject == Subject::All && txns.contains(&it.txn));
+        let txns = Vec::from_iter(writes.iter().map(|position| self.entries[*position].txn));
+        let ends =
+            self.positions(|entry| entry.subject == Subject::All && txns.contains(&entry.txn));
         let all = BTreeSet::from_iter([shown, writes, ends].concat());
-        let entries = all.iter().map(|at| &self.entries[*at]);
+        let entries = all.iter().map(|position| &self.entries[*position]);
         let entries = entries.filter(|entry| !entry.text.is_empty());
         Vec::from_iter(entries.map(|entry| format!("client {}: {}", entry.client, entry.text)))
     }
 }
 
+/// The positions without those in `range`, which is one step of a minimisation.
 #[expect(clippy::ptr_arg, reason = "the minimiser passes its plan by reference")]
 fn without(positions: &Vec<usize>, range: Range<usize>) -> Vec<usize> {
     let end = range.end.min(positions.len());

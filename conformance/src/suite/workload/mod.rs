@@ -14,6 +14,8 @@ use std::sync::OnceLock;
 use std::thread::{self, ScopedJoinHandle};
 use std::time::Instant;
 
+use kafka_protocol::messages::ApiKey;
+
 use super::case::{Body, Case, Level, Requirement};
 use super::cases::ONE_TRANSACTION;
 use super::context::{Outcome, Stop, TestContext};
@@ -24,6 +26,11 @@ use producer::Producer;
 
 /// The area of the workload's IDs. On its own, it names seed 1.
 pub(super) const AREA: &str = "workload";
+
+/// The numbers by which reports name the clients. Those before are the five concurrent producers.
+const SENTINEL_PRODUCER: u32 = 6;
+const FIRST_CONSUMER: u32 = 7;
+const ADMIN_CLIENT: u32 = 11;
 
 /// The workload that an ID names, as in `workload/7`.
 pub(super) fn named(id: &str) -> Option<Case> {
@@ -48,7 +55,7 @@ fn execute(s: &mut TestContext, seed: u64) -> Outcome {
     let run = Run::create(s, seed)?;
     let outcome = drive(s, &run);
     let wrong_offset = run.history.wrong_offset();
-    let findings = run.history.judge(outcome.is_ok());
+    let findings = run.history.violations(outcome.is_ok());
     for (guarantee, reason, lines) in &findings {
         s.history.add_violation(*guarantee, reason, lines);
     }
@@ -60,6 +67,7 @@ fn execute(s: &mut TestContext, seed: u64) -> Outcome {
         }
         s.history.add_tested(tested);
     }
+    // A violated guarantee is the most telling reason, and a wrong offset in a Produce response the least.
     if let Some((_, reason, _)) = findings.first() {
         return Err(Stop::Wrong(reason.clone()));
     }
@@ -67,26 +75,38 @@ fn execute(s: &mut TestContext, seed: u64) -> Outcome {
         return Err(Stop::Wrong(error.clone()));
     }
     outcome?;
-    wrong_offset.map_or(Ok(()), |reason| Err(Stop::Wrong(reason)))
+    match wrong_offset {
+        Some(reason) => Err(Stop::Wrong(reason)),
+        None => Ok(()),
+    }
 }
 
 /// Runs the clients. On success, every consumer has read every partition to its end.
 fn drive(s: &mut TestContext, run: &Run) -> Outcome {
-    let supports = |key, version| s.features.require(key, "", version).is_ok();
-    let is_tv2 = s.features.is_tv2() && supports(0, 12) && supports(26, 5) && supports(28, 5);
-    let has_batched_lookups = supports(10, 4);
-    let [a, b, c, d, e] = [1, 2, 3, 4, 5].map(|it| Producer::idempotent(Client::new(s, run, it)));
+    let is_tv2 = s.features.is_tv2()
+        && s.features.supports(ApiKey::Produce, 12)
+        && s.features.supports(ApiKey::EndTxn, 5)
+        && s.features.supports(ApiKey::TxnOffsetCommit, 5);
+    let has_batched_lookups = s.features.supports(ApiKey::FindCoordinator, 4);
+    let producer = |s: &TestContext, number| Producer::idempotent(Client::new(s, run, number));
     // Clients such as librdkafka use TV1 on any cluster. Two producers commit offsets, each for its own half of the partitions.
     let mut producers = [
-        a.transactional(s, is_tv2, 0..3),
-        b.transactional(s, false, 3..6),
-        c.transactional(s, is_tv2, 0..0),
-        d,
-        e,
+        producer(s, 1).transactional(s, is_tv2, 0..3),
+        producer(s, 2).transactional(s, false, 3..6),
+        producer(s, 3).transactional(s, is_tv2, 0..0),
+        producer(s, 4),
+        producer(s, 5),
     ];
     let mut can_commit = Vec::new();
     consume_during(s, run, 0, || {
-        thread::scope(|scope| join(producers.each_mut().map(|it| scope.spawn(|| it.produce()))))?;
+        thread::scope(|scope| {
+            join(
+                producers
+                    .each_mut()
+                    .map(|producer| scope.spawn(|| producer.produce())),
+            )
+        })?;
+        // The first two each leave a transaction open, with records and offsets.
         for producer in &mut producers[..2] {
             can_commit.push(producer.abandon()?);
         }
@@ -102,7 +122,7 @@ fn drive(s: &mut TestContext, run: &Run) -> Outcome {
         }
         Ok(())
     })?;
-    let mut admin = Client::new(s, run, 11);
+    let mut admin = Client::new(s, run, ADMIN_CLIENT);
     if has_batched_lookups && !run.groups.is_empty() {
         offsets::find_coordinators(&mut admin)?;
     }
@@ -119,12 +139,16 @@ fn consume_during(
     let deadline = &OnceLock::new();
     thread::scope(|scope| {
         let threads = [2 * phase, 2 * phase + 1].map(|variant| {
-            let client = Client::new(s, run, 7 + variant as u32);
+            let client = Client::new(s, run, FIRST_CONSUMER + variant as u32);
             scope.spawn(move || Consumer::new(variant).consume(client, phase, deadline))
         });
-        let mut producer = Producer::idempotent(Client::new(s, run, 6));
+        let mut producer = Producer::idempotent(Client::new(s, run, SENTINEL_PRODUCER));
         let sent = traffic().and_then(|()| producer.write_sentinels(phase));
-        deadline.get_or_init(|| sent.is_ok().then(|| Instant::now() + run.hang_limit));
+        // After a failure there are no sentinels to wait for, so the consumers stop at once.
+        deadline.get_or_init(|| match sent {
+            Ok(()) => Some(Instant::now() + run.hang_limit),
+            Err(_) => None,
+        });
         sent.and(join(threads))
     })
 }

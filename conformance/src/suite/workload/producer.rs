@@ -8,12 +8,13 @@ use fencepost::batch::Compression;
 use fencepost_simulation::history::Kind;
 use fencepost_wire::TransactionResult::{self, Abort, Commit};
 use fencepost_wire::{self as wire, CoordinatorKey, ErrorCode, InitProducerId, WireError};
+use kafka_protocol::ResponseError;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{self, ProduceRequest, TransactionalId};
 
 use super::batches::Batch;
-use super::client::{Client, first_error};
-use super::history::{ABANDONS, Fact, PARTITIONS, Subject, sentinel};
+use super::client::{Client, first_error, is_one_of};
+use super::history::{ABANDONED_TEXT, Fact, PARTITIONS, Subject, sentinel};
 use super::offsets;
 use crate::suite::context::{Outcome, Stop, TestContext};
 use crate::suite::steps::coordinator::DEFAULT_TIMEOUT_MS;
@@ -21,7 +22,8 @@ use crate::suite::steps::coordinator::DEFAULT_TIMEOUT_MS;
 /// Each producer takes these in turn. `None` is a crash, after which the successor's InitProducerId aborts. An idempotent
 /// producer bumps its epoch in place of an abort.
 const ENDINGS: [Option<TransactionResult>; 8] = {
-    let (commit, abort) = (Some(Commit), Some(Abort));
+    let commit = Some(Commit);
+    let abort = Some(Abort);
     [commit, abort, commit, None, commit, abort, commit, abort]
 };
 /// A producer gives up if none of this many transactions commits.
@@ -32,10 +34,17 @@ const MAX_IN_FLIGHT: u64 = 5;
 const MAX_RECORDS: u64 = 16;
 /// The size of the batches that cross an idempotent producer's boundaries.
 const BOUNDARY_RECORDS: u64 = 3;
-/// UNKNOWN_SERVER_ERROR, CORRUPT_MESSAGE, UNSUPPORTED_FOR_MESSAGE_FORMAT, UNSUPPORTED_COMPRESSION_TYPE and INVALID_RECORD: what
-/// brokers return for a codec that they lack.
-const LACKS_CODEC: [i16; 5] = [-1, 2, 43, 76, 87];
+/// What brokers return for a codec that they lack.
+const LACKS_CODEC: [ResponseError; 5] = [
+    ResponseError::UnknownServerError,
+    ResponseError::CorruptMessage,
+    ResponseError::UnsupportedForMessageFormat,
+    ResponseError::UnsupportedCompressionType,
+    ResponseError::InvalidRecord,
+];
 
+/// Any retriable error makes [`Client::retry`] send the pending batches again.
+const RESEND: ErrorCode = ErrorCode::NETWORK_EXCEPTION;
 /// An offset that no log reaches.
 const BEYOND_LOG: i64 = i64::MAX / 2;
 
@@ -75,7 +84,8 @@ impl<'a> Producer<'a> {
         inputs: Range<usize>,
     ) -> Self {
         self.id = Some(format!("{}{}", s.producers.id(), self.client.number));
-        (self.is_tv2, self.inputs) = (is_tv2, inputs.collect());
+        self.is_tv2 = is_tv2;
+        self.inputs = inputs.collect();
         s.producers.others.extend(self.id.clone());
         self
     }
@@ -86,6 +96,7 @@ impl<'a> Producer<'a> {
             for boundary in [Self::cross_epochs, Self::cross_last_sequence] {
                 self.init(DEFAULT_TIMEOUT_MS)?;
                 match boundary(self) {
+                    // The client has recorded the rejection, and the traffic goes on so that the guarantees are judged.
                     Ok(()) | Err(Stop::Wrong(_)) => {}
                     Err(stop) => return Err(stop),
                 }
@@ -94,7 +105,8 @@ impl<'a> Producer<'a> {
         self.init(DEFAULT_TIMEOUT_MS)?;
         let deadline = Instant::now() + self.client.run.retry_limit / 3;
         let first = self.client.random.below(ENDINGS.len() as u64) as usize;
-        let (mut has_committed, mut rejection) = (false, String::new());
+        let mut has_committed = false;
+        let mut rejection = String::new();
         for count in 1..=MAX_TRANSACTIONS {
             let ending = ENDINGS[(first + count) % ENDINGS.len()];
             match self.transact(ending) {
@@ -111,7 +123,10 @@ impl<'a> Producer<'a> {
                 break;
             }
         }
-        has_committed.then_some(()).ok_or(Stop::Unclear(rejection))
+        if !has_committed {
+            return Err(Stop::Unclear(rejection));
+        }
+        Ok(())
     }
 
     /// Sends batches with the same sequence numbers at the lowest and the highest epochs, which an idempotent producer bumps
@@ -127,7 +142,7 @@ impl<'a> Producer<'a> {
     /// Sends batches that end just before, end at, and span the highest sequence number, after which numbers start again at 0.
     fn cross_last_sequence(&mut self) -> Outcome {
         let size = BOUNDARY_RECORDS as i32;
-        self.sequences = std::array::from_fn(|at| i32::MAX - size - at as i32 % size);
+        self.sequences = std::array::from_fn(|partition| i32::MAX - size - partition as i32 % size);
         // Kafka accepts any first sequence number, because it may have evicted the producer. Other brokers require 0.
         self.client.valid_until = Some(Instant::now());
         if self.write_to_all().is_err() {
@@ -142,17 +157,15 @@ impl<'a> Producer<'a> {
     fn write_to_all(&mut self) -> Outcome {
         let run = self.client.run;
         self.client.txn = run.numbers(1).start;
-        let batch = |it| {
-            (
-                it,
-                self.batch(it, run.numbers(BOUNDARY_RECORDS), Compression::None),
-            )
-        };
-        let request = Request::from_iter((0..PARTITIONS).map(batch));
+        let mut request = Request::new();
+        for partition in 0..PARTITIONS {
+            let values = run.numbers(BOUNDARY_RECORDS);
+            request.insert(partition, self.batch(partition, values, Compression::None));
+        }
         let written = self
             .send(request.clone(), "Produce")
             .and_then(|()| self.send(request, "Produce again"));
-        self.ended(Kind::Ok, "");
+        self.record_end(Kind::Ok, "");
         written
     }
 
@@ -167,7 +180,7 @@ impl<'a> Producer<'a> {
     pub(super) fn abandon(&mut self) -> Result<bool, Stop> {
         self.init(ABANDONED_TIMEOUT_MS)?;
         let written = self.write();
-        self.ended(Kind::Fail, ABANDONS);
+        self.record_end(Kind::Fail, ABANDONED_TEXT);
         match written {
             Ok(()) => Ok(true),
             // On a slow broker, the timeout can expire between two writes.
@@ -182,7 +195,7 @@ impl<'a> Producer<'a> {
     pub(super) fn commit_late(&mut self) {
         self.client.valid_until = Some(Instant::now());
         if self.end_txn(self.identity, Commit).is_ok() {
-            self.ended(Kind::Ok, "EndTxn Commit -> NONE");
+            self.record_end(Kind::Ok, "EndTxn Commit -> NONE");
         }
     }
 
@@ -195,14 +208,14 @@ impl<'a> Producer<'a> {
             let batch = self.batch(partition, value..value + 1, Compression::None);
             self.send([(partition, batch)].into(), "Produce")
         });
-        self.ended(Kind::Ok, "");
+        self.record_end(Kind::Ok, "");
         written
     }
 
     fn transact(&mut self, ending: Option<TransactionResult>) -> Outcome {
         let written = self.write();
         if self.id.is_none() {
-            self.ended(Kind::Ok, "");
+            self.record_end(Kind::Ok, "");
             written?;
             match ending {
                 Some(Commit) => {}
@@ -212,7 +225,7 @@ impl<'a> Producer<'a> {
             return Ok(());
         }
         let (Ok(()), Some(result)) = (&written, ending) else {
-            self.ended(Kind::Fail, "restarts, which aborts its transaction");
+            self.record_end(Kind::Fail, "restarts, which aborts its transaction");
             return written.and_then(|()| self.init(DEFAULT_TIMEOUT_MS));
         };
         let identity = self.identity;
@@ -223,7 +236,8 @@ impl<'a> Producer<'a> {
             (Commit, Err(_)) => Kind::Info,
         };
         let response = if ended.is_ok() { "NONE" } else { "an error" };
-        self.ended(kind, &format!("EndTxn {result:?} -> {response}"));
+        self.record_end(kind, &format!("EndTxn {result:?} -> {response}"));
+        // As if the response had been lost: the broker must accept the retry.
         if ended.is_ok() && self.client.random.chance(30) {
             return self.end_txn(identity, result);
         }
@@ -233,11 +247,19 @@ impl<'a> Producer<'a> {
     /// Begins a transaction, and writes its records and offsets.
     fn write(&mut self) -> Outcome {
         self.client.txn = self.client.run.numbers(1).start;
-        self.client.valid_until = self.id.as_ref().map(|_| Instant::now() + self.timeout);
-        let (mut added, mut in_flight) = (BTreeSet::new(), Vec::new());
+        // Only a transaction can time out.
+        self.client.valid_until = None;
+        if self.id.is_some() {
+            self.client.valid_until = Some(Instant::now() + self.timeout);
+        }
+        let mut added = BTreeSet::new();
+        let mut in_flight = Vec::new();
         for _ in 0..=self.client.random.below(MAX_IN_FLIGHT) {
             let request = self.request();
-            let new = request.keys().copied().filter(|it| added.insert(*it));
+            let new = request
+                .keys()
+                .copied()
+                .filter(|partition| added.insert(*partition));
             self.add_partitions(new.collect())?;
             self.send(request.clone(), "Produce")?;
             in_flight.push(request);
@@ -260,7 +282,8 @@ impl<'a> Producer<'a> {
 
     /// A batch for each of up to four partitions.
     fn request(&mut self) -> Request {
-        let (run, mut request) = (self.client.run, Request::new());
+        let run = self.client.run;
+        let mut request = Request::new();
         for _ in 0..4 {
             let random = &mut self.client.random;
             let partition = random.below(PARTITIONS as u64) as usize;
@@ -286,14 +309,15 @@ impl<'a> Producer<'a> {
 
     /// Sends the batches until each is acknowledged.
     fn send(&mut self, mut pending: Request, api: &str) -> Outcome {
-        let (id, is_tv2) = (self.id.as_deref(), self.is_tv2);
+        let id = self.id.as_deref();
+        let is_tv2 = self.is_tv2;
         let mut outcome = Ok(());
         self.client.retry(api, |client| {
             let mut errors = Vec::new();
             for partitions in client.by_leader(pending.keys().copied())? {
                 let responses = produce(client, id, is_tv2, &partitions, &pending);
                 for (nth, &partition) in (1..).zip(&partitions) {
-                    let response = responses.as_ref().ok().and_then(|it| it.get(&partition));
+                    let response = responses.as_ref().ok().and_then(|all| all.get(&partition));
                     let (error, base) = response
                         .copied()
                         .unwrap_or((ErrorCode::NETWORK_EXCEPTION, None));
@@ -303,15 +327,16 @@ impl<'a> Producer<'a> {
                     let subject = Subject::Records(partition);
                     let part = format!("{api} {subject} ({nth} of {})", partitions.len());
                     for (value, nth) in batch.values.clone().zip(0..) {
-                        let place =
-                            base.map_or("no offset".to_owned(), |it| format!("{}", it + nth));
-                        let text = format!("{part}, record {value} {batch} -> {error} at {place}");
+                        let position =
+                            base.map_or("no offset".to_owned(), |first| format!("{}", first + nth));
+                        let text =
+                            format!("{part}, record {value} {batch} -> {error} at {position}");
                         // A record without an offset must not seem to have taken another's place.
-                        let offset = base.map_or(BEYOND_LOG + value as i64, |it| it + nth);
+                        let offset = base.map_or(BEYOND_LOG + value as i64, |first| first + nth);
                         let offset = is_acknowledged.then_some(offset);
                         client.record(subject, Fact::Sent { value, offset }, text);
                     }
-                    let may_lack_codec = LACKS_CODEC.contains(&error.0) || responses.is_err();
+                    let may_lack_codec = is_one_of(error, &LACKS_CODEC) || responses.is_err();
                     if is_acknowledged {
                         pending.remove(&partition);
                         continue;
@@ -326,10 +351,11 @@ impl<'a> Producer<'a> {
                         batch.producer.epoch += 1;
                         batch.sequence = 0;
                         outcome = Err(client.rejected(&request, error));
-                        errors.push(ErrorCode::NETWORK_EXCEPTION.0);
+                        errors.push(RESEND.0);
                     } else if batch.codec != Compression::None && may_lack_codec {
+                        // Compression is optional, so the batch is sent again without it.
                         batch.codec = Compression::None;
-                        errors.push(ErrorCode::NETWORK_EXCEPTION.0);
+                        errors.push(RESEND.0);
                     } else {
                         client.check_rejection(&request, error);
                         errors.push(error.0);
@@ -347,7 +373,8 @@ impl<'a> Producer<'a> {
         (self.sequences, self.client.valid_until) = ([0; PARTITIONS], None);
         self.timeout = Duration::from_millis(timeout_ms.unsigned_abs().into());
         let mut request = InitProducerId::plain("");
-        (request.transactional_id, request.timeout_ms) = (self.id.as_deref(), timeout_ms);
+        request.transactional_id = self.id.as_deref();
+        request.timeout_ms = timeout_ms;
         self.client.retry("InitProducerId", |client| {
             let broker = match request.transactional_id {
                 Some(id) => client.router.coordinator(CoordinatorKey::Transaction(id))?,
@@ -361,10 +388,17 @@ impl<'a> Producer<'a> {
     }
 
     fn add_partitions(&mut self, new: Vec<usize>) -> Outcome {
-        let (Some(id), false) = (&self.id, self.is_tv2 || new.is_empty()) else {
+        let Some(id) = &self.id else {
             return Ok(());
         };
-        let new = Vec::from_iter(new.iter().map(|it| self.client.run.partitions[*it].clone()));
+        // Under TV2, Produce adds its partitions.
+        if self.is_tv2 || new.is_empty() {
+            return Ok(());
+        }
+        let new = Vec::from_iter(
+            new.iter()
+                .map(|index| self.client.run.partitions[*index].clone()),
+        );
         self.client.retry("AddPartitionsToTxn", |client| {
             let broker = client.router.coordinator(CoordinatorKey::Transaction(id))?;
             let version = broker.version::<messages::AddPartitionsToTxnRequest>(0..=3)?;
@@ -380,6 +414,7 @@ impl<'a> Producer<'a> {
             let broker = client.router.coordinator(CoordinatorKey::Transaction(id))?;
             let version = broker.version::<messages::EndTxnRequest>(0..=newest)?;
             let response = broker.end_txn(version, id, identity, result)?;
+            // EndTxn v5 returns the producer ID and epoch of the next transaction.
             if response.error == ErrorCode::NONE && response.producer.id >= 0 {
                 (self.identity, self.sequences) = (response.producer, [0; PARTITIONS]);
             }
@@ -387,7 +422,7 @@ impl<'a> Producer<'a> {
         })
     }
 
-    fn ended(&self, kind: Kind, text: &str) {
+    fn record_end(&self, kind: Kind, text: &str) {
         let is_atomic = self.id.is_some();
         let fact = Fact::Ended { kind, is_atomic };
         self.client.record(Subject::All, fact, text.to_owned());
@@ -419,10 +454,13 @@ fn produce(
     let newest = if is_tv2 { 12 } else { 11 };
     let mut results = BTreeMap::new();
     for topic in leader.call_within(3..=newest, &request)?.responses {
-        for it in topic.partition_responses {
-            if let Some(index) = run.index(&topic.name, it.index) {
-                let base = Some(it.base_offset).filter(|it| (0..BEYOND_LOG).contains(it));
-                results.insert(index, (ErrorCode(it.error_code), base));
+        for response in topic.partition_responses {
+            if let Some(index) = run.index(&topic.name, response.index) {
+                let mut base = None;
+                if (0..BEYOND_LOG).contains(&response.base_offset) {
+                    base = Some(response.base_offset);
+                }
+                results.insert(index, (ErrorCode(response.error_code), base));
             }
         }
     }

@@ -1,4 +1,4 @@
-//! The accepted differences from Apache Kafka. The table in docs/reference/kafka-differences.md is generated from this list.
+//! The accepted differences from Apache Kafka. The table in `README.md` is generated from this list.
 
 use std::fs;
 use std::ops::Deref;
@@ -19,7 +19,7 @@ pub(super) struct Allowed {
     pub covers: fn(&Case) -> bool,
 }
 
-/// The manual describes only the differences that matter to an application.
+/// `README.md` describes only the differences that matter to an application.
 #[derive(Clone, Copy, PartialEq)]
 enum Kind {
     ValidRequest,
@@ -562,7 +562,7 @@ const AVOIDED: &[[&str; 4]] = &[
         "A retry across the restart is still deduplicated.",
     ],
     [
-        "Altering a log level, or a broker setting outside [the dynamic ones](../guides/run-the-broker.md#configuration)",
+        "Altering a log level, or a broker setting outside [the dynamic ones](../../../../docs/reference/commands-and-settings.md#change-a-setting)",
         "applies some at run time",
         "rejects the change, and describes the setting as read-only",
         "They configure Java classes, thread pools and listeners. A restart applies those that exist here.",
@@ -663,7 +663,7 @@ fn the_documented_differences_are_the_allow_list() {
     const NEXT_SECTION: &str = "\n## ";
     let path = concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/../docs/reference/kafka-differences.md"
+        "/tests/it/differential/README.md"
     );
     let page = fs::read_to_string(path).expect("the page");
     let (before, rest) = page.split_once(HEADER).expect("the table");

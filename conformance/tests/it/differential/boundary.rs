@@ -42,7 +42,7 @@ pub(super) fn mutate(body: &mut Value, rng: &mut Rng) -> String {
     change
 }
 
-/// Requests that Kafka 4.4 never responds to, or that corrupt its state. docs/reference/kafka-differences.md lists them.
+/// Requests that Kafka 4.4 never responds to, or that corrupt its state. `README.md` lists them.
 pub(super) fn is_avoided(api: &str, change: &str, body: &Value) -> bool {
     match api {
         "Produce" => {

@@ -1,5 +1,5 @@
 //! Differential test: Fencepost and Apache Kafka receive the same seeded request sequences, and every response field must be
-//! equal or be covered by the allow-list. docs/reference/kafka-differences.md lists what is not compared. Nor does it send the
+//! equal or be covered by the allow-list. `README.md` lists what is not compared. Nor does it send the
 //! requests that Kafka never responds to (Produce with null records, some repeated entries, AddPartitionsToTxn without a transaction),
 //! or AddRaftVoter with an empty listener name, after which Kafka 4.4.0 stopped accepting connections.
 //!
@@ -21,7 +21,7 @@
 //! | `DIFFERENTIAL_TRACE=1` | Prints every request and both responses |
 //! | `DIFFERENTIAL_KAFKA=IP:PORT` | Uses a running, disposable Kafka with `both.properties` and `kafka.properties`. Skips restarts |
 //! | `DIFFERENTIAL_SECURED_KAFKA=IP:PORT,IP:PORT` | The same for the authorization test: a PLAINTEXT and a SASL listener, with `secured.properties` |
-//! | `FENCEPOST_RECORD=1` | Regenerates the manual's table from the allow-list |
+//! | `FENCEPOST_RECORD=1` | Regenerates the table in `README.md` from the allow-list |
 
 mod allowed;
 mod boundary;

@@ -144,17 +144,17 @@ fn concurrent_runs_do_not_affect_a_shared_broker() {
     }
 }
 
-/// The KIP-848 cases, which also run against Apache Kafka.
+/// The cases of both group protocols.
 #[test]
 fn consumer_groups() {
     let asked = InProcessRun {
-        globs: &["consumer/*"],
+        globs: &["consumer/*", "group/*", "party/*"],
         ours: true,
         ..MUTATION[0].clone()
     };
     let report = settled(run_in_process(&asked, Tamper::NONE).expect("a free port"));
     assert_eq!(report.skipped, 0, "{}", report.summary());
-    assert!(report.passed > 20, "{}", report.summary());
+    assert!(report.passed > 45, "{}", report.summary());
 }
 
 /// Each `epoch` case sends 32,767 InitProducerId requests.

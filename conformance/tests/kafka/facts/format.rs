@@ -1,32 +1,35 @@
-//! Formats responses and states for the table.
+//! Formats responses and states as the recordings have them.
 
 use std::fmt::Write as _;
 
 use fencepost_wire::{
-    Connection, ErrorCode, IsolationLevel, PartitionErrors, Producer, TopicPartition,
-    TransactionDescription, TransactionLogValue, transaction_log_key,
+    ErrorCode, FetchResponse, IsolationLevel, Producer, TopicPartition, TransactionLogValue,
+    transaction_log_key,
 };
 
 use super::harness::FAR_EPOCH;
-use super::sequence::RequestSequence;
+use super::session::Session;
 
-impl RequestSequence<'_> {
-    /// P, Q, R for producer ids in the order in which they appear.
-    pub(crate) fn name(&mut self, id: i64) -> String {
-        if id < 0 {
-            return id.to_string();
-        }
-        let next = char::from(b'P' + self.names.len() as u8).to_string();
-        self.names.entry(id).or_insert(next).clone()
-    }
+/// The transaction states, in the order of their numbers in the transaction log.
+pub(super) const STATES: [&str; 8] = [
+    "Empty",
+    "Ongoing",
+    "PrepareCommit",
+    "PrepareAbort",
+    "CompleteCommit",
+    "CompleteAbort",
+    "Dead",
+    "PrepareEpochFence",
+];
 
-    pub(crate) fn pair(&mut self, producer: Producer) -> String {
+impl Session {
+    pub(super) fn pair(&mut self, producer: Producer) -> String {
         let name = self.name(producer.id);
         format!("({name},{})", producer.epoch)
     }
 
     /// An error code, with the producer ID and epoch if the response has them.
-    pub(crate) fn with_pair(&mut self, error: ErrorCode, producer: Producer) -> String {
+    pub(super) fn with_pair(&mut self, error: ErrorCode, producer: Producer) -> String {
         if producer == Producer::NONE {
             return error.to_string();
         }
@@ -34,17 +37,8 @@ impl RequestSequence<'_> {
         format!("{error} {pair}")
     }
 
-    pub(crate) fn errors(&mut self, errors: &PartitionErrors) -> String {
-        let texts: Vec<String> = errors.iter().map(|(_, error)| error.to_string()).collect();
-        texts.join(", ")
-    }
-
-    pub(crate) fn state(&mut self) -> String {
+    pub(super) fn state(&mut self) -> String {
         let described = self.describe();
-        self.state_of(&described)
-    }
-
-    pub(crate) fn state_of(&mut self, described: &TransactionDescription) -> String {
         if described.error != ErrorCode::NONE {
             return described.error.to_string();
         }
@@ -56,39 +50,32 @@ impl RequestSequence<'_> {
         text
     }
 
-    /// The data partition's producer state.
-    pub(crate) fn producers(&mut self) -> String {
-        let mut leader = self.facts.connect();
-        self.producers_at(&mut leader)
-    }
-
-    /// As [`Self::producers`], from the partition's leader. The epoch of a real coordinator counts
-    /// its restarts and is left out.
-    pub(crate) fn producers_at(&mut self, leader: &mut Connection) -> String {
-        let partition = self.partition.clone();
-        let (error, producers) = leader
-            .describe_producers(&partition)
+    /// The partition's producer state. The epoch of a real coordinator counts its restarts, and is left out.
+    pub(super) fn producers(&mut self) -> String {
+        let (error, producers) = self
+            .leader
+            .describe_producers(&self.partition)
             .expect("DescribeProducers");
         if error != ErrorCode::NONE {
             return error.to_string();
         }
         let texts: Vec<String> = producers
             .iter()
-            .map(|it| {
-                let pair = self.pair(it.producer);
-                let coordinator = match it.coordinator_epoch {
+            .map(|state| {
+                let pair = self.pair(state.producer);
+                let coordinator = match state.coordinator_epoch {
                     FAR_EPOCH => "far".to_owned(),
                     -1 => "none".to_owned(),
                     epoch if self.area == "markers" => epoch.to_string(),
                     _ => "real".to_owned(),
                 };
-                let open = match it.current_txn_start_offset {
+                let open = match state.current_txn_start_offset {
                     -1 => "none".to_owned(),
                     offset => offset.to_string(),
                 };
                 format!(
                     "{pair} seq {} coord {coordinator} open {open}",
-                    it.last_sequence
+                    state.last_sequence
                 )
             })
             .collect();
@@ -100,30 +87,22 @@ impl RequestSequence<'_> {
 
     /// High watermark, last stable offset, and the log in short: data batches as `d`, markers as
     /// `C` and `A` with their epochs.
-    pub(crate) fn log(&mut self) -> String {
-        let mut leader = self.facts.connect();
-        self.log_at(&mut leader)
-    }
-
-    /// As [`Self::log`], from the partition's leader.
-    pub(crate) fn log_at(&mut self, leader: &mut Connection) -> String {
-        let partition = self.partition.clone();
+    pub(super) fn log(&mut self) -> String {
         let mut batches = Vec::new();
         let mut offset = 0;
         // Kafka may end a response at any batch boundary, so fetch until the log end.
-        let answer = loop {
-            let mut answer = leader
-                .fetch(&partition, offset, IsolationLevel::ReadUncommitted)
+        let response = loop {
+            let mut response = self
+                .leader
+                .fetch(&self.partition, offset, IsolationLevel::ReadUncommitted)
                 .expect("Fetch");
-            let Some(last) = answer.batches.last() else {
-                break answer;
+            let Some(last) = response.batches.last() else {
+                break response;
             };
             offset = last.last_offset + 1;
-            batches.append(&mut answer.batches);
+            batches.append(&mut response.batches);
         };
-        let committed = leader
-            .fetch(&partition, 0, IsolationLevel::ReadCommitted)
-            .expect("Fetch");
+        let committed = self.fetch_committed();
         let batches: Vec<String> = batches
             .iter()
             .map(|batch| match batch.control {
@@ -137,21 +116,27 @@ impl RequestSequence<'_> {
         format!(
             "[{}] hw {} lso {} aborted {aborted}",
             batches.join(" "),
-            answer.high_watermark,
+            response.high_watermark,
             committed.last_stable_offset
         )
     }
 
-    /// The last record of the id in `__transaction_state`, in short.
-    pub(crate) fn stored(&mut self) -> String {
+    pub(super) fn fetch_committed(&mut self) -> FetchResponse {
+        let response = self
+            .leader
+            .fetch(&self.partition, 0, IsolationLevel::ReadCommitted);
+        response.expect("Fetch")
+    }
+
+    /// The last record of the transactional ID in `__transaction_state`, in short.
+    pub(super) fn stored(&mut self) -> String {
         let Some(value) = self.stored_value() else {
             return "nothing stored".to_owned();
         };
         let pair = self.pair(value.producer);
         let mut text = format!(
             "stored v{} {} {pair}",
-            value.version,
-            status_name(value.status)
+            value.version, STATES[value.status as usize]
         );
         for (number, label) in [
             (0, "prev"),
@@ -181,21 +166,21 @@ impl RequestSequence<'_> {
         text
     }
 
-    pub(crate) fn stored_value(&mut self) -> Option<TransactionLogValue> {
+    fn stored_value(&mut self) -> Option<TransactionLogValue> {
         let key = transaction_log_key(&self.id);
         let mut last = None;
         for partition in 0..3 {
             let partition = TopicPartition::new("__transaction_state", partition);
             let mut offset = 0;
             loop {
-                let answer = self
-                    .wire()
+                let response = self
+                    .coordinator
                     .fetch(&partition, offset, IsolationLevel::ReadUncommitted)
                     .expect("Fetch");
-                let Some(end) = answer.batches.last().map(|batch| batch.last_offset + 1) else {
+                let Some(end) = response.batches.last().map(|batch| batch.last_offset + 1) else {
                     break;
                 };
-                for record in answer.batches.into_iter().flat_map(|batch| batch.records) {
+                for record in response.batches.into_iter().flat_map(|batch| batch.records) {
                     if record.key.as_ref() == Some(&key) {
                         last = record.value;
                     }
@@ -204,19 +189,5 @@ impl RequestSequence<'_> {
             }
         }
         last.map(|value| TransactionLogValue::decode(&value).expect("stored value"))
-    }
-}
-
-pub(super) fn status_name(status: i8) -> &'static str {
-    match status {
-        0 => "Empty",
-        1 => "Ongoing",
-        2 => "PrepareCommit",
-        3 => "PrepareAbort",
-        4 => "CompleteCommit",
-        5 => "CompleteAbort",
-        6 => "Dead",
-        7 => "PrepareEpochFence",
-        _ => "unknown",
     }
 }

@@ -1,33 +1,34 @@
-//! Sends request sequences to a running Kafka, and records its responses.
+//! The Kafka cluster to which the recorded requests are sent.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use fencepost_conformance::answers::Answer;
 use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer, StartError};
 use fencepost_harness::wait::wait_until;
 use fencepost_wire::{
-    Connection, CoordinatorKey, ErrorCode, InitProducerId, IsolationLevel, Producer,
-    TopicPartition, TopicSpec,
+    Connection, CoordinatorKey, ErrorCode, InitProducerId, IsolationLevel, TopicPartition,
+    TopicSpec,
 };
-
-use super::sequence::RequestSequence;
+use kafka_protocol::ResponseError;
 
 /// How long a coordinator may take to load.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout of every other wait.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(15);
-/// COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
-pub(super) const NOT_YET: [i16; 3] = [14, 15, 16];
+/// The errors of a coordinator that is not ready.
+const NOT_YET: [ResponseError; 3] = [
+    ResponseError::CoordinatorLoadInProgress,
+    ResponseError::CoordinatorNotAvailable,
+    ResponseError::NotCoordinator,
+];
 /// A coordinator epoch that no real coordinator reaches in a test.
 pub(super) const FAR_EPOCH: i32 = 1_000_000;
 
-/// A running Kafka and the rows recorded so far.
+/// A running Kafka, and a connection to broker 1.
 pub(crate) struct Facts {
     pub server: KafkaServer,
     pub wire: Connection,
     pub transaction_version: i16,
-    pub rows: Vec<Answer>,
+    brokers: usize,
     serial: u32,
 }
 
@@ -44,7 +45,7 @@ impl Facts {
             server,
             wire,
             transaction_version: config.transaction_version,
-            rows: Vec::new(),
+            brokers: config.nodes,
             serial: 0,
         };
         facts.await_coordinator("warm-up");
@@ -64,7 +65,7 @@ impl Facts {
                 .wire
                 .offset_fetch(group_id, &partition, false)
                 .expect("OffsetFetch");
-            found.error == ErrorCode::NONE && !NOT_YET.contains(&fetched.error.0)
+            found.error == ErrorCode::NONE && is_ready(fetched.error)
         });
     }
 
@@ -80,17 +81,19 @@ impl Facts {
         });
     }
 
-    /// Waits until the coordinator of `id` is available.
-    pub(crate) fn await_coordinator(&mut self, id: &str) {
+    /// Waits until the coordinator of `id` is available, and returns its broker ID.
+    fn await_coordinator(&mut self, id: &str) -> i32 {
+        let mut broker = -1;
         wait_until("the transaction coordinator", LOAD_TIMEOUT, || {
             let found = self
                 .wire
                 .find_coordinator(CoordinatorKey::Transaction(id))
                 .expect("FindCoordinator");
             let described = self.wire.describe_transaction(id).expect("Describe");
-            found.error == ErrorCode::NONE
-                && (found.node_id != 1 || !NOT_YET.contains(&described.error.0))
+            broker = found.node_id;
+            found.error == ErrorCode::NONE && (broker != 1 || is_ready(described.error))
         });
+        broker
     }
 
     /// Shuts the broker down cleanly and restarts it on its data. After SIGKILL, Kafka would elect partition leaders one by
@@ -98,8 +101,7 @@ impl Facts {
     pub(crate) fn restart(&mut self) {
         self.server.stop(1).expect("SIGTERM");
         self.server.restart(1).expect("restart");
-        self.wire =
-            Connection::open(self.server.bootstrap(), TIMEOUT).expect("a connection to Kafka");
+        self.wire = self.connect();
         // One id for each partition of __transaction_state.
         for id in ["a", "b", "c"] {
             self.await_coordinator(id);
@@ -118,34 +120,43 @@ impl Facts {
             .expect("a connection to Kafka")
     }
 
-    /// A new request sequence with its own transactional ID and topic.
-    pub(crate) fn sequence(&mut self, area: &'static str) -> RequestSequence<'_> {
-        self.serial += 1;
-        let id = format!("id-{}", self.serial);
-        let topic = TopicSpec {
-            replicas: vec![1],
-            ..TopicSpec::one_partition(&format!("topic-{}", self.serial))
-        };
-        assert_eq!(
-            self.wire.create_topic(&topic).expect("CreateTopics"),
-            ErrorCode::NONE
-        );
-        let partition = TopicPartition::new(&topic.name, 0);
-        wait_until("the partition leader", TIMEOUT, || {
-            let response = self
-                .wire
-                .latest_offset(&partition, IsolationLevel::ReadUncommitted);
-            response.expect("ListOffsets").0 == ErrorCode::NONE
-        });
-        RequestSequence {
-            facts: self,
-            area,
-            id,
-            partition,
-            start: String::new(),
-            producer: Producer::NONE,
-            names: BTreeMap::new(),
-            stuck: false,
+    /// An unused transactional ID whose coordinator is broker 1, which no session pauses or kills.
+    pub(super) fn new_transactional_id(&mut self) -> String {
+        loop {
+            self.serial += 1;
+            let id = format!("id-{}", self.serial);
+            if self.await_coordinator(&id) == 1 {
+                return id;
+            }
         }
     }
+
+    /// Creates a topic of one partition, which the last broker leads.
+    pub(crate) fn new_partition(&mut self) -> TopicPartition {
+        self.serial += 1;
+        let topic = TopicSpec {
+            replicas: vec![self.brokers as i32],
+            ..TopicSpec::one_partition(&format!("topic-{}", self.serial))
+        };
+        let error = self.wire.create_topic(&topic).expect("CreateTopics");
+        assert_eq!(error, ErrorCode::NONE);
+        let partition = TopicPartition::new(&topic.name, 0);
+        self.connect_to_leader(&partition);
+        partition
+    }
+
+    /// Connects to the last broker, and waits until it leads the partition.
+    pub(super) fn connect_to_leader(&self, partition: &TopicPartition) -> Connection {
+        let leader = Connection::open(self.server.address(self.brokers), TIMEOUT);
+        let mut leader = leader.expect("a connection to Kafka");
+        wait_until("the partition leader", TIMEOUT, || {
+            let response = leader.latest_offset(partition, IsolationLevel::ReadUncommitted);
+            response.expect("ListOffsets").0 == ErrorCode::NONE
+        });
+        leader
+    }
+}
+
+fn is_ready(error: ErrorCode) -> bool {
+    NOT_YET.iter().all(|not_yet| not_yet.code() != error.0)
 }

@@ -1,4 +1,4 @@
-//! Records written into `__transaction_state`, for a restart to load.
+//! Writes a state that takes hours to reach into `__transaction_state`, for a restart to load.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -7,114 +7,61 @@ use fencepost_wire::{
     Batch, ErrorCode, Producer, TopicPartition, TransactionLogValue, transaction_log_key,
 };
 
-use super::format::status_name;
+use super::format::STATES;
 use super::harness::Facts;
-use super::sequence::RequestSequence;
-
-pub(super) const EMPTY: i8 = 0;
-pub(super) const ONGOING: i8 = 1;
-pub(super) const PREPARE_COMMIT: i8 = 2;
-pub(super) const PREPARE_ABORT: i8 = 3;
-pub(super) const COMPLETE_COMMIT: i8 = 4;
-pub(super) const COMPLETE_ABORT: i8 = 5;
-
-/// A seeded transactional ID, whose request sequence continues after the restart.
-pub(super) struct Seed {
-    pub id: String,
-    pub partition: TopicPartition,
-    pub producer: Producer,
-    pub start: String,
-}
-
-impl Seed {
-    /// The seeded ID's request sequence, on the restarted broker.
-    pub(super) fn go_on<'a>(&self, facts: &'a mut Facts) -> RequestSequence<'a> {
-        let mut seq = facts.sequence("seeded");
-        seq.id.clone_from(&self.id);
-        seq.partition.clone_from(&self.partition);
-        seq.producer = self.producer;
-        seq.name(self.producer.id);
-        seq.start.clone_from(&self.start);
-        seq
-    }
-}
+use super::session::Session;
+use super::words::number_after;
 
 /// A transaction timeout that outlasts the restarts: the default of `transaction.max.timeout.ms`.
-pub(super) const LONG_TIMEOUT_MS: i32 = 900_000;
+const LONG_TIMEOUT_MS: i32 = 900_000;
+const NEXT_PRODUCER_ID_TAG: u32 = 1;
+const CLIENT_VERSION_TAG: u32 = 2;
 
-/// A record for a new id, with the real producer id that the broker gives it.
-pub(super) fn seed(
-    facts: &mut Facts,
-    status: i8,
-    epoch: i16,
-    timeout_ms: i32,
-    tags: &[(u32, i64)],
-) -> Seed {
-    let seq = facts.sequence("seed").empty_at(0);
-    let seed = Seed {
-        id: seq.id.clone(),
-        partition: seq.partition.clone(),
-        producer: seq.producer.at(epoch),
-        start: format!("{} (P,{epoch}) loaded", status_name(status)),
+/// Writes a record with the session's producer ID and epoch. `state` begins with its state, and may have `next=Q`, `clientTV=N`
+/// and `timeout N`.
+pub(super) fn write(facts: &Facts, session: &mut Session, state: &str) {
+    let status = STATES.iter().position(|name| state.starts_with(name));
+    let is_open = state.starts_with("Ongoing") || state.starts_with("Prepare");
+    // A null list in any other state would make the broker abandon the load of the partition.
+    let partitions = if state.starts_with("Empty") {
+        None
+    } else if is_open {
+        Some(vec![session.partition.clone()])
+    } else {
+        Some(Vec::new())
     };
-    write(facts, &seed, status, timeout_ms, tags);
-    seed
-}
-
-/// A data partition with an open transaction of (P,1), and a coordinator that has (P,3) Ongoing.
-pub(super) fn older_open(facts: &mut Facts) -> Seed {
-    let seq = facts.sequence("seed").ongoing_at(1);
-    let seed = Seed {
-        id: seq.id.clone(),
-        partition: seq.partition.clone(),
-        producer: seq.producer.at(3),
-        start: "Ongoing (P,3) loaded; the partition has (P,1) open".to_owned(),
-    };
-    write(facts, &seed, ONGOING, LONG_TIMEOUT_MS, &[(2, 2)]);
-    seed
-}
-
-fn write(facts: &Facts, seed: &Seed, status: i8, timeout_ms: i32, tags: &[(u32, i64)]) {
+    let mut tags = Vec::new();
+    if state.contains("next=Q") {
+        let next = session.producer_id("Q").to_be_bytes();
+        tags.push((NEXT_PRODUCER_ID_TAG, Bytes::copy_from_slice(&next)));
+    }
+    if let Some(version) = number_after::<i16>(state, "clientTV=") {
+        tags.push((
+            CLIENT_VERSION_TAG,
+            Bytes::copy_from_slice(&version.to_be_bytes()),
+        ));
+    }
     let now = now_ms();
-    let in_transaction = [ONGOING, PREPARE_COMMIT, PREPARE_ABORT].contains(&status);
     let value = TransactionLogValue {
         version: 1,
-        producer: seed.producer,
-        timeout_ms,
-        status,
-        // Null only in Empty: in any other state it makes the broker abandon loading the partition.
-        partitions: match (status, in_transaction) {
-            (EMPTY, _) => None,
-            (_, true) => Some(vec![seed.partition.clone()]),
-            (_, false) => Some(Vec::new()),
-        },
+        producer: session.producer,
+        timeout_ms: number_after(state, "timeout ").unwrap_or(LONG_TIMEOUT_MS),
+        status: status.expect("a transaction state") as i8,
+        partitions,
         last_update_timestamp: now,
-        start_timestamp: if in_transaction { now } else { -1 },
-        tags: tags
-            .iter()
-            .map(|(tag, number)| (*tag, tag_bytes(*tag, *number)))
-            .collect(),
+        start_timestamp: if is_open { now } else { -1 },
+        tags,
     };
     let batch = Batch {
         producer: Producer::NONE,
         base_sequence: -1,
         transactional: false,
-        records: vec![(Some(transaction_log_key(&seed.id)), Some(value.encode()))],
+        records: vec![(Some(transaction_log_key(&session.id)), Some(value.encode()))],
     };
-    let log = TopicPartition::new("__transaction_state", partition_for(&seed.id));
-    let answer = facts
-        .connect_as_admin()
-        .produce(11, None, &log, &batch)
-        .expect("Produce");
-    assert_eq!(answer.error, ErrorCode::NONE, "{:?}", answer.message);
-}
-
-/// Tags 0 and 1 are producer ids, 2 is a version.
-fn tag_bytes(tag: u32, number: i64) -> Bytes {
-    match tag {
-        0 | 1 => Bytes::copy_from_slice(&number.to_be_bytes()),
-        _ => Bytes::copy_from_slice(&(number as i16).to_be_bytes()),
-    }
+    let log = TopicPartition::new("__transaction_state", partition_for(&session.id));
+    let response = facts.connect_as_admin().produce(11, None, &log, &batch);
+    let response = response.expect("Produce");
+    assert_eq!(response.error, ErrorCode::NONE, "{:?}", response.message);
 }
 
 /// Java's String.hashCode modulo the three partitions, as Kafka assigns transactional IDs.

@@ -1,4 +1,4 @@
-//! Reproduces the findings of `docs/results/kafka-violations.md` on Apache Kafka, and tries them on Fencepost.
+//! Reproduces the findings of `conformance/findings.md` on Apache Kafka, and tries them on Fencepost.
 //!
 //! The experiments form one test so that they share their clusters. `FINDING=NAME,...` selects some of them.
 
@@ -137,10 +137,7 @@ fn run_group(group: &Group, selected: &[&str]) -> Vec<String> {
     failed
 }
 
-const PAGE: &str = concat!(
-    env!("CARGO_MANIFEST_DIR"),
-    "/../docs/results/kafka-violations.md"
-);
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/findings.md");
 
 #[test]
 fn every_experiment_is_documented() {

@@ -1,4 +1,4 @@
-//! The limits of docs/guides/run-the-broker.md, each at its last accepted and its first rejected value.
+//! The limits of docs/guides/run-the-broker.md and impl/broker/README.md, each at its last accepted and its first rejected value.
 
 use fencepost_broker::test_support::{Client, ErrorCodes, Fixture, first_error};
 use fencepost_storage::Random;

@@ -50,7 +50,7 @@ pub(super) const CASES: &[Case] = &[
     fencepost_case(
         "rights/02",
         "tv2-requests-at-tv0",
-        "observed on Kafka 4.4.0 (kafka-behaviour.md, D6)",
+        "observed on Kafka 4.4.0 (conformance/answers/README.md, D6)",
         "At transaction.version 0, TV2 requests that need an append are rejected; TV1 requests succeed.",
         |s| {
             if s.features.accepts_tv2() {

@@ -20,7 +20,7 @@ pub(super) const PLAIN: JoinParameters = JoinParameters {
     rebalance_ms: 60_000,
     protocols: &["range"],
 };
-/// The same with a 30 s session timeout.
+/// A 30 s session timeout and a 60 s rebalance timeout.
 const PATIENT: JoinParameters = JoinParameters {
     session_ms: 30_000,
     ..PLAIN

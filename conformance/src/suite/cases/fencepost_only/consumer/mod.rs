@@ -10,6 +10,7 @@ mod rejoin;
 mod topics;
 
 use super::{Case, Level, Need, Outcome, TestContext, core};
+use crate::suite::case::api;
 use crate::suite::context::Stop;
 use crate::suite::steps::consumer::{self, Consumer, JOIN};
 
@@ -25,11 +26,7 @@ pub(super) fn cases() -> Vec<Case> {
     .concat()
 }
 
-const NEEDS_KIP_848: &[Need] = &[Need::Api {
-    key: 68,
-    name: "ConsumerGroupHeartbeat",
-    version: 1,
-}];
+const NEEDS_KIP_848: &[Need] = &[api!(ConsumerGroupHeartbeat, 1)];
 
 const fn consumer_case(
     id: &'static str,

@@ -1,6 +1,7 @@
 //! Offsets of members, by their epochs.
 
 use fencepost_wire::GroupMember;
+use kafka_protocol::messages::ApiKey;
 use uuid::Uuid;
 
 use super::{Case, consumer_case, pair};
@@ -107,7 +108,7 @@ pub(super) const CASES: &[Case] = &[
         "KIP-1319: TxnOffsetCommit v6",
         "TxnOffsetCommit v6 identifies topics by ID, and has its own errors for an unknown group and a stale member epoch.",
         |s| {
-            s.features.require(28, "TxnOffsetCommit", 6)?;
+            s.features.require(ApiKey::TxnOffsetCommit, 6)?;
             setup::empty(s, 2)?;
             let (id, unknown) = (group::topic_id(s)?, consumer::new_member(s, "c").at(3));
             group::txn_offset_commit_by_id(s, id, unknown.clone(), "GROUP_ID_NOT_FOUND")?;
