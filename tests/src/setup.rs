@@ -38,7 +38,7 @@ pub fn install(part: &str) -> Result<(), Missing> {
     // Other threads and other test processes share the directory. Maven's downloads must not run concurrently either.
     let tool = match part {
         "browser" | "javascript" | "platformatic" | "python" | "quix" | "rust" => part,
-        "copier-go" | "go" | "sarama" => "go",
+        "copier-go" | "go" | "kafka-go" | "sarama" => "go",
         _ => "maven",
     };
     fs::create_dir_all(folder()).expect("target/ is writable");

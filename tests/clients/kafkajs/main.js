@@ -26,7 +26,7 @@ async function outcome(name, cluster) {
 const [bootstrap, ...named] = process.argv.slice(2);
 if (named[0] === "remote") {
   const cluster = new Cluster(bootstrap);
-  cluster.prefix = "remote";
+  cluster.own = (name) => name;
   const producer = await cluster.producer(named[1]);
   await remote(
     () => producer.transaction(),

@@ -14,6 +14,8 @@ def perform(producer: Producer, command: str, *arguments: str) -> None:
         case "send":
             topic, partition, value = arguments
             producer.send(topic, value, int(partition))
+        case "flush":
+            producer.flush()
         case "commit":
             # aiokafka reports a failed send only through its future.
             producer.flush()

@@ -18,7 +18,7 @@ pub use crate::setup::Missing;
 pub use broker::{Broker, Running};
 pub use early_commit::early_commit;
 pub use gaps::{Gap, KNOWN_GAPS, unexpected};
-pub use program::{CLIENTS, Client, PLATFORMATIC, SARAMA};
+pub use program::{CLIENTS, Client, KAFKA_GO, PLATFORMATIC, SARAMA};
 pub use remote::{CallError, Remote};
 pub use table::markdown;
 

@@ -42,6 +42,9 @@ pub const SARAMA: Client = client("sarama 1.62.0", Runtime::Sarama);
 /// Its program has no steps, only a [`Remote`](super::Remote) producer.
 pub const PLATFORMATIC: Client = client("@platformatic/kafka 1.35.0", Runtime::Platformatic);
 
+/// Its program has only a [`Remote`](super::Remote) producer, which shares a pool of connections with a consumer.
+pub const KAFKA_GO: Client = client("kafka-go 0.4.51", Runtime::KafkaGo);
+
 const fn client(name: &'static str, runtime: Runtime) -> Client {
     Client { name, runtime }
 }

@@ -14,6 +14,8 @@ pub(crate) enum Runtime {
     Go,
     /// sarama.
     Sarama,
+    /// kafka-go.
+    KafkaGo,
     /// One of the Python clients, by the file of its program.
     Python(&'static str),
     /// kafkajs.
@@ -36,6 +38,10 @@ impl Runtime {
             Self::Sarama => {
                 install("sarama")?;
                 Ok(Command::new(folder().join("sarama")))
+            }
+            Self::KafkaGo => {
+                install("kafka-go")?;
+                Ok(Command::new(folder().join("kafka-go")))
             }
             Self::Python(file) => {
                 install("python")?;

@@ -3,6 +3,7 @@
 //! A client whose runtime is absent is reported as `SKIPPED`; with `FENCEPOST_REQUIRE_ALL=1` that fails.
 
 mod late_requests;
+mod librdkafka_aborts;
 mod proxy;
 mod rejections;
 mod reused_sequences;

@@ -1,10 +1,16 @@
 //! `conform --bootstrap` end to end: verdicts, failure reports, and the commands that the reports suggest.
 
 use crate::support::{code, fencepost, json, root, stderr};
-use fencepost::coordinator::{EndTxn, Input, Request};
-use fencepost::types::{TransactionResult, TransactionVersion};
+use fencepost::coordinator::{Effect, EndTxn, Input, Request, Response};
+use fencepost::error_code::ErrorCode;
+use fencepost::partition;
+use fencepost::types::{
+    ProducerEpoch, ProducerId, ProducerIdAndEpoch, TransactionResult, TransactionVersion,
+};
 use fencepost_conformance::suite::loopback::{FaultCommand, Loopback, LoopbackConfig, Tamper};
 use std::process::Output;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 /// The case that fails when the broker turns every abort into a commit.
@@ -25,6 +31,10 @@ fn wrong() -> Loopback {
         },
         ..Tamper::NONE
     };
+    tampered(tamper)
+}
+
+fn tampered(tamper: Tamper) -> Loopback {
     let config = LoopbackConfig {
         tamper,
         ..LoopbackConfig::new(TransactionVersion::V2)
@@ -246,6 +256,7 @@ fn a_replay_says_whether_the_violation_occurred() {
             "delayed_commit_tv1.trace",
             "Harm: A read_committed consumer",
         ),
+        ("KAFKA-17754", "The violation OCCURRED"),
         ("delayed_commit_tv2.trace", "has no violation"),
         ("S2_m01b_retry_tv2.trace", "did not occur"),
         ("S7_m17-tv2_retry_once_tv2.trace", "did not occur"),
@@ -272,6 +283,7 @@ fn violation(trace: &str, broker: &Loopback) -> String {
         violation == "inconclusive",
         "{trace}: {report}"
     );
+    assert_eq!(code(&output) == 2, report["inconclusive"] != 0, "{report}");
     assert_eq!(
         code(&output) == 0,
         report["ok"] == true,
@@ -308,8 +320,8 @@ fn no_counterexample_clears_a_broker_that_has_its_defect() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().to_str().expect("a UTF-8 path");
     fencepost(&["check", "retry", "--rules", "tv1", "--traces", path]);
-    let traces = std::fs::read_dir(&folder).expect("the folder is readable");
-    let traces = traces.map(|entry| entry.expect("an entry").path().display().to_string());
+    let traces = crate::support::saved_traces(&folder).into_iter();
+    let traces = traces.map(|path| path.display().to_string());
     let verdicts = Vec::from_iter(traces.map(|trace| violation(&trace, &broker)));
     assert!(
         verdicts.iter().any(|it| it == "inconclusive"),
@@ -319,6 +331,82 @@ fn no_counterexample_clears_a_broker_that_has_its_defect() {
         verdicts.iter().all(|it| it != "did_not_occur"),
         "{verdicts:?}"
     );
+}
+
+/// Answers with the old producer ID at epoch 32767 instead of a rotated one. `BROKER` selects one broker's memory.
+fn never_rotates<const BROKER: usize>() -> Tamper {
+    Tamper {
+        coordinator_asks: |mut effect| {
+            match &mut effect {
+                Effect::Reply(_, Response::InitProducerId(Ok(init))) => {
+                    undo_rotation(BROKER, &mut init.producer)
+                }
+                Effect::Reply(_, Response::EndTxn(Ok(Some(next)))) => undo_rotation(BROKER, next),
+                _ => {}
+            }
+            effect
+        },
+        ..Tamper::NONE
+    }
+}
+
+fn undo_rotation(broker: usize, producer: &mut ProducerIdAndEpoch) {
+    static PREVIOUS: Mutex<[Option<ProducerIdAndEpoch>; 2]> = Mutex::new([None; 2]);
+    let mut previous = PREVIOUS.lock().expect("no panic");
+    // The abort that fences a producer takes the last usable epoch, 32766, and no response shows that epoch.
+    if let Some(old) = previous[broker]
+        && old.producer_epoch.get() >= 32765
+        && old.producer_id != producer.producer_id
+    {
+        producer.producer_id = old.producer_id;
+        producer.producer_epoch = ProducerEpoch::MAX;
+    }
+    previous[broker] = Some(*producer);
+}
+
+/// Each broker has the defect that its trace needs, as far as a client can tell.
+#[test]
+fn no_overflow_counterexample_clears_a_broker_that_has_its_defect() {
+    let _cores = fencepost_tests::cpu::reserve(1);
+    let rejects_retry = Tamper {
+        coordinator_asks: |mut effect| {
+            static HAS_ENDED: AtomicBool = AtomicBool::new(false);
+            if let Effect::Reply(_, Response::EndTxn(result @ Ok(_))) = &mut effect
+                && HAS_ENDED.swap(true, Ordering::Relaxed)
+            {
+                *result = Err(ErrorCode::InvalidProducerIdMapping);
+            }
+            effect
+        },
+        ..Tamper::NONE
+    };
+    let marks_next_id = Tamper {
+        partition_takes: |mut input| {
+            if let partition::Input::WriteTxnMarker(marker) = &mut input
+                && marker.producer_epoch == ProducerEpoch::MAX
+            {
+                marker.producer_id = ProducerId::new(marker.producer_id.get() + 1);
+                marker.producer_epoch = ProducerEpoch::ZERO;
+            }
+            input
+        },
+        ..Tamper::NONE
+    };
+    let replay = |trace: &str, tamper: Tamper| {
+        let broker = tampered(tamper);
+        let address = broker.address().to_string();
+        let output = fencepost(&["replay", trace, "--bootstrap", &address, "--json"]);
+        let report = json(&output);
+        assert_eq!(code(&output), 1, "{trace}: {report}");
+        assert_eq!(report["violation"], "inconclusive", "{trace}: {report}");
+    };
+    // Each replay first waits for 32,765 round trips, so they run side by side.
+    std::thread::scope(|scope| {
+        scope.spawn(|| replay("S14_m19c_exhaustion_tv2.trace", never_rotates::<0>()));
+        scope.spawn(|| replay("S14_m66b_exhaustion_tv2.trace", never_rotates::<1>()));
+        scope.spawn(|| replay("S7_m19e_rotation_tv2.trace", rejects_retry));
+        scope.spawn(|| replay("S1_m19g_rotation_tv2.trace", marks_next_id));
+    });
 }
 
 /// A trace with a step that no client can cause neither passes nor fails, and `--list` marks the replayable ones.

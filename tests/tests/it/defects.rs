@@ -57,9 +57,8 @@ fn shown_by_the_model(defect: &Defect, folder: &Path) -> String {
         unwrapped(&text).contains(&defect.to_string()),
         "{defect}: {text}"
     );
-    let mut saved = fs::read_dir(folder)
-        .expect("a folder")
-        .map(|file| file.expect("a file").path().display().to_string());
+    let saved = crate::support::saved_traces(folder).into_iter();
+    let mut saved = saved.map(|path| path.display().to_string());
     let prefix = format!("/{}_", defect.property.name());
     saved
         .find(|path| defect.condition.is_some() || path.contains(&prefix))
@@ -180,7 +179,8 @@ fn every_defect_goes_through_the_model_the_explorer_and_the_implementation() {
 fn the_manual_has_the_commands_and_counts_of_the_table() {
     let read = |path| fs::read_to_string(root().join(path)).expect(path);
     let (page, readme) = (read("docs/results/kafka-violations.md"), read("README.md"));
-    let rows = Vec::from_iter(page.split("\n##").filter_map(|section| {
+    let findings = read("conformance/findings.md");
+    let rows = Vec::from_iter(findings.split("\n##").filter_map(|section| {
         let (number, text) = section.strip_prefix("# ")?.split_once('.')?;
         Some((number.parse::<u8>().ok()?, text))
     }));
@@ -228,16 +228,14 @@ fn the_manual_has_the_commands_and_counts_of_the_table() {
     let mut violated = BTreeSet::from_iter(DEFECTS.iter().filter_map(|defect| defect.assumption));
     // It excludes mixed transaction versions, and claims nothing about Kafka.
     violated.remove("clients");
-    for claim in [
-        format!("[{} defects]", numbers.len()),
-        format!(
-            "violate {} of its {} assumptions",
-            violated.len(),
-            NAMES.len()
-        ),
-    ] {
-        assert!(readme.contains(&claim), "{claim}");
-    }
+    let claim = format!("[{} defects]", numbers.len());
+    assert!(readme.contains(&claim), "{claim}");
+    let claim = format!(
+        "violate {} of its {} assumptions",
+        violated.len(),
+        NAMES.len()
+    );
+    assert!(page.contains(&claim), "{claim}");
 }
 
 #[test]

@@ -9,7 +9,7 @@ use fencepost_conformance::suite::wire::{
     TxnOffsetCommit,
 };
 use fencepost_model::args::RulesArg;
-use fencepost_model::defects::DEFECTS;
+use fencepost_model::defects::KNOWN;
 use fencepost_model::model::{SCENARIOS, Target};
 use fencepost_spec::scenario::Profile;
 use fencepost_spec::scenario::fencepost::{DIFFERENCES, LIMITS, Limit, Scope};
@@ -18,19 +18,19 @@ use fencepost_tests::cpu;
 use fencepost_tests::program::program;
 use fencepost_tests::serve::Serve;
 
-use crate::support::{fencepost, json, root};
+use crate::support::{code, fencepost, root, stderr};
 use crate::txn::fixture::{Fixture, eventually};
 
 const ID: &str = "shop";
 
-fn manual() -> String {
-    std::fs::read_to_string(root().join("docs/results/kafka-violations.md")).unwrap()
+fn findings() -> String {
+    std::fs::read_to_string(root().join("conformance/findings.md")).unwrap()
 }
 
 /// `findings::on_fencepost` checks the same entries against the experiments.
 #[test]
 fn the_manual_has_the_entries_that_follow_from_the_list() {
-    let page = manual();
+    let page = findings();
     let mut unmentioned = BTreeSet::from_iter(DIFFERENCES.iter().flat_map(|it| it.findings));
     for line in page.lines() {
         let Some((evidence, entry)) = line.split_once(" Fencepost: ") else {
@@ -47,6 +47,7 @@ fn the_manual_has_the_entries_that_follow_from_the_list() {
         unmentioned.retain(|it| **it != finding);
     }
     assert!(unmentioned.is_empty(), "{unmentioned:?}");
+    let page = std::fs::read_to_string(root().join("docs/results/kafka-violations.md")).unwrap();
     for (_, scenario, cause) in LIMITS {
         let row = format!("| `{scenario}` | {cause} |");
         assert!(
@@ -56,23 +57,30 @@ fn the_manual_has_the_entries_that_follow_from_the_list() {
     }
 }
 
+/// The catalogue's claim, which `check` prints, and the developers' page.
 #[test]
-#[ignore = "nightly"]
-fn our_rules_have_a_defect_of_kafka_only_if_the_manual_says_so() {
+fn our_rules_have_a_defect_of_kafka_only_if_the_catalogue_says_so() {
     let _cores = cpu::reserve(1);
-    let page = manual();
-    for defect in DEFECTS.iter() {
-        let heading = format!("\n### {}. ", defect.number);
-        let section = page.split(&heading).nth(1).unwrap().split("\n##").next();
-        let Some((_, entry)) = section.unwrap().split_once(" Fencepost: ") else {
-            continue;
-        };
+    let page = findings();
+    let mut wrong = Vec::new();
+    for summary in KNOWN.iter() {
+        let defect = summary.first_result();
         let rules = format!("fencepost-{}", defect.rules).replace("-tv2", "");
-        let output = fencepost(&["check", defect.scenario, "--rules", &rules, "--json"]);
-        let is_shared = entry.starts_with("as Kafka");
-        let expected = if is_shared { "violated" } else { "holds" };
-        assert_eq!(json(&output)["runs"][0]["verdict"], expected, "{defect:?}");
+        let violation = format!("{} is violated", defect.property.name());
+        let condition = defect.condition.unwrap_or(&violation);
+        let output = fencepost(&["find", condition, defect.scenario, "--rules", &rules]);
+        assert!(code(&output) < 2, "{summary}: {}", stderr(&output));
+        let occurs = code(&output) == 0;
+        if occurs != defect.occurs_on_fencepost {
+            wrong.push((summary.name, occurs));
+        }
+        let section = page.split(&format!("\n### {}. ", defect.number)).nth(1);
+        let section = section.and_then(|rest| rest.split("\n##").next());
+        if let Some((_, entry)) = section.and_then(|text| text.split_once(" Fencepost: ")) {
+            assert_eq!(entry.starts_with("as Kafka"), occurs, "{summary}");
+        }
     }
+    assert_eq!(wrong, []);
 }
 
 /// `check --rules fencepost` fails for any other violation.
@@ -92,9 +100,18 @@ fn the_limits_are_the_known_violations_of_our_rules() {
         let is_ours = scenario.profile == Profile::Default || scenario.entry().is_none();
         is_ours && targets.any(|target| !target.known_violations().is_empty())
     });
+    let mut expected = BTreeSet::from(LIMITS.map(|(_, scenario, _)| scenario));
+    // The clients' defects, which `--rules fencepost` keeps.
+    expected.extend([
+        "idempotent",
+        "java-abort",
+        "librdkafka-early-abort",
+        "librdkafka-late-write",
+        "sender-race",
+    ]);
     assert_eq!(
         BTreeSet::from_iter(ours.map(|scenario| scenario.name)),
-        BTreeSet::from_iter(LIMITS.map(|(_, scenario, _)| scenario))
+        expected
     );
 }
 

@@ -46,11 +46,7 @@ fn a_reverted_fix_fails_with_a_trace_that_replays() {
     assert_eq!(code(&fencepost(&check)), 0);
     let reverted = [&check[..], &["--rule", "produce.compare_guard=on"]].concat();
     assert_eq!(code(&fencepost(&reverted)), 1);
-    let saved = std::fs::read_dir(directory)
-        .expect("a directory")
-        .flatten()
-        .next();
-    let trace = saved.expect("a trace").path();
+    let trace = crate::support::saved_traces(directory).remove(0);
     let output = fencepost(&["replay", trace.to_str().expect("a UTF-8 path")]);
     assert_eq!(code(&output), 0, "{}", stderr(&output));
 }

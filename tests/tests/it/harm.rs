@@ -1,7 +1,5 @@
 //! What a harm predicts for the input must follow from the last state of its trace.
 
-use std::fs;
-
 use serde_json::Value;
 
 use crate::support::{fencepost, json};
@@ -35,8 +33,8 @@ fn a_harm_to_the_input_agrees_with_the_last_state() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let path = folder.path().to_str().expect("a UTF-8 path");
         fencepost(&["check", &scenario, "--rules", "tv1", "--traces", path]);
-        for entry in fs::read_dir(&folder).expect("the folder is readable") {
-            let trace = entry.expect("an entry").path().display().to_string();
+        for trace in crate::support::saved_traces(&folder) {
+            let trace = trace.display().to_string();
             let text = String::from_utf8_lossy(&fencepost(&["replay", &trace]).stdout).into_owned();
             let harm = text.split_once("Harm:").expect("a harm").1;
             let harm = Vec::from_iter(harm.split_whitespace()).join(" ");

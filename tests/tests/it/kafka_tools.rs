@@ -1,4 +1,4 @@
-//! Kafka's own `kafka-acls.sh` and `kafka-configs.sh` manage a broker, as in docs/guides/authorization.md.
+//! Kafka's own `kafka-acls.sh` and `kafka-configs.sh` manage a broker, as in docs/guides/secure-a-cluster.md.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};

@@ -29,6 +29,7 @@ mod java_launcher;
 mod json;
 mod kafka_classes;
 mod kafka_tools;
+mod known_defects;
 mod model_binary;
 mod modes;
 mod one_model;

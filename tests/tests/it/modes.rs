@@ -70,8 +70,7 @@ fn minimised_counterexamples_replay() {
         let run = check(&[&mutant[..], &flags].concat());
         assert_eq!(run["verdict"], "violated", "{mode}");
         let mut saved = 0;
-        for entry in fs::read_dir(&folder).expect("traces were saved") {
-            let path = entry.expect("an entry").path();
+        for path in crate::support::saved_traces(&folder) {
             let output = fencepost(&["replay", text(&path)]);
             assert_eq!(code(&output), 0, "{}: {}", path.display(), stderr(&output));
             saved += 1;

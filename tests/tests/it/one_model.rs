@@ -68,7 +68,7 @@ fn our_rules_repair_what_our_broker_repairs_by_default() {
         "late-bump",
         "upgrade-retry",
         "paused-timeout",
-        "sender-race",
+        "librdkafka-lost-response",
     ];
     let (exit, runs) = check(&[&repaired[..], &["--rules", "fencepost"]].concat());
     assert!(
@@ -82,7 +82,7 @@ fn our_rules_repair_what_our_broker_repairs_by_default() {
     assert_eq!((exit, &runs[0]["unexpected"][0]), (1, &"S5".into()));
 }
 
-/// docs/internals/search-engine.md quotes this rate.
+/// checker/search/README.md quotes this rate.
 #[test]
 fn default_walks_find_a_violation_in_most_runs_that_have_one() {
     let _cores = cpu::reserve(1);

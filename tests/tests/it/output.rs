@@ -12,14 +12,12 @@ fn run(arguments: &[&str], expected: i32) -> String {
 #[test]
 fn a_run_without_unexpected_violations_prints_a_short_summary() {
     let text = run(&["check", "--rules", "upgrade"], 0);
-    assert!(text.lines().count() <= 14, "{text}");
-    assert!(
-        text.contains("upgrade-retry") && text.contains("KAFKA-20357"),
-        "{text}"
-    );
+    assert!(text.lines().count() <= 36, "{text}");
+    assert!(text.contains("Dropped marker (KAFKA-20734)"), "{text}");
     assert!(text.contains("OK: nothing unexpected."), "{text}");
     let verbose = run(&["check", "--rules", "upgrade", "--verbose"], 0);
-    assert!(verbose.lines().count() > 30, "{verbose}");
+    assert!(verbose.contains("Retried bump (KAFKA-20357)"), "{verbose}");
+    assert!(verbose.lines().count() > 60, "{verbose}");
     let end = |text: &str| text.lines().rev().nth(2).map(str::to_owned);
     assert_eq!(end(&verbose), end(&text));
 }

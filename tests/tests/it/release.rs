@@ -28,10 +28,10 @@ fn a_release_run_repeats_only_what_has_not_passed_on_this_code() {
             fs::read_to_string(path("ran")).expect("the log")
         )
     };
-    let page = || fs::read_to_string(path("docs/results/release.md")).expect("the page");
+    let page = || fs::read_to_string(path(".ci/release.md")).expect("the page");
     fs::write(path("nightly"), NIGHTLY).expect("a writable file");
     fs::copy(root().join(".ci/release"), path("release")).expect("the script");
-    run("git init -q && mkdir -p .ci docs/results && install nightly release .ci");
+    run("git init -q && mkdir .ci && install nightly release .ci");
     assert_eq!(run(COMMIT), "exit 0");
 
     assert_eq!(run(".ci/release first"), "first=100 exit 0");
@@ -44,7 +44,7 @@ fn a_release_run_repeats_only_what_has_not_passed_on_this_code() {
     assert_eq!(run(".ci/release --missing"), "simulate=1 exit 0");
     assert_eq!(run(".ci/release"), "first=100 exit 0");
     assert_eq!(run(".ci/release"), "exit 0");
-    run("rm docs/results/release.md && BESIDE=simulate .ci/release first");
+    run("rm .ci/release.md && BESIDE=simulate .ci/release first");
     assert_eq!(page().matches("| passed |").count(), 2);
     assert!(page().ends_with("**Not run:** mutation.\n"));
     assert_eq!(run(".ci/release --measurements"), "mutation=5 exit 0");

@@ -46,8 +46,7 @@ fn every_counterexample_of_a_shard_mutant_diverges_from_the_brokers() {
     let output = fencepost(&arguments);
     assert_eq!(code(&output), 0, "{}", stderr(&output));
     let mut diverged = BTreeSet::new();
-    for entry in fs::read_dir(&directory).unwrap() {
-        let path = entry.unwrap().path();
+    for path in crate::support::saved_traces(&directory) {
         let report = json(&fencepost(&[
             "replay",
             "--json",
@@ -84,11 +83,11 @@ fn every_tour_trace_replays() {
     replay_all(found);
 }
 
-/// Violations under Kafka's own rules: docs/results/kafka-violations.md names exactly the saved traces.
+/// Violations under Kafka's own rules: conformance/findings.md names exactly the saved traces.
 #[test]
 fn every_deviation_that_violates_a_property_has_a_trace() {
-    let table = fs::read_to_string(root().join("docs/results/kafka-violations.md"))
-        .expect("the page exists");
+    let table =
+        fs::read_to_string(root().join("conformance/findings.md")).expect("the page exists");
     let found = traces("kafka");
     let named: BTreeSet<String> = table
         .split('`')

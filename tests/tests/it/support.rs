@@ -36,3 +36,16 @@ pub(crate) fn json(output: &Output) -> serde_json::Value {
 pub(crate) fn stderr(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
+
+/// The trace files that `--traces` has written to a directory. Each must have its page beside it.
+pub(crate) fn saved_traces(directory: impl AsRef<std::path::Path>) -> Vec<std::path::PathBuf> {
+    let entries = std::fs::read_dir(directory).expect("the directory exists");
+    let mut traces = Vec::from_iter(entries.map(|entry| entry.expect("an entry").path()));
+    traces.retain(|path| path.extension().is_some_and(|it| it == "trace"));
+    for trace in &traces {
+        let page = std::fs::read_to_string(trace.with_extension("html"));
+        let has_chart = page.is_ok_and(|page| page.contains("id=\"chart\""));
+        assert!(has_chart, "{} has no page", trace.display());
+    }
+    traces
+}

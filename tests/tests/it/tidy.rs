@@ -116,47 +116,61 @@ fn the_modules_of_conformance_depend_one_way() {
     }
 }
 
-/// Crates in which no sibling modules import each other, at any depth.
-const ACYCLIC: &[&str] = &[
-    "checker/src",
-    "checker/explorer/src",
-    "checker/incident/src",
-    "checker/model/src",
-    "checker/proof/src",
-    "checker/search/src",
-    "checker/runs/src",
-    "conformance/bench/src",
-    "conformance/chaos/src",
-    "conformance/harness/src",
-    "conformance/lockstep/src",
-    "conformance/refinement/src",
-    "conformance/simulation/src",
-    "impl/src",
-    "impl/admin/src",
-    "impl/broker/src",
-    "impl/cluster/src",
-    "impl/storage/src",
-    "impl/tls/src",
-    "impl/wire/src",
-    "spec/src",
+/// The `src` directory of every crate.
+fn crates() -> BTreeSet<String> {
+    let files = ["checker", "conformance", "impl", "spec", "tests/src"].map(sources);
+    let mut folders = BTreeSet::new();
+    for file in files.concat() {
+        if file.ends_with("src/lib.rs") || file.ends_with("src/main.rs") {
+            let folder = file
+                .parent()
+                .and_then(|path| path.strip_prefix(root()).ok());
+            folders.insert(folder.expect("a source").to_string_lossy().into_owned());
+        }
+    }
+    folders
+}
+
+/// The siblings that still import each other through their parent's re-exports. No other module may join them.
+const KNOWN_CYCLES: &[(&str, &str)] = &[
+    (
+        "impl/src",
+        "group/compat, group/consumer, group/event, group/offset_commit, group/output",
+    ),
+    (
+        "spec/src",
+        "actors/input, actors/manager, actors/partition, actors/transaction_log",
+    ),
+    ("spec/src", "rules/field, rules/groups"),
+    (
+        "spec/src",
+        "scenario/entry, scenario/fencepost, scenario/fixes",
+    ),
+    ("tests/src", "clients, crashes, serve"),
 ];
 
-/// Crates in which that holds for the top-level modules only.
-const ACYCLIC_AT_TOP_LEVEL: &[&str] = &["conformance/src"];
+fn is_known_cycle(folder: &str, cycle: &str) -> bool {
+    let members = BTreeSet::from_iter(cycle.split(", "));
+    KNOWN_CYCLES.iter().any(|(known_folder, known)| {
+        *known_folder == folder && members.is_subset(&known.split(", ").collect())
+    })
+}
 
 #[test]
 fn sibling_modules_have_no_import_cycles() {
     let mut found = Vec::new();
-    for folder in ACYCLIC.iter().chain(ACYCLIC_AT_TOP_LEVEL) {
+    for folder in &crates() {
         let files = sources(folder).into_iter().map(|path| {
             let name = path.strip_prefix(root().join(folder)).expect("a source");
             (name.to_string_lossy().into_owned(), text(&path))
         });
         // Released paths are re-exports of `compat`. The next test limits every other use of it.
         let files = files.filter(|(name, _)| !name.starts_with("compat"));
-        let cycles = imports::cycles(files).into_iter();
-        let cycles = cycles.filter(|cycle| ACYCLIC.contains(folder) || !cycle.contains('/'));
-        found.extend(cycles.map(|cycle| format!("{folder}: {cycle}")));
+        for cycle in imports::cycles(files) {
+            if !is_known_cycle(folder, &cycle) {
+                found.push(format!("{folder}: {cycle}"));
+            }
+        }
     }
     assert!(found.is_empty(), "{found:#?}");
 }
@@ -189,10 +203,10 @@ fn shipped_code_does_not_use_the_adapters_of_the_model() {
         "spec::step",
         "spec::world",
     ];
-    let has_model = |folder: &&&str| !folder.starts_with("impl");
-    let folders = ACYCLIC.iter().chain(ACYCLIC_AT_TOP_LEVEL).filter(has_model);
+    let mut folders = crates();
+    folders.retain(|folder| !folder.starts_with("impl"));
     let mut users = BTreeSet::new();
-    for path in folders.flat_map(|folder| sources(folder)) {
+    for path in folders.iter().flat_map(|folder| sources(folder)) {
         let name = path.strip_prefix(root()).expect("a source");
         let name = name.to_string_lossy().into_owned();
         if name.contains("compat") || name.contains("tests") {

@@ -24,7 +24,7 @@ const COLUMNS: [(ApiKey, &str); 6] = [
     (ApiKey::EndTxn, "abort"),
 ];
 
-const CLOSED: &str = "closed";
+const FENCED: &str = "stopped";
 const APPLIED: &str = "**applied**";
 
 /// Holds the first request of one API, and disconnects its client. The request arrives just before the next transaction's EndTxn.
@@ -59,14 +59,14 @@ impl Delay {
 
 fn deliver(late: &Request) -> &'static str {
     const CONCURRENT_TRANSACTIONS: i16 = 51;
-    let Ok(response) = late.forward() else {
-        return CLOSED;
-    };
+    const COORDINATOR_LOAD_IN_PROGRESS: i16 = 14;
+    let response = late.forward().expect("the connection is open");
     match (late.api, error_code(late, &response)) {
         (ApiKey::Produce, 0) => "duplicate",
         // The coordinator is aborting the open transaction.
         (ApiKey::InitProducerId, CONCURRENT_TRANSACTIONS) => "fences",
         (_, 0) => APPLIED,
+        (_, COORDINATOR_LOAD_IN_PROGRESS) => FENCED,
         _ => "rejected",
     }
 }
@@ -135,8 +135,8 @@ fn the_fence_stops_the_late_requests_of_librdkafka_unless_it_is_disabled() {
     let unfenced = serve(&["--set=transaction.connection.fence.enable=false"]);
     let [_, add_partitions, .., end_txn] = COLUMNS;
     for (broker, column, expected) in [
-        (&fenced, add_partitions, CLOSED),
-        (&fenced, end_txn, CLOSED),
+        (&fenced, add_partitions, FENCED),
+        (&fenced, end_txn, FENCED),
         (&unfenced, end_txn, APPLIED),
     ] {
         match run(client, broker.address(), column) {

@@ -1,21 +1,17 @@
 //! A client that reuses the sequence numbers of an aborted batch gets UNKNOWN_PRODUCER_ID, and no commit of its is lost.
 
-use std::io;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
-use std::sync::{Arc, mpsc};
-use std::thread::sleep;
-use std::time::Duration;
 
 use fencepost_conformance::suite::wire::Connection;
 use fencepost_tests::clients::{CallError, Client, Remote, concurrently};
-use fencepost_tests::cluster::{TIMEOUT, eventually};
+use fencepost_tests::cluster::TIMEOUT;
 use fencepost_tests::cpu;
 use fencepost_tests::program::program;
 use fencepost_tests::serve::Serve;
 use kafka_protocol::messages::ApiKey;
 
 use super::proxy::{self, Request};
-use crate::support::fencepost;
 use crate::trial::{installed, read_committed};
 
 const TOPIC: &str = "orders";
@@ -45,82 +41,6 @@ fn committed(broker: &Serve) -> Vec<u64> {
         .into_values()
         .flatten();
     records.map(|(_, value)| value).collect()
-}
-
-#[test]
-fn the_model_loses_such_a_commit_only_without_the_rule() {
-    let scenario = "P: send p0, 2 transactions;faults: given-up-produce, resent-batch;\
-                    rule: allow.abort_in_flight=on;rule: assume.no_late_write=on";
-    for (value, is_lost) in [("off", true), ("on", false)] {
-        let scenario = format!("{scenario};rule: repair.reused_sequence_is_rejected={value}");
-        let output = fencepost(&["find", "S1 is violated", &scenario, "--rules", "tv1"]);
-        let report = String::from_utf8_lossy(&output.stdout);
-        let expected = if is_lost {
-            "is not in the log"
-        } else {
-            "Never"
-        };
-        assert!(
-            report
-                .split_whitespace()
-                .collect::<Vec<_>>()
-                .join(" ")
-                .contains(expected),
-            "{report}"
-        );
-    }
-}
-
-#[test]
-fn librdkafka_recovers_from_an_abort_after_a_lost_response() {
-    let _cores = cpu::reserve(1);
-    let Some(client) = installed(&["confluent-kafka"]).pop() else {
-        return;
-    };
-    let broker = broker();
-    let drops_response = Arc::new(AtomicBool::new(false));
-    let (sender, dropped) = mpsc::channel();
-    let proxy = proxy::start(broker.address(), {
-        let drops_response = Arc::clone(&drops_response);
-        move |request| {
-            let response = request.forward();
-            if request.api == ApiKey::Produce && drops_response.swap(false, SeqCst) {
-                sender.send(()).map_err(io::Error::other)?;
-                return Err(io::ErrorKind::ConnectionReset.into());
-            }
-            response
-        }
-    });
-    let start = || client.producer(&proxy.to_string(), "shop").unwrap();
-    let mut producer = start();
-    let mut expected = Vec::new();
-    // The next batch has as many records as the aborted one, or more.
-    for values in [&[2][..], &[2, 3]] {
-        // The abort must fall into the client's backoff of 100 ms. Otherwise the batch is retried, and the next commit succeeds.
-        let error = eventually(|| {
-            drops_response.store(true, SeqCst);
-            producer.call("begin").unwrap();
-            producer.call(&format!("send {TOPIC} 0 1")).unwrap();
-            dropped.recv_timeout(TIMEOUT).unwrap();
-            sleep(Duration::from_millis(40));
-            // If the client has not yet noticed the disconnect, its abort waits for the batch until it times out.
-            if producer.call("abort").is_err() {
-                producer = start();
-                return Err("every abort fails".into());
-            }
-            let result = commit(&mut producer, values);
-            expected.extend(values.iter().filter(|_| result.is_ok()));
-            Ok(result.err().ok_or("every commit succeeds")?)
-        });
-        assert!(
-            format!("{error:?}").contains("UNKNOWN_PRODUCER_ID"),
-            "{error:?}"
-        );
-        producer.call("abort").unwrap();
-        commit(&mut producer, &[4]).unwrap();
-        expected.push(4);
-    }
-    assert_eq!(committed(&broker), expected);
 }
 
 /// Gives the request's only batch the sequence number 0.

@@ -60,7 +60,7 @@ fn every_client_commits_an_open_transaction_after_a_fail_over() {
     // With `SLOW_ELECTIONS`, franz-go can fail under load with "connection refused".
     let _cores = cpu::reserve(3);
     for client in &CLIENTS {
-        // kafka-python discards its request if the coordinator refuses the connection (docs/guides/test-an-application.md).
+        // kafka-python discards its request if the coordinator refuses the connection (tests/clients/known-problems.md).
         let fail_over = |cluster: &mut Cluster| match client.name.starts_with("kafka-python") {
             true => cluster.network.isolate(&[cluster.leader()]),
             false => cluster.destroy(cluster.leader()),

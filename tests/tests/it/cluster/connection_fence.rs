@@ -17,6 +17,10 @@ use crate::cluster::support::{
 const ID: &str = "payments";
 const SERVED: Option<ErrorCode> = Some(ErrorCode::NONE);
 const CLOSED: Option<ErrorCode> = None;
+/// COORDINATOR_LOAD_IN_PROGRESS.
+const REJECTED: Option<ErrorCode> = Some(ErrorCode(14));
+/// NOT_ENOUGH_REPLICAS.
+const WRITE_REJECTED: Option<ErrorCode> = Some(ErrorCode(19));
 const PRODUCER_FENCED: Option<ErrorCode> = Some(ErrorCode(90));
 
 /// One connection of a TV1 producer.
@@ -90,7 +94,7 @@ impl Client {
 }
 
 #[test]
-fn only_connections_that_may_have_a_late_request_are_closed() {
+fn only_connections_that_may_have_a_late_request_are_retired() {
     let cluster = Cluster::start(1, &[SLOW_ELECTIONS]);
     let node = cluster.leader();
     let mut first = Client::init(&cluster, node);
@@ -108,20 +112,20 @@ fn only_connections_that_may_have_a_late_request_are_closed() {
     let mut confused = connect();
     confused.producer.epoch += 1;
     assert_eq!(confused.end(Abort), PRODUCER_FENCED);
-    assert_eq!(newer.end(Abort), CLOSED);
+    assert_eq!(newer.end(Abort), REJECTED);
     assert_eq!(first.end(Commit), SERVED);
 
     // The producer abandons a write with its connection, and aborts on a new one.
     assert_eq!(first.begin(), SERVED);
     let mut second = connect();
     assert_eq!([second.end(Abort), second.begin()], [SERVED; 2]);
-    assert_eq!(first.write(1, "abandoned"), CLOSED);
+    assert_eq!(first.write(1, "abandoned"), WRITE_REJECTED);
     assert_eq!(second.write(1, "credit"), SERVED);
 
     // A late offset does not replace a newer one, even within a transaction.
     let mut stalled = connect();
     assert_eq!([second.add_offsets(), second.commit_offset(2)], [SERVED; 2]);
-    assert_eq!(stalled.commit_offset(1), CLOSED);
+    assert_eq!(stalled.commit_offset(1), REJECTED);
 
     // As in Flink, another process commits. The next epoch may use a connection that this one has retired.
     assert_eq!(connect().end(Commit), SERVED);
@@ -173,7 +177,11 @@ fn a_late_abort_is_neither_forwarded_nor_served_when_its_node_leads_again() {
     retry(first, |client| client.write(1, "credit"));
     assert!(stalled.connection.brokers().is_err());
     assert!(retired.connection.brokers().is_ok());
-    assert_eq!([stalled.end(Abort), retired.end(Abort)], [CLOSED; 2]);
-    retry(first, |client| client.end(Commit));
+    assert_eq!([stalled.end(Abort), retired.end(Abort)], [CLOSED, REJECTED]);
+    // A client that still has the connection retries there.
+    assert_eq!(
+        [retired.end(Commit), retired.end(Commit)],
+        [REJECTED, SERVED]
+    );
     assert_eq!(committed(&cluster), ["debit", "credit"]);
 }

@@ -11,7 +11,7 @@ use fencepost_conformance::suite::wire::{
 };
 use fencepost_proof::assumptions::GROUNDS;
 use fencepost_spec::scenario::{KEYS, pairs};
-use fencepost_spec::system::PROPERTIES;
+use fencepost_spec::system::{Fault, PROPERTIES};
 use fencepost_tests::program::{program, root};
 use kafka_protocol::messages::ApiKey;
 use serde_json::Value;
@@ -100,6 +100,10 @@ fn generate(name: &str, page: &Page) -> String {
     match name {
         "apis" => with_broker(apis),
         "coordinator-states" => fenced("mermaid", &diagrams::coordinator_states()),
+        "faults" => table(
+            ["Fault", "What happens"],
+            (Fault::ALL.iter()).map(|it| [format!("`{}`", it.name()), it.description().to_owned()]),
+        ),
         "metrics" => with_broker(metrics),
         "properties" => table(
             ["ID", "Name", "Statement", "Source"],

@@ -39,18 +39,19 @@ fn links_and_anchors_resolve() {
 }
 
 #[test]
-fn the_readme_links_to_every_page_of_the_manual() {
+fn the_index_links_to_every_page_of_the_manual() {
     let root = root().canonicalize().expect("the root exists");
-    let readme = PAGES.iter().find(|it| it.path == root.join("README.md"));
-    let readme = readme.expect("a README");
-    let linked: Vec<_> = readme
+    let index = root.join("docs/README.md");
+    let index = PAGES.iter().find(|it| it.path == index);
+    let index = index.expect("an index");
+    let linked: Vec<_> = index
         .links
         .iter()
-        .filter_map(|link| resolve(readme, link))
+        .filter_map(|link| resolve(index, link))
         .collect();
     for page in PAGES
         .iter()
-        .filter(|it| it.path.starts_with(root.join("docs")))
+        .filter(|it| it.path.starts_with(root.join("docs")) && it.path != index.path)
     {
         assert!(
             linked.contains(&page.path),

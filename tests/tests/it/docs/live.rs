@@ -116,15 +116,13 @@ fn clusters() {
             follow(&["run-a-cluster.md"]);
         }
     }
-    follow(&["shard-a-cluster.md"]);
 }
 
 #[test]
 fn security() {
-    follow(&["authentication.md", "connect-the-tools.md"]);
     match install("kafka-tools") {
-        Ok(()) => follow(&["secure-a-cluster.md", "authorization.md"]),
-        Err(missing) => skip("Kafka's tools", &missing.0),
+        Ok(()) => follow(&["secure-a-cluster.md"]),
+        Err(missing) => skip("the security guide", &missing.0),
     }
 }
 

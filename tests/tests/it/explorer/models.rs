@@ -121,10 +121,9 @@ fn traces_of_every_model_are_saved_replayed_and_exported() {
 }
 
 #[test]
-fn an_exported_page_escapes_the_description() {
+fn an_exported_page_escapes_the_description_and_is_accepted_as_a_trace() {
     let file = tempfile::NamedTempFile::new().expect("a temporary file");
-    let trace =
-        "story: <img src=x>\nscenario: smoke\nrules: tv2\nmutant: none\nexpect: holds\nP start\n";
+    let trace = "story: <img src=\"&lt;\">\nscenario: smoke\nrules: tv2\nmutant: none\nexpect: holds\nP start\n";
     std::fs::write(&file, trace).expect("the file is writable");
     let page = succeeds(&[
         "export",
@@ -133,4 +132,19 @@ fn an_exported_page_escapes_the_description() {
         "html",
     ]);
     assert!(page.contains("&lt;img") && !page.contains("<img"));
+    std::fs::write(&file, &page).expect("the file is writable");
+    let path = file.path().to_str().expect("a UTF-8 path");
+    assert_eq!(succeeds(&["export", path, "--format", "html"]), page);
+}
+
+#[test]
+fn a_divergence_is_saved_with_a_page_that_names_the_difference() {
+    let directory = tempfile::tempdir().expect("a temporary folder");
+    let folder = directory.path().to_str().expect("a UTF-8 path");
+    let scenario = "like: rotation;resend: end_txn;rule: overflow.retry_by_prev_producer_id=off";
+    let output = fencepost(&["conform", scenario, "--rules", "tv2", "--traces", folder]);
+    assert_eq!(code(&output), 1);
+    let trace = crate::support::saved_traces(&directory).remove(0);
+    let page = std::fs::read_to_string(trace.with_extension("html")).expect("a page");
+    assert!(page.contains("only the model sends"), "{page}");
 }

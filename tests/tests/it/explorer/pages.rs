@@ -49,7 +49,14 @@ fn the_start_page_lists_every_scenario_mutant_and_trace() {
         traces += 1;
     }
     assert!(traces > 100);
-    for file in ["style.css", "start.js", "ask.js", "model.js"] {
+    for file in [
+        "page.css",
+        "style.css",
+        "page.js",
+        "start.js",
+        "ask.js",
+        "model.js",
+    ] {
         assert_eq!(
             explorer.get(&format!("/assets/{file}")).status,
             200,

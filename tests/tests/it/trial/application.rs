@@ -9,15 +9,17 @@ use fencepost_tests::clients::{CallError, Client, Remote};
 
 use super::ledger::{Ledger, PARTITIONS, Transaction};
 
-/// The longest pause between a transaction's last send and its end. An abort finds the batches queued, in flight or acknowledged.
-const MAX_PAUSE_MS: u64 = 60;
-
 /// One producer with a topic of its own, which has the name of its transactional ID.
 pub(super) struct Application {
     pub client: &'static Client,
     pub name: String,
+    /// The longest pause between a transaction's last send and its end. An abort finds the batches queued, in flight or acknowledged.
+    pub max_pause_ms: u64,
+    /// Only the Python programs can.
+    pub flushes_before_abort: bool,
     commits: AtomicU64,
-    pub is_paused: AtomicBool,
+    /// It is idle while it has this many commits.
+    limit: AtomicU64,
     pub is_stopped: AtomicBool,
 }
 
@@ -26,8 +28,10 @@ impl Application {
         Self {
             client,
             name: format!("trial-{number}"),
+            max_pause_ms: 60,
+            flushes_before_abort: false,
             commits: AtomicU64::new(0),
-            is_paused: AtomicBool::new(false),
+            limit: AtomicU64::new(u64::MAX),
             is_stopped: AtomicBool::new(false),
         }
     }
@@ -37,15 +41,23 @@ impl Application {
         self.commits.load(SeqCst)
     }
 
-    /// Runs until it is stopped. A stall counts from the previous commit.
+    pub(super) fn pause_at(&self, commits: u64) {
+        self.limit.store(commits, SeqCst);
+    }
+
+    pub(super) fn resume(&self) {
+        self.pause_at(u64::MAX);
+    }
+
+    /// Runs until it is stopped. A stall counts from the previous commit, or the end of a pause.
     pub(super) fn run(&self, bootstrap: &str) -> Ledger {
         let mut ledger = Ledger::default();
         let mut producer = None;
         let mut last_commit: Option<Instant> = None;
         while !self.is_stopped.load(SeqCst) {
-            if self.is_paused.load(SeqCst) {
+            if self.commits() >= self.limit.load(SeqCst) {
                 sleep(Duration::from_millis(20));
-                last_commit = None;
+                last_commit = Some(Instant::now());
                 continue;
             }
             let Some(current) = &mut producer else {
@@ -58,7 +70,7 @@ impl Application {
             let mut transaction = ledger.next_transaction();
             if let Err(error) = self.transact(current, &mut transaction) {
                 println!("{} is replaced: {error:?}", self.client.name);
-                ledger.fatal_errors += 1;
+                ledger.fatal_errors.push(format!("{error:?}"));
                 producer = None;
             }
             if transaction.outcome == Kind::Ok {
@@ -100,8 +112,11 @@ impl Application {
             let value = transaction.add(partition);
             producer.call(&format!("send {} {partition} {value}", self.name))?;
         }
-        sleep(Duration::from_millis(fastrand::u64(0..=MAX_PAUSE_MS)));
+        sleep(Duration::from_millis(fastrand::u64(0..=self.max_pause_ms)));
         if fastrand::u8(0..3) == 0 {
+            if self.flushes_before_abort {
+                producer.call("flush")?;
+            }
             return Ok(());
         }
         // A commit that fails may still have taken effect.

@@ -39,7 +39,7 @@ impl Transaction {
 pub(super) struct Ledger {
     pub transactions: Vec<Transaction>,
     /// Each made it replace its producer.
-    pub fatal_errors: usize,
+    pub fatal_errors: Vec<String>,
     pub longest_stall: Duration,
 }
 

@@ -2,23 +2,25 @@
 
 mod application;
 mod ledger;
+mod monitor;
+mod outcome;
+mod recorder;
 mod run;
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use fencepost_simulation::history::Property::{self, AbortedRead, Duplicate, UnseenMessage};
-use fencepost_tests::clients::{CLIENTS, Client, Missing, PLATFORMATIC, SARAMA};
+use fencepost_tests::clients::{CLIENTS, Client, KAFKA_GO, Missing, PLATFORMATIC, SARAMA};
 use fencepost_tests::cpu;
+use fencepost_tests::program::root;
 use fencepost_tests::setup::skip;
 
 use crate::cluster::support::SLOW_ELECTIONS;
 pub(crate) use ledger::read_committed;
-use run::Fault::{Idle, Kill, RollingRestart, Transfer};
+use outcome::{assert_safe, assert_unharmed, report, resumable, table};
+use run::Fault::{self, Idle, Kill, RollingRestart, Transfer};
 use run::Topology::{OneNode, ThreeNodes, TwoShards};
-use run::{Outcome, SHORT_IDLE_TIME, run};
+use run::{SHORT_IDLE_TIME, applications, drive, run};
 
-const NO_FENCE: &str = "transaction.connection.fence.enable=false";
 const FIXES_UNDER_TV1: [&str; 2] = [
     "transaction.protocol.fixes.enable=true",
     "transaction.version=1",
@@ -26,7 +28,7 @@ const FIXES_UNDER_TV1: [&str; 2] = [
 
 /// The installed clients whose names begin with one of these.
 pub(crate) fn installed(names: &[&str]) -> Vec<&'static Client> {
-    let mut clients = Vec::from_iter(CLIENTS.iter().chain([&SARAMA, &PLATFORMATIC]));
+    let mut clients = Vec::from_iter(CLIENTS.iter().chain([&SARAMA, &KAFKA_GO, &PLATFORMATIC]));
     clients.retain(|client| names.iter().any(|name| client.name.starts_with(name)));
     clients.retain(|client| {
         let result = client.install();
@@ -43,30 +45,10 @@ fn scaled(count: usize) -> usize {
     (count * percent).div_ceil(100)
 }
 
-fn report(run: &str, outcomes: &[Outcome]) {
-    for Outcome {
-        client,
-        commits,
-        ledger,
-        violations,
-    } in outcomes
-    {
-        let (name, errors, stall) = (client.name, ledger.fatal_errors, ledger.longest_stall);
-        println!(
-            "{run}: {name}: {commits} commits, {errors} fatal errors, longest stall {stall:.1?}"
-        );
-        violations.iter().for_each(|it| println!("  {it}"));
-    }
-}
-
-fn assert_safe(outcomes: &[Outcome]) {
-    for outcome in outcomes {
-        // KafkaJS can repeat a record under a new sequence number, which no broker can detect.
-        let may_duplicate = outcome.client.name.starts_with("kafkajs");
-        let mut violations = outcome.violations.iter();
-        let violation = violations.find(|it| !(may_duplicate && it.property == Duplicate));
-        assert_eq!(violation, None, "{}", outcome.client.name);
-    }
+/// The clients whose names begin with an element of `TRIAL_CLIENTS`, or all.
+fn selected() -> Vec<&'static Client> {
+    let names = std::env::var("TRIAL_CLIENTS").unwrap_or_default();
+    installed(&Vec::from_iter(names.split(',')))
 }
 
 #[test]
@@ -83,9 +65,18 @@ fn three_clients_lose_nothing_and_resume_while_a_leader_is_down() {
     assert_safe(&outcomes);
     for outcome in outcomes {
         // A client that waits for the dead leader to leave Metadata stalls for over a minute.
-        let stall = outcome.ledger.longest_stall;
-        assert!(stall < Duration::from_secs(50), "{}", outcome.client.name);
+        let stall = outcome.longest_stall;
+        assert!(stall < Duration::from_secs(50), "{}", outcome.client);
     }
+}
+
+/// The connection fence rejects many of its requests, because they alternate between connections.
+#[test]
+fn a_client_with_a_connection_pool_has_no_error_on_a_healthy_network() {
+    let _cores = cpu::reserve(1);
+    let outcomes = run(&installed(&["kafka-go"]), OneNode, &[], &[Fault::None; 15]);
+    report("pool", &outcomes);
+    assert_unharmed(&outcomes);
 }
 
 #[test]
@@ -98,84 +89,99 @@ fn librdkafka_loses_nothing_in_200_leader_kills() {
     assert_safe(&outcomes);
 }
 
-/// aiokafka dies if it is disconnected during FindCoordinator. The report shows how often the connection fence causes that.
+/// A disconnect at an election can be fatal for both.
 #[test]
 #[ignore = "nightly"]
-fn aiokafka_loses_nothing_in_60_leadership_transfers() {
+fn aiokafka_and_franz_go_survive_60_leadership_transfers() {
     let _cores = cpu::reserve(2);
-    let clients = installed(&["aiokafka"]).repeat(4);
-    let outcomes = run(
-        &clients,
-        ThreeNodes,
-        &[SLOW_ELECTIONS],
-        &vec![Transfer; scaled(60)],
-    );
+    let clients = installed(&["aiokafka", "franz-go"]).repeat(3);
+    let settings = [SLOW_ELECTIONS, "transaction.version=1"];
+    let outcomes = run(&clients, ThreeNodes, &settings, &vec![Transfer; scaled(60)]);
     report("transfers", &outcomes);
-    assert_safe(&outcomes);
+    assert_unharmed(&outcomes);
 }
 
-/// Prints the manual's table. `TRIAL_CLIENTS` may list the beginnings of the clients' names.
+/// Prints the manual's table of clients under faults.
 #[test]
 #[ignore = "nightly"]
 fn every_client_loses_nothing_through_faults() {
     let _cores = cpu::reserve(3);
-    let names = std::env::var("TRIAL_CLIENTS").unwrap_or_default();
-    let clients = installed(&Vec::from_iter(names.split(',')));
-    let idle = run(
-        &clients,
-        ThreeNodes,
-        &[SHORT_IDLE_TIME],
-        &vec![Idle; scaled(10)],
-    );
-    report("idle", &idle);
+    let clients = selected();
+    let healthy = resumable("healthy", || {
+        run(
+            &clients,
+            ThreeNodes,
+            &[SHORT_IDLE_TIME],
+            &vec![Idle; scaled(10)],
+        )
+    });
     // Five faults, so that each kind alternates between two shards.
     let faults = [Transfer, Kill, Transfer, Transfer, RollingRestart].repeat(scaled(4));
     let [mut fenced, mut unfenced] = [Vec::new(), Vec::new()];
     for topology in [OneNode, ThreeNodes, TwoShards] {
-        for protocol in [&[][..], &FIXES_UNDER_TV1] {
-            for (fence, all) in [(&[][..], &mut fenced), (&[NO_FENCE], &mut unfenced)] {
-                let settings = [protocol, fence].concat();
-                let outcomes = run(&clients, topology, &settings, &faults);
-                report(&format!("{topology:?} {settings:?}"), &outcomes);
-                all.extend(outcomes);
+        for (protocol, settings) in [("default", &[][..]), ("tv1", &FIXES_UNDER_TV1)] {
+            for (fence, all) in [(true, &mut fenced), (false, &mut unfenced)] {
+                let name = format!("{topology:?}-{protocol}-fence-{fence}");
+                let fence = format!("transaction.connection.fence.enable={fence}");
+                let settings = [settings, &[&fence]].concat();
+                all.extend(resumable(&name, || {
+                    run(&clients, topology, &settings, &faults)
+                }));
             }
         }
     }
-    println!("{}", table(&clients, [&idle, &fenced, &unfenced]));
-    assert_safe(&idle);
+    println!("{}", table(&clients, [&healthy, &fenced, &unfenced]));
+    assert_unharmed(&healthy);
     assert_safe(&fenced);
 }
 
-/// A row for each client, from the runs without a fault, with the fence and without it.
-fn table(clients: &[&Client], runs: [&[Outcome]; 3]) -> String {
-    let mut table = String::from(
-        "| Client | Commits | Lost records | Aborted reads | Duplicates | Fatal errors: idle / fence on / fence off | Longest stall: fence on / off (s) |\n\
-         |---|--:|--:|--:|--:|--:|--:|\n",
-    );
-    for client in clients {
-        let own =
-            runs.map(|run| Vec::from_iter(run.iter().filter(|it| it.client.name == client.name)));
-        let mut counts = BTreeMap::<Property, usize>::new();
-        for violation in own.iter().flatten().flat_map(|it| &it.violations) {
-            *counts.entry(violation.property).or_default() += 1;
-        }
-        let [lost, aborted, duplicates] =
-            [UnseenMessage, AbortedRead, Duplicate].map(|it| counts.remove(&it).unwrap_or(0));
-        let commits: u64 = own.iter().flatten().map(|it| it.commits).sum();
-        let fatal = own.each_ref().map(|run| {
-            run.iter()
-                .map(|it| it.ledger.fatal_errors)
-                .sum::<usize>()
-                .to_string()
-        });
-        let [_, on, off] = own.map(|run| {
-            let longest = run.iter().map(|it| it.ledger.longest_stall).max();
-            longest.unwrap_or_default().as_secs_f64()
-        });
-        let (name, fatal) = (client.name, fatal.join(" / "));
-        table += &format!(
-            "| {name} | {commits} | {lost} | {aborted} | {duplicates} | {fatal} | {on:.0} / {off:.0} |\n"
-        );
+/// Prints the first three columns of the manual's table of clients. A run may miss a violation that the manual lists.
+#[test]
+#[ignore = "nightly"]
+fn the_manual_lists_each_assumption_that_a_client_violates() {
+    let _cores = cpu::reserve(3);
+    let mut clients = selected();
+    // The test program is its producer.
+    clients.retain(|it| it.name != KAFKA_GO.name);
+    let flushing = clients.len();
+    clients.extend(installed(&["confluent-kafka"]));
+    let mut applications = applications(&clients);
+    for (number, application) in applications.iter_mut().enumerate() {
+        // Behind the proxy, a batch takes longer to be sent and retried.
+        application.max_pause_ms = 300;
+        application.flushes_before_abort = number == flushing;
     }
-    table
+    let faults = [[Fault::None; 25].as_slice(), &[Kill]]
+        .concat()
+        .repeat(scaled(4));
+    let mut cluster = OneNode.start(&[]);
+    let (outcomes, events) = recorder::record(cluster.leader_address(), |proxy| {
+        drive(&mut cluster, proxy, &applications, &faults)
+    });
+    report("lost responses", &outcomes);
+
+    let page = std::fs::read_to_string(root().join("docs/reference/compatibility.md")).unwrap();
+    let mut outdated = Vec::new();
+    for application in &applications {
+        let findings = monitor::check(&events, &application.name);
+        let [version, theorems] = findings.cells();
+        let variant = if application.flushes_before_abort {
+            ", flushing before each abort"
+        } else {
+            ""
+        };
+        let start = format!("| {}{variant} | {version} |", application.client.name);
+        println!("{start} {theorems} | {findings:?}");
+        let row = page.lines().find(|line| line.starts_with(&start));
+        if !row.is_some_and(|row| {
+            findings
+                .violated
+                .keys()
+                .all(|it| row.contains(&format!("`{it}`")))
+        }) {
+            outdated.push(start);
+        }
+    }
+    assert_safe(&outcomes);
+    assert_eq!(outdated, [""; 0]);
 }

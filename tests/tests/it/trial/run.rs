@@ -5,16 +5,18 @@ use std::thread::{self, sleep};
 use std::time::Duration;
 
 use fencepost_conformance::suite::wire::Connection;
-use fencepost_simulation::history::Violation;
 use fencepost_tests::clients::Client;
 use fencepost_tests::cluster::{Cluster, TIMEOUT, eventually};
 
 use super::application::Application;
-use super::ledger::{Ledger, PARTITIONS, read_committed};
+use super::ledger::{PARTITIONS, read_committed};
+use super::outcome::Outcome;
 
 /// For [`Fault::Idle`].
 pub(super) const SHORT_IDLE_TIME: &str = "connections.max.idle.ms=3000";
 const IDLE_PERIOD: Duration = Duration::from_secs(5);
+/// An application that is this many commits ahead waits for the others, and leaves them the CPU.
+const MAX_LEAD: u64 = 10;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Topology {
@@ -25,7 +27,7 @@ pub(super) enum Topology {
 }
 
 impl Topology {
-    fn start(self, settings: &[&str]) -> Cluster {
+    pub(super) fn start(self, settings: &[&str]) -> Cluster {
         let partitions = format!("num.partitions={PARTITIONS}");
         let settings = [&[partitions.as_str()], settings].concat();
         match self {
@@ -42,20 +44,14 @@ impl Topology {
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Fault {
+    /// The applications only continue.
+    None,
     /// The applications pause until the brokers have closed their connections.
     Idle,
     /// `kill -9` of a leader. If another node can take over, it stays down until every application has committed again.
     Kill,
     Transfer,
     RollingRestart,
-}
-
-/// One application's part in a run.
-pub(super) struct Outcome {
-    pub client: &'static Client,
-    pub commits: u64,
-    pub ledger: Ledger,
-    pub violations: Vec<Violation>,
 }
 
 /// The clients must be installed. One may be listed several times.
@@ -66,28 +62,37 @@ pub(super) fn run(
     faults: &[Fault],
 ) -> Vec<Outcome> {
     let mut cluster = topology.start(settings);
-    let applications = Vec::from_iter(
-        clients
-            .iter()
-            .enumerate()
-            .map(|(number, client)| Application::new(client, number)),
-    );
-    for application in &applications {
+    let bootstrap = cluster.bootstrap();
+    drive(&mut cluster, &bootstrap, &applications(clients), faults)
+}
+
+pub(super) fn applications(clients: &[&'static Client]) -> Vec<Application> {
+    let numbered = clients.iter().enumerate();
+    Vec::from_iter(numbered.map(|(number, client)| Application::new(client, number)))
+}
+
+/// Returns an outcome for each application. They reach the cluster through `bootstrap`.
+pub(super) fn drive(
+    cluster: &mut Cluster,
+    bootstrap: &str,
+    applications: &[Application],
+    faults: &[Fault],
+) -> Vec<Outcome> {
+    for application in applications {
         let leader = cluster.leader_address();
         eventually(|| Ok(Connection::open(leader, TIMEOUT)?.ask_for_topic(&application.name)?));
     }
-    let bootstrap = cluster.bootstrap();
     let ledgers = thread::scope(|scope| {
         let threads = applications
             .iter()
-            .map(|it| scope.spawn(|| it.run(&bootstrap)));
+            .map(|it| scope.spawn(|| it.run(bootstrap)));
         let threads = Vec::from_iter(threads);
-        let running = Running(&applications);
+        let running = Running(applications);
         running.await_commits();
         for (number, fault) in faults.iter().enumerate() {
             let shard = number % cluster.shard_count();
             println!("{fault:?} in shard {shard}");
-            running.inject(*fault, &mut cluster, shard);
+            running.inject(*fault, cluster, shard);
             cluster.await_replicas();
             running.await_commits();
         }
@@ -103,11 +108,9 @@ pub(super) fn run(
     let outcomes = applications
         .iter()
         .zip(ledgers)
-        .map(|(application, ledger)| Outcome {
-            client: application.client,
-            commits: application.commits(),
-            violations: ledger.violations(read_committed(&brokers, &application.name)),
-            ledger,
+        .map(|(application, ledger)| {
+            let polled = read_committed(&brokers, &application.name);
+            Outcome::new(application, &ledger, polled)
         });
     outcomes.collect()
 }
@@ -122,13 +125,8 @@ impl Running<'_> {
         followers.retain(|node| *node != leader);
         match (fault, fastrand::choice(followers)) {
             (Fault::Idle, _) => {
-                self.0
-                    .iter()
-                    .for_each(|it| it.is_paused.store(true, SeqCst));
+                self.0.iter().for_each(|it| it.pause_at(0));
                 sleep(IDLE_PERIOD);
-                self.0
-                    .iter()
-                    .for_each(|it| it.is_paused.store(false, SeqCst));
             }
             (Fault::Kill, follower) => {
                 cluster.process(leader).kill().unwrap();
@@ -137,7 +135,7 @@ impl Running<'_> {
                 }
                 cluster.process(leader).restart().unwrap();
             }
-            (Fault::Transfer, None) => {}
+            (Fault::None, _) | (Fault::Transfer, None) => {}
             (Fault::Transfer, Some(follower)) => {
                 eventually(|| cluster.admin(&["transfer-leader", &follower.to_string()]));
             }
@@ -154,12 +152,16 @@ impl Running<'_> {
     /// Waits until every application has committed a transaction that it began after this call.
     fn await_commits(&self) {
         let goals = Vec::from_iter(self.0.iter().map(|it| (it, it.commits() + 2)));
+        for (application, goal) in &goals {
+            application.pause_at(goal + MAX_LEAD);
+        }
         eventually(
             || match goals.iter().find(|(it, goal)| it.commits() < *goal) {
                 Some((it, _)) => Err(format!("{} does not commit", it.client.name).into()),
                 None => Ok(()),
             },
         );
+        self.0.iter().for_each(Application::resume);
     }
 }
 

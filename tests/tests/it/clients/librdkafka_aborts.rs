@@ -1,0 +1,202 @@
+//! Reproduces the two defects of librdkafka's abort that the model finds with `client librdkafka`. Only a proxy is needed.
+
+use crate::support::{fencepost, json};
+use std::io;
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::sync::{Arc, mpsc};
+use std::thread::sleep;
+use std::time::Duration;
+
+use fencepost_tests::clients::{Broker, CallError, Client, Remote};
+use fencepost_tests::cluster::{TIMEOUT, eventually};
+use fencepost_tests::cpu;
+use kafka_protocol::messages::ApiKey;
+
+use super::{proxy, start};
+
+use crate::trial::{installed, read_committed};
+use crate::txn::fixture::Fixture;
+
+const TOPIC: &str = "orders";
+
+/// A producer whose connection can break at one kind of request.
+struct Application {
+    client: &'static Client,
+    proxy: SocketAddr,
+    producer: Remote,
+    breaks: Arc<AtomicBool>,
+    has_broken: mpsc::Receiver<()>,
+}
+
+/// What the broken connection loses.
+#[derive(Clone, Copy)]
+enum Lost {
+    Request(ApiKey),
+    Response(ApiKey),
+}
+
+impl Application {
+    fn start(broker: SocketAddr, lost: Lost) -> Option<Self> {
+        let client = installed(&["confluent-kafka"]).pop()?;
+        Fixture(broker).topic(TOPIC, 2);
+        let breaks = Arc::new(AtomicBool::new(false));
+        let (sender, has_broken) = mpsc::channel();
+        let proxy = proxy::start(broker, {
+            let breaks = Arc::clone(&breaks);
+            move |request| {
+                let (Lost::Request(api) | Lost::Response(api)) = lost;
+                if request.api != api || !breaks.load(SeqCst) {
+                    return request.forward();
+                }
+                if let Lost::Response(_) = lost {
+                    request.forward()?;
+                }
+                sender.send(()).map_err(io::Error::other)?;
+                Err(io::ErrorKind::ConnectionReset.into())
+            }
+        });
+        let producer = client.producer(&proxy.to_string(), "shop").unwrap();
+        Some(Self {
+            client,
+            proxy,
+            producer,
+            breaks,
+            has_broken,
+        })
+    }
+
+    fn commit(&mut self, values: &[u64]) -> Result<(), CallError> {
+        self.producer.call("begin")?;
+        for value in values {
+            self.producer.call(&format!("send {TOPIC} 0 {value}"))?;
+        }
+        self.producer.call("commit")
+    }
+
+    /// Sends the value 1, and aborts once the connection has broken. A failed producer is replaced.
+    fn abort_after_disconnect(&mut self) -> Result<(), CallError> {
+        while self.has_broken.try_recv().is_ok() {}
+        self.breaks.store(true, SeqCst);
+        self.producer.call("begin").unwrap();
+        self.producer.call(&format!("send {TOPIC} 0 1")).unwrap();
+        self.has_broken.recv_timeout(TIMEOUT).unwrap();
+        // The abort must fall into the client's backoff of 100 ms. Before that, it waits for the batch until it times out.
+        sleep(Duration::from_millis(40));
+        let result = self.producer.call("abort");
+        self.breaks.store(false, SeqCst);
+        if result.is_err() {
+            let proxy = self.proxy.to_string();
+            self.producer = self.client.producer(&proxy, "shop").unwrap();
+        }
+        result
+    }
+}
+
+fn committed(broker: SocketAddr) -> Vec<u64> {
+    let records = read_committed(&[broker], TOPIC).into_values().flatten();
+    records.map(|(_, value)| value).collect()
+}
+
+/// Whether the model's counterexample of a defect occurs on the broker.
+fn replayed(defect: &str, broker: SocketAddr) -> String {
+    let address = broker.to_string();
+    let report = json(&fencepost(&[
+        "replay",
+        defect,
+        "--bootstrap",
+        &address,
+        "--json",
+    ]));
+    report["violation"].as_str().expect(defect).to_owned()
+}
+
+#[test]
+#[ignore = "nightly"]
+fn kafka_loses_the_commit_after_an_abort_that_follows_a_lost_response() {
+    let _cores = cpu::reserve(1);
+    let Some(kafka) = start(Broker::Kafka) else {
+        return;
+    };
+    let Some(mut application) = Application::start(kafka.address, Lost::Response(ApiKey::Produce))
+    else {
+        return;
+    };
+    application.commit(&[0]).unwrap();
+    eventually(|| {
+        Ok(application
+            .abort_after_disconnect()
+            .map_err(|error| format!("{error:?}"))?)
+    });
+    application.commit(&[2]).unwrap();
+    application.commit(&[3]).unwrap();
+    assert_eq!(committed(kafka.address), [0, 3]);
+    for defect in [
+        "reused-sequence",
+        "early-abort",
+        "abandoned-write",
+        "stuck-abort",
+    ] {
+        assert_ne!(replayed(defect, kafka.address), "did_not_occur", "{defect}");
+    }
+}
+
+#[test]
+fn our_broker_fails_that_commit_and_the_producer_continues() {
+    let _cores = cpu::reserve(1);
+    let Some(ours) = start(Broker::Ours) else {
+        return;
+    };
+    let Some(mut application) = Application::start(ours.address, Lost::Response(ApiKey::Produce))
+    else {
+        return;
+    };
+    let mut expected = Vec::new();
+    // The next batch has as many records as the aborted one, or more.
+    for values in [&[2][..], &[2, 3]] {
+        let error = eventually(|| {
+            application
+                .abort_after_disconnect()
+                .map_err(|error| format!("{error:?}"))?;
+            let Err(error) = application.commit(values) else {
+                expected.extend(values);
+                return Err("every commit succeeds".into());
+            };
+            Ok(format!("{error:?}"))
+        });
+        assert!(error.contains("UNKNOWN_PRODUCER_ID"), "{error}");
+        application.producer.call("abort").unwrap();
+        application.commit(&[4]).unwrap();
+        expected.push(4);
+    }
+    assert_eq!(committed(ours.address), expected);
+    assert_eq!(replayed("reused-sequence", ours.address), "did_not_occur");
+}
+
+fn an_early_abort_is_fatal(broker: Broker) {
+    let _cores = cpu::reserve(1);
+    let Some(broker) = start(broker) else { return };
+    let lost = Lost::Request(ApiKey::AddPartitionsToTxn);
+    let Some(mut application) = Application::start(broker.address, lost) else {
+        return;
+    };
+    application.commit(&[0]).unwrap();
+    let error = format!("{:?}", application.abort_after_disconnect());
+    assert!(
+        error.contains("FATAL") && error.contains("INVALID_TXN_STATE"),
+        "{error}"
+    );
+    application.commit(&[2]).unwrap();
+    assert_eq!(committed(broker.address), [0, 2]);
+}
+
+#[test]
+fn an_abort_before_the_first_partition_is_added_is_fatal() {
+    an_early_abort_is_fatal(Broker::Ours);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn that_abort_is_fatal_on_kafka_too() {
+    an_early_abort_is_fatal(Broker::Kafka);
+}
