@@ -40,7 +40,7 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/toolchains
-      # At full scale, several parts would exceed the time limit. docs/results/release.md has their durations at this one.
+      # At full scale, several parts would exceed the time limit. .ci/release.md has their durations at this one.
       - if: matrix.part != 'packages'
         run: FENCEPOST_PERCENT=$(.ci/release --percent "$PART") .ci/nightly "$PART"
       # Only the full scale tests the production build, which fits into the limit.
