@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::consumer::{ConsumerHeartbeat, ResolvedRegexes};
+use super::consumer_heartbeat::{ConsumerHeartbeat, ResolvedRegexes};
 use super::{
     Heartbeat, JoinGroup, LeaveGroup, OffsetCommit, OffsetFetch, SyncGroup, TopicIds, Topics,
     TxnOffsetCommit,

@@ -8,6 +8,8 @@
 mod classic;
 mod compat;
 pub mod consumer;
+mod consumer_error;
+mod consumer_heartbeat;
 mod deadlines;
 mod delete;
 mod describe;

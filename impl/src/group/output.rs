@@ -1,6 +1,7 @@
 //! The outputs of a group coordinator.
 
-use super::consumer::{ConsumerGroupError, HeartbeatAnswer};
+use super::consumer_error::ConsumerGroupError;
+use super::consumer_heartbeat::HeartbeatAnswer;
 use super::{Answer, GroupError, TxnOffsetCommitError};
 use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;

@@ -4,9 +4,12 @@ mod history;
 mod load;
 mod unmarked;
 
+use std::io;
 use std::net::SocketAddr;
+use std::thread::sleep;
 use std::time::Duration;
 
+use crate::serve::Serve;
 use crate::setup::Missing;
 
 pub use history::History;
@@ -45,6 +48,33 @@ pub trait Troubled {
     /// # Errors
     /// If the broker does not recover.
     fn meet(&mut self, trouble: Trouble) -> Result<(), String>;
+}
+
+impl Troubled for Serve {
+    fn address(&self) -> SocketAddr {
+        self.address()
+    }
+
+    fn meet(&mut self, trouble: Trouble) -> Result<(), String> {
+        let mut inject = || -> io::Result<()> {
+            match trouble {
+                Trouble::Kill => {
+                    self.kill()?;
+                    self.restart()
+                }
+                Trouble::Pause(time) => {
+                    self.pause()?;
+                    sleep(time);
+                    self.resume()
+                }
+                Trouble::ClockStep(millis) => {
+                    self.kill()?;
+                    self.restart_with(&["--set", &format!("clock.offset.ms={millis}")])
+                }
+            }
+        };
+        inject().map_err(|problem| problem.to_string())
+    }
 }
 
 /// Injects each fault once every producer has ended `transactions` more, then checks the history.

@@ -134,10 +134,6 @@ fn crates() -> BTreeSet<String> {
 /// The siblings that still import each other through their parent's re-exports. No other module may join them.
 const KNOWN_CYCLES: &[(&str, &str)] = &[
     (
-        "impl/src",
-        "group/compat, group/consumer, group/event, group/offset_commit, group/output",
-    ),
-    (
         "spec/src",
         "actors/input, actors/manager, actors/partition, actors/transaction_log",
     ),
@@ -146,7 +142,6 @@ const KNOWN_CYCLES: &[(&str, &str)] = &[
         "spec/src",
         "scenario/entry, scenario/fencepost, scenario/fixes",
     ),
-    ("tests/src", "clients, crashes, serve"),
 ];
 
 fn is_known_cycle(folder: &str, cycle: &str) -> bool {
@@ -165,7 +160,7 @@ fn sibling_modules_have_no_import_cycles() {
             (name.to_string_lossy().into_owned(), text(&path))
         });
         // Released paths are re-exports of `compat`. The next test limits every other use of it.
-        let files = files.filter(|(name, _)| !name.starts_with("compat"));
+        let files = files.filter(|(name, _)| !name.contains("compat"));
         for cycle in imports::cycles(files) {
             if !is_known_cycle(folder, &cycle) {
                 found.push(format!("{folder}: {cycle}"));

@@ -1,14 +1,14 @@
 //! The released entry points of a group coordinator, as conversions to [`GroupCoordinator::handle`].
 
+mod heartbeat;
 mod types;
 
 use std::sync::Arc;
 
+pub use heartbeat::{HeartbeatTurn, MatchTopics};
 pub use types::{DeletedOffsets, Effect, Input};
 
-use super::consumer::{
-    ConsumerGroupError, ConsumerHeartbeat, HeartbeatTurn, MatchTopics, ResolvedRegexes,
-};
+use super::consumer::{ConsumerGroupError, ConsumerHeartbeat, ResolvedRegexes};
 use super::{Answer, Event, GroupCoordinator, GroupError, OffsetCommit, Output, Response, Topics};
 use crate::error_code::ErrorCode;
 use crate::types::{GroupId, Offset, RequestId, Timestamp, TopicName, TopicPartition};

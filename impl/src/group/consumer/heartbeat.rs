@@ -4,10 +4,9 @@ use std::sync::Arc;
 
 use super::member::{AWAY, Goal};
 use super::request::{JOINS, LEAVES};
-use super::subscription::ResolvedRegexes;
 use super::{
     ConsumerGroup, ConsumerGroupConfig, ConsumerGroupError, ConsumerHeartbeat, ConsumerMember,
-    HeartbeatAnswer,
+    HeartbeatAnswer, ResolvedRegexes,
 };
 use crate::error_code::ErrorCode;
 use crate::group::{GroupCoordinator, Output, Topics};

@@ -5,10 +5,8 @@
 mod assignor;
 mod classic;
 mod commit;
-mod compat;
 mod describe;
 mod downgrade;
-mod error;
 mod expiry;
 mod footprint;
 mod heartbeat;
@@ -25,18 +23,17 @@ mod upgrade;
 
 use im::OrdMap;
 
+pub use super::compat::{HeartbeatTurn, MatchTopics};
+pub use super::consumer_error::ConsumerGroupError;
+pub use super::consumer_heartbeat::{ConsumerHeartbeat, HeartbeatAnswer, ResolvedRegexes};
 pub use assignor::Assignor;
-pub use compat::{HeartbeatTurn, MatchTopics};
 pub use describe::{
     ConsumerGroupDescription, ConsumerGroupState, ConsumerMemberDescription, NamedPartitions,
 };
-pub use error::ConsumerGroupError;
 pub use expiry::DroppedFor;
 pub use member::ConsumerMember;
 pub use migration::MigrationPolicy;
 pub use overrides::GroupOverrides;
-pub use request::{ConsumerHeartbeat, HeartbeatAnswer};
-pub use subscription::ResolvedRegexes;
 
 use super::Topics;
 use crate::records::consumer_group::{AssignmentValue, GroupValue};

@@ -1,83 +1,16 @@
-//! The ConsumerGroupHeartbeat request and response.
-
-use std::collections::BTreeSet;
+//! Validates a ConsumerGroupHeartbeat request.
 
 use super::member::AWAY;
-use super::{Assignor, ConsumerGroupConfig, ConsumerGroupError};
-use crate::records::consumer_group::{MemberValue, TopicPartitions};
-use crate::types::{GroupId, GroupInstanceId, MemberId, TopicName};
+use super::{Assignor, ConsumerGroupConfig, ConsumerGroupError, ConsumerHeartbeat};
+use crate::records::consumer_group::MemberValue;
+use crate::types::GroupInstanceId;
 
 /// The epoch of a heartbeat that joins.
 pub(super) const JOINS: i32 = 0;
 /// The epoch of a heartbeat that leaves.
 pub(super) const LEAVES: i32 = -1;
 
-/// A heartbeat. `None` means unchanged since the last one.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-#[non_exhaustive]
-pub struct ConsumerHeartbeat {
-    /// The group.
-    pub group: GroupId,
-    /// The member; empty if it has no ID yet.
-    pub member_id: MemberId,
-    /// The ID for a member that has none. From version 1, clients generate their own.
-    pub fresh_member_id: Option<MemberId>,
-    /// The member epoch: 0 joins, -1 leaves, and -2 is a static member's temporary leave.
-    pub epoch: i32,
-    /// Its instance ID.
-    pub instance_id: Option<GroupInstanceId>,
-    /// Its rack.
-    pub rack_id: Option<String>,
-    /// Its client's ID.
-    pub client_id: String,
-    /// Its client's host.
-    pub client_host: String,
-    /// The rebalance timeout, in milliseconds.
-    pub rebalance_timeout_ms: Option<i32>,
-    /// The subscribed topic names.
-    pub topics: Option<BTreeSet<TopicName>>,
-    /// The subscribed regex; empty for none.
-    pub topic_regex: Option<String>,
-    /// Its preferred assignor.
-    pub assignor: Option<String>,
-    /// Its owned partitions.
-    pub owned: Option<TopicPartitions>,
-}
-
-/// The response to a heartbeat.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct HeartbeatAnswer {
-    /// Its ID.
-    pub member_id: MemberId,
-    /// Its epoch from now on.
-    pub epoch: i32,
-    /// The heartbeat interval; 0 for a leaving member.
-    pub heartbeat_interval_ms: i32,
-    /// Its assignment, if it changed or must be resent.
-    pub assignment: Option<TopicPartitions>,
-}
-
 impl ConsumerHeartbeat {
-    /// A heartbeat in which nothing has changed.
-    #[must_use]
-    pub fn new(group: GroupId, member_id: MemberId, epoch: i32) -> Self {
-        Self {
-            group,
-            member_id,
-            fresh_member_id: None,
-            epoch,
-            instance_id: None,
-            rack_id: None,
-            client_id: String::new(),
-            client_host: String::new(),
-            rebalance_timeout_ms: None,
-            topics: None,
-            topic_regex: None,
-            assignor: None,
-            owned: None,
-        }
-    }
-
     /// Whether the heartbeat may change the member's metadata.
     pub(super) fn updates(&self, known: &MemberValue) -> bool {
         fn differs<T: PartialEq>(sent: Option<&T>, known: Option<&T>) -> bool {

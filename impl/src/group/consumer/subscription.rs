@@ -5,15 +5,11 @@ use std::sync::Arc;
 
 use im::OrdMap;
 
-use super::{ConsumerGroup, ConsumerMember};
+use super::{ConsumerGroup, ConsumerMember, ResolvedRegexes};
 use crate::error_code::ErrorCode;
 use crate::group::Topics;
 use crate::records::consumer_group::TopicId;
 use crate::types::TopicName;
-
-/// The topics that each regex matches. The caller resolves them; while it passes the same [`Arc`], the comparison with the
-/// previous result takes constant time.
-pub type ResolvedRegexes = BTreeMap<String, Arc<BTreeSet<TopicName>>>;
 
 /// The latest resolution of each regex of a group.
 pub(super) type Matched = OrdMap<String, Arc<BTreeSet<TopicName>>>;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::HeartbeatAnswer;
+use crate::group::consumer_heartbeat::HeartbeatAnswer;
 use crate::group::{Effect, Topics};
 use crate::types::TopicName;
 
