@@ -96,6 +96,12 @@ fn a_producer_that_expires_between_two_markers_is_recovered_from_the_log() {
 }
 
 #[test]
+fn adding_a_partition_can_fail_while_a_batch_is_in_flight() {
+    let scenario = "P: send p0, send p1, 2 in flight;faults: unexpected-error";
+    assert_eq!(divergence(scenario, RuleSet::Tv1), None);
+}
+
+#[test]
 fn a_pipelined_batch_that_can_only_expire_agrees() {
     for (rest, rules) in [
         (";faults: partition-fail-over 1", RuleSet::Tv1),

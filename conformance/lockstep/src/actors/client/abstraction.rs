@@ -98,12 +98,17 @@ impl Running {
                 transactional: !self.core.is_idempotent(),
             })
         });
+        // A failed AddPartitionsToTxn drops the batch that production has counted. Only an abort can follow, which resets the item.
+        let item = match phase {
+            Phase::AbortableError => model.item,
+            _ => self.model_item(),
+        };
         Ok(Producer {
             phase,
             identity: self.identity()?.or(context.seeded_identity()),
             txn: self.txn,
             version: self.version(),
-            item: self.model_item(),
+            item,
             registered: self.registered(context, phase, model)?,
             request,
             number: self.number,
