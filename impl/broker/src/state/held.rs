@@ -1,7 +1,7 @@
 //! Requests that wait for the markers of their transactional ID's previous transaction.
 //!
 //! Markers for other shards are outstanding when EndTxn returns. Without this, a producer would get CONCURRENT_TRANSACTIONS and
-//! back off at the start of every transaction.
+//! back off at the start of every transaction. If librdkafka's application aborts during that backoff, its producer dies.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,8 +9,8 @@ use std::time::Duration;
 use fencepost::coordinator::{Coordinator, Correlation, Input, Request, Stage};
 use fencepost::types::TransactionalId;
 
-/// A request is passed on at the first tick after this time.
-const MAX_HOLD: Duration = Duration::from_millis(100);
+/// A request is passed on at the first tick after this time. It outlasts a slow fsync on another shard, but no client's request timeout.
+const MAX_HOLD: Duration = Duration::from_secs(2);
 
 /// The deadline and the requests of each transactional ID.
 #[derive(Debug, Default)]
