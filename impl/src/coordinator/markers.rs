@@ -175,9 +175,12 @@ impl Coordinator {
         };
         let left = from.partitions.without(&done);
         resend.retain(|partition| left.contains(partition));
+        let is_last = left.is_empty() && !from.partitions.is_empty();
         Arc::make_mut(from).partitions = left;
         let queued = match stage {
             Stage::WritingMarkers { queued } => queued.without(&done).with(&resend),
+            // An earlier copy of the fenced marker was written after all.
+            Stage::Abandoned if is_last => PartitionSet::default(),
             // Other partitions still get their markers, or their consumers would block until the next election.
             Stage::Abandoned => {
                 let resend = resend.into_iter().collect();

@@ -278,8 +278,10 @@ rules! {
         retried_bump_keeps_outcome: bool = false, "KIP-360";
         /// Under TV1, as under TV2, an epoch bump that has aborted its sender's own transaction succeeds when it is retried.
         aborting_bump_can_be_retried: bool = false, "KIP-360";
-        /// A transactional batch is a duplicate only of a batch in the open transaction. With an earlier sequence number, it is rejected.
+        /// A transactional batch is a duplicate only of a batch in the open transaction. After a TV1 abort, it must also have that batch's records.
         reused_sequence_is_rejected: bool = false, "KAFKA-14397";
+        /// If a partition rejects a marker as outdated, the coordinator still retries the markers of the other partitions.
+        fenced_marker_stops_only_itself: bool = false, "KIP-98";
         /// A producer snapshot has each producer's last five batches, not only the last one.
         snapshot_keeps_batches: bool = false, "KIP-98";
         /// Recovery ignores a producer snapshot above the high watermark, and replays the whole log.

@@ -132,9 +132,17 @@ pub const ONE_THREAD: Difference = Difference {
     findings: &[],
 };
 
+/// Only the coordinator's induction compares these retries. In a scenario, the other markers can already arrive at any later time.
+pub const FENCED_MARKER: Difference = Difference {
+    rule: "repair.fenced_marker_stops_only_itself=on",
+    reason: "after one partition has fenced a marker, Kafka retries no other marker of the transaction, and Fencepost does",
+    scope: Adapted(&[]),
+    findings: &[],
+};
+
 const CONNECTION_FENCE: Difference = Difference {
     rule: "repair.connection_fence=on",
-    reason: "our broker closes the connection of a TV1 request whose retry it has served",
+    reason: "our broker rejects a TV1 request whose retry it has served on another connection",
     scope: Node,
     findings: &[],
 };
@@ -249,7 +257,7 @@ pub const DIFFERENCES: &[Difference] = &[
     default_fix("repair.sequence_follows_state=on", &["late_duplicate"]),
     Difference {
         rule: "repair.reused_sequence_is_rejected=on",
-        reason: "Kafka acknowledges a batch that repeats the sequences of an ended transaction, and Fencepost rejects it",
+        reason: "Kafka acknowledges a batch that reuses the sequences of an aborted one, and Fencepost rejects it",
         scope: DefaultFix,
         findings: &[],
     },
@@ -259,6 +267,7 @@ pub const DIFFERENCES: &[Difference] = &[
     SNAPSHOTS,
     UNREPLICATED_SNAPSHOT,
     ONE_THREAD,
+    FENCED_MARKER,
 ];
 
 const fn default_fix(rule: &'static str, findings: &'static [&'static str]) -> Difference {

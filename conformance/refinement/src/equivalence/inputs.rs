@@ -50,7 +50,6 @@ pub(super) enum MarkerResult {
 /// Every input that the induction compares in this state of the model.
 pub(super) fn all(slot: &Slot, level: TransactionVersion) -> Vec<Input> {
     let mut inputs = vec![Input::Timeout, Input::Expiry];
-    let is_abandoned = slot.pending.is_some_and(|it| it.stage == Stage::Abandoned);
     if let Some(Stage::Appending(_)) = slot.pending.map(|it| it.stage) {
         let failures = [ErrorCode::NotEnoughReplicas, ErrorCode::NotLeaderOrFollower];
         inputs.push(WRITTEN);
@@ -59,7 +58,7 @@ pub(super) fn all(slot: &Slot, level: TransactionVersion) -> Vec<Input> {
     let has_markers =
         |it: TransactionMetadata| it.state.prepared().is_some() && !it.partitions.is_empty();
     if slot.metadata.is_some_and(has_markers) {
-        add_marker_results(&mut inputs, is_abandoned);
+        add_marker_results(&mut inputs);
     }
     add_init_requests(&mut inputs, level);
     // Without a record, the epoch that the first one will have is the only one to compare with.
@@ -126,22 +125,16 @@ fn init(request: InitProducerId) -> Input {
     Input::Request(Message::InitProducerId(request))
 }
 
-fn add_marker_results(inputs: &mut Vec<Input>, is_abandoned: bool) {
-    let finals = [
-        ErrorCode::None,
-        ErrorCode::UnknownTopicOrPartition,
-        ErrorCode::InvalidProducerEpoch,
-        ErrorCode::TransactionCoordinatorFenced,
+fn add_marker_results(inputs: &mut Vec<Input>) {
+    let results = [
+        MarkerResult::Response(ErrorCode::None),
+        MarkerResult::Response(ErrorCode::UnknownTopicOrPartition),
+        MarkerResult::Response(ErrorCode::InvalidProducerEpoch),
+        MarkerResult::Response(ErrorCode::TransactionCoordinatorFenced),
+        MarkerResult::Response(ErrorCode::NotLeaderOrFollower),
+        MarkerResult::Disconnected,
+        MarkerResult::NoLeader,
     ];
-    let mut results = finals.map(MarkerResult::Response).to_vec();
-    // Once a partition has fenced its marker, the model has no state for the other partitions, whose markers production retries.
-    if !is_abandoned {
-        results.extend([
-            MarkerResult::Response(ErrorCode::NotLeaderOrFollower),
-            MarkerResult::Disconnected,
-            MarkerResult::NoLeader,
-        ]);
-    }
     for result in results {
         inputs.extend([DATA, OFFSETS].map(|partition| Input::MarkerResult(partition, result)));
     }

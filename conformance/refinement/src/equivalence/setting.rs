@@ -2,7 +2,7 @@
 
 use fencepost_spec::actors::Context;
 use fencepost_spec::rules::{ProtocolRules, Setting as RuleSetting};
-use fencepost_spec::scenario::fencepost::{DIFFERENCES, Scope};
+use fencepost_spec::scenario::fencepost::{DIFFERENCES, FENCED_MARKER, Scope};
 use fencepost_spec::types::TransactionVersion;
 
 #[derive(Clone, Debug)]
@@ -27,7 +27,8 @@ impl Setting {
             let applies = match difference.scope {
                 Scope::StateMachines(_) | Scope::DefaultFix => true,
                 Scope::Optional => has_fixes,
-                Scope::Producer(_) | Scope::Node | Scope::Adapted(_) => false,
+                Scope::Producer(_) | Scope::Node => false,
+                Scope::Adapted(_) => difference.rule == FENCED_MARKER.rule,
             };
             if applies {
                 rules.set(&RuleSetting::read(difference.rule).expect("a rule of the model"));

@@ -145,7 +145,10 @@ impl Coordinator {
                 }
             }
             ErrorCode::InvalidProducerEpoch | ErrorCode::TransactionCoordinatorFenced => {
-                self.abandon(id);
+                // With the repair, this partition stays awaited, so the transaction does not complete either.
+                if !ctx.rules.repair.fenced_marker_stops_only_itself {
+                    self.abandon(id);
+                }
                 return Step::Handled;
             }
             ErrorCode::NotLeaderOrFollower
