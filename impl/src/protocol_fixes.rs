@@ -29,8 +29,8 @@ pub struct ProtocolFixes {
     pub retried_bump_keeps_outcome: bool,
     /// Under TV1, an epoch bump that has aborted its sender's own transaction can be retried.
     pub aborting_bump_can_be_retried: bool,
-    /// A transactional batch that reuses a sequence number of an ended transaction gets UNKNOWN_PRODUCER_ID. Kafka acknowledges
-    /// it as a duplicate if it has as many records, so its transaction commits without it.
+    /// A transactional batch that reuses a sequence number of an ended transaction, or of a different batch after an abort, gets
+    /// UNKNOWN_PRODUCER_ID. Kafka acknowledges it as a duplicate if it has as many records, so its transaction commits without it.
     pub reused_sequence_is_rejected: bool,
 }
 

@@ -61,17 +61,22 @@ pub(crate) fn repaired(world: &System, state: &Actors, message: &Message) -> Opt
     is_affected.then(|| changed(world, enable_default_fixes))
 }
 
-/// Whether the producer has used this sequence number in a transaction that has ended.
+/// Whether the producer has used this sequence number in a transaction that has ended, or may have given up the batch that has it.
 pub(super) fn is_reused(
     state: &Actors,
     partition: PartitionIndex,
     identity: Identity,
     sequence: Sequence,
 ) -> bool {
-    let entry = state.partitions[usize::from(partition.0)].producer(identity.producer_id);
+    let leader = &state.partitions[usize::from(partition.0)];
+    let entry = leader.producer(identity.producer_id);
     let Some(entry) = entry.filter(|entry| entry.epoch == identity.producer_epoch) else {
         return false;
     };
+    let is_retained = entry.batches.iter().any(|batch| batch.sequence == sequence);
+    if is_retained && leader.may_follow_abort(identity) {
+        return true;
+    }
     entry.batches.iter().any(|batch| {
         let age = batch.sequence.0.wrapping_sub(sequence.0) & i32::MAX;
         age <= i32::MAX / 2 && entry.open.is_none_or(|first| batch.offset < first)

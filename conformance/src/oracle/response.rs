@@ -19,7 +19,7 @@ pub(crate) struct ModelResponse {
     pub ongoing: Option<Identity>,
     /// Produce: the batch's offset.
     pub offset: Option<u8>,
-    /// Produce: the sequence number was rejected as an ended transaction's, for which UNKNOWN_PRODUCER_ID is also right.
+    /// Produce: the sequence number was rejected as reused, for which UNKNOWN_PRODUCER_ID is also right.
     pub is_reused_sequence: bool,
 }
 

@@ -12,7 +12,10 @@ use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::Seed;
 use fencepost_spec::system::{Actors, BaseAction};
 use fencepost_spec::trace::TraceFile;
-use fencepost_spec::types::{Identity, ProducerId, TransactionVersion, TransactionalId};
+use fencepost_spec::types::{
+    Ghost, Identity, PartitionIndex, Payload, ProducerId, Sequence, TransactionVersion,
+    TransactionalId,
+};
 use fencepost_wire::Endpoint;
 
 use super::case::{Body, Case, Level, Need, Requirement, Script, api};
@@ -51,6 +54,8 @@ struct Timed {
     /// Whether it waits until the broker has written all markers.
     waits: bool,
     mode: SendMode,
+    /// The record value of a Produce. Its retry has the same one.
+    value: Option<u8>,
 }
 
 impl Timed {
@@ -60,7 +65,30 @@ impl Timed {
             command,
             waits: true,
             mode: SendMode::Retrying,
+            value: None,
         }
+    }
+}
+
+/// Numbers the different batches of a trace from 1.
+#[derive(Default)]
+struct RecordValues(Vec<(Identity, PartitionIndex, Sequence, Payload, Ghost)>);
+
+impl RecordValues {
+    fn of(&mut self, action: &BaseAction) -> Option<u8> {
+        let BaseAction::Deliver {
+            message: Message::Produce(it),
+            ..
+        } = action
+        else {
+            return None;
+        };
+        let batch = (it.identity, it.partition, it.sequence, it.payload, it.ghost);
+        if !self.0.contains(&batch) {
+            self.0.push(batch);
+        }
+        let index = self.0.iter().position(|known| *known == batch)?;
+        u8::try_from(index + 1).ok()
     }
 }
 
@@ -102,6 +130,7 @@ fn timed_plan(file: &TraceFile) -> Result<Vec<Timed>, NotDrivable> {
     let mut id = TransactionalId(0);
     let mut state = world.initial_actors();
     let mut has_new_marker = false;
+    let mut values = RecordValues::default();
     for (step, action) in (1..).zip(&actions) {
         let system::Action::Step(action) = action else {
             return Err(reject(step, "a fault inside a broker"));
@@ -144,6 +173,7 @@ fn timed_plan(file: &TraceFile) -> Result<Vec<Timed>, NotDrivable> {
             } else {
                 SendMode::Retrying
             },
+            value: values.of(action),
         });
         has_new_marker = false;
     }
@@ -375,6 +405,9 @@ impl Script for Requests {
                 setup::settle_if_busy(s)?;
             }
             s.set_mode(timed.mode);
+            if let Some(value) = timed.value {
+                s.producers.set_next_payload(value);
+            }
             drive(s, timed.command)?;
         }
         s.set_mode(SendMode::Retrying);

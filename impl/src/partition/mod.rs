@@ -11,6 +11,7 @@ mod checkpoint;
 mod compat;
 mod effect;
 mod expiry;
+mod false_duplicate;
 mod fetch;
 mod high_watermark;
 mod input;
@@ -39,6 +40,8 @@ pub use checked_records::{
 pub use checkpoint::{Checkpoint, Recovery};
 pub use compat::{Input, Produce};
 pub use effect::{Answer, Effect, Produced};
+#[doc(hidden)]
+pub use false_duplicate::BatchAccess;
 pub use fetch::{FetchData, Fetched};
 pub use input::{Acks, Event, ProduceBatch, TransactionSupport, WriteTxnMarker};
 pub use log::Log;
@@ -50,7 +53,7 @@ pub use snapshot::{Snapshot, SnapshotError};
 pub use truncation::{RecoveryError, Stored};
 pub use verification::{VerificationEntry, VerificationGuard, Verifications};
 
-use crate::batch::RecordBatch;
+use crate::batch::{RecordBatch, no_codecs};
 use crate::error_code::ErrorCode;
 use crate::protocol_fixes::ProtocolFixes;
 use crate::types::{LeaderEpoch, Offset, RequestId, Timestamp};
@@ -159,6 +162,24 @@ impl Partition {
 
     /// Applies one event and returns the effects to carry out, in order. `now` need not be monotonic.
     pub fn handle(&mut self, event: Event, now: Timestamp) -> Vec<Effect> {
+        let in_memory = BatchAccess {
+            read_evicted: &|_| None,
+            decompress: &no_codecs,
+        };
+        self.handle_with(event, now, in_memory)
+    }
+
+    /// As [`Self::handle`], for a partition that has evicted or compressed batches.
+    #[doc(hidden)]
+    pub fn handle_with(
+        &mut self,
+        mut event: Event,
+        now: Timestamp,
+        access: BatchAccess<'_>,
+    ) -> Vec<Effect> {
+        if self.protocol_fixes.reused_sequence_is_rejected {
+            self.reject_false_duplicate(&mut event, access);
+        }
         match event {
             Event::Produce(produce) => self.produce(produce, now),
             Event::CoordinatorAnswered { request, answer } => {

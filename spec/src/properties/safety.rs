@@ -228,7 +228,7 @@ fn something_is_missing(world: &System, state: &Actors, producer: ProducerIndex,
             let written = match workload.processes_input() {
                 // The records of one input are equal.
                 true => own.count() >= items.iter().filter(|it| *it == item).count(),
-                false => own.any(|r| r.payload == Payload(i as u8 + 1)),
+                false => own.any(|r| r.payload.is_of_item(i)),
             };
             !partition.deleted && !written
         }

@@ -104,6 +104,22 @@ pub struct Generation(pub u8);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Payload(pub u8);
 
+impl Payload {
+    /// No script has this many items.
+    const PER_TRANSACTION: u8 = 32;
+
+    /// The value that an item of a script sends, if each transaction has its own values.
+    pub(crate) fn of(txn: u8, item: u8) -> Self {
+        Self(txn * Self::PER_TRANSACTION + item + 1)
+    }
+
+    /// Whether the item at this index of a script sends it, in any transaction.
+    #[doc(hidden)]
+    pub fn is_of_item(self, item: usize) -> bool {
+        usize::from(self.0 % Self::PER_TRANSACTION) == item + 1
+    }
+}
+
 /// Ghost state: the transaction that a record, marker or pending offset actually belongs to. Only properties and
 /// monitors may read it, never an actor; a test changes the numbering and checks that no count changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -3,8 +3,8 @@
 use super::exemptions::spent;
 use super::{Actors, System};
 use crate::actors::coordinator::{Coordinator, Role};
-use crate::actors::partition::ParkedRequest;
-use crate::actors::producer::{Phase, Producer};
+use crate::actors::partition::{ParkedRequest, RecordKind};
+use crate::actors::producer::{InFlight, Phase, Producer};
 use crate::protocol::base_action::BaseAction::{self, *};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::fault::Fault;
@@ -270,6 +270,8 @@ pub(super) fn overtakes_sequence_error(state: &Actors, response: &Message) -> bo
     batches
         .skip_while(|b| b.sequence != sequence)
         .skip(1)
+        // Such a batch is rejected at every retry, which would hold the acknowledgement back for ever.
+        .filter(|later| !has_lost_its_sequence(state, later))
         .any(|later| {
             state.network.contains(&Message::ProduceAnswer {
                 correlation: Correlation {
@@ -293,4 +295,14 @@ fn awaits_successor(state: &Actors, id: TransactionalId, producer: &Producer) ->
             let mut pending = group.staged.iter();
             group.member == producer.index && pending.any(|offset| Some(offset.identity) == current)
         })
+}
+
+/// Whether an abandoned batch with another value was written under this batch's sequence number.
+fn has_lost_its_sequence(state: &Actors, batch: &InFlight) -> bool {
+    let log = &state.partitions[usize::from(batch.partition.0)].log;
+    log.iter().any(|record| {
+        record.kind == RecordKind::Data
+            && (record.identity, record.sequence) == (batch.identity, batch.sequence)
+            && record.payload != batch.payload
+    })
 }

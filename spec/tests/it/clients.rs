@@ -89,6 +89,7 @@ fn our_rules_change_no_client() {
 fn our_broker_repairs_only_the_reused_sequence() {
     for (name, remaining) in [
         ("librdkafka-lost-response", &[][..]),
+        ("librdkafka-late-write", &["S4"]),
         ("librdkafka-early-abort", &["S7"]),
         ("java-abort", &["S7"]),
     ] {
@@ -96,6 +97,14 @@ fn our_broker_repairs_only_the_reused_sequence() {
         let found = broken(&search(&System::of(entry, RuleSet::Tv1)));
         assert_eq!(found, remaining, "{name}");
     }
+}
+
+#[test]
+fn our_broker_lets_a_pipelining_librdkafka_abort_after_two_late_writes() {
+    let scenario = "P: client librdkafka, 2 transactions, send p0, send p0, 2 in flight;faults: given-up-produce 2;\
+                    rule: repair.abort_waits_for_registration=on";
+    let entry = named(scenario).unwrap().on_fencepost();
+    assert_eq!(broken(&search(&System::of(entry, RuleSet::Tv1))), ["S4"]);
 }
 
 #[test]

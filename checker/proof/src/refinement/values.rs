@@ -87,7 +87,7 @@ pub(super) fn of_record(
         let first = log.find(|it| it.ghost == record.ghost && is_tv1(world));
         items.nth((record.sequence.0 - first.map_or(0, |it| it.sequence.0)) as usize)
     } else {
-        items.find(|item| item + 1 == usize::from(record.payload.0))
+        items.find(|item| record.payload.is_of_item(*item))
     };
     item.map_or(0, |item| {
         nth_record(of_ghost(world, state, record.ghost), item)

@@ -75,6 +75,10 @@ impl Producers {
         self.payload
     }
 
+    pub(crate) const fn set_next_payload(&mut self, value: u8) {
+        self.payload = value.wrapping_sub(1);
+    }
+
     /// Replaces each transactional ID with what `rename` returns for it.
     pub(crate) fn rename(
         &mut self,

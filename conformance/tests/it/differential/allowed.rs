@@ -123,7 +123,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
         },
     },
     Allowed {
-        case: "Produce: a transactional batch that reuses a sequence number of an ended transaction",
+        case: "Produce: a transactional batch that reuses a sequence number of an ended transaction or, after a TV1 abort, of a batch with other records",
         kind: Kind::ValidRequest,
         kafka: "acknowledges it without writing it if it matches one of the last five batches, and otherwise OUT_OF_ORDER_SEQUENCE_NUMBER",
         fencepost: "UNKNOWN_PRODUCER_ID",

@@ -9,7 +9,7 @@ use fencepost::coordinator::{
 };
 use fencepost::error_code::ErrorCode;
 use fencepost::group;
-use fencepost::partition::{self, Log, Partition, WriteTxnMarker};
+use fencepost::partition::{self, BatchAccess, Log, Partition, WriteTxnMarker};
 use fencepost::types::{
     Offset, ProducerId, ProducerIdAndEpoch, RequestId, Timestamp, TopicName, TopicPartition,
 };
@@ -25,6 +25,7 @@ use super::timers::Due;
 use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use super::{State, fence, group_log, txn_events, verification};
 use crate::protocol::ResponseFrame;
+use crate::protocol::compression::decompress;
 use crate::protocol::rejection::{RequestError, response_error};
 
 /// Borrows the node's state for one step.
@@ -308,6 +309,7 @@ impl<'a> Router<'a> {
     fn step_partition(&mut self, at: &TopicPartition, event: partition::Event, now: Timestamp) {
         use partition::{Effect, Event};
         let is_sharded = self.state.is_sharded();
+        let id = self.state.replicas.topics.partition_id(at);
         let Some(replica) = self.state.replicas.topics.get_mut(at) else {
             if let Some(request) = event.request() {
                 self.complete(
@@ -319,7 +321,11 @@ impl<'a> Router<'a> {
         };
         replica.set_protocol_fixes(self.state.config.protocol_fixes);
         replica.set_ordered_verifications(is_sharded);
-        for effect in replica.handle(event, now) {
+        let access = BatchAccess {
+            read_evicted: &|offset| self.state.store.read_batch(id?, offset),
+            decompress: &decompress,
+        };
+        for effect in replica.handle_with(event, now, access) {
             match self.hooks.partition_effect(effect) {
                 Effect::Append(batch) => {
                     let result = match self.append(at, batch) {

@@ -194,6 +194,11 @@ impl Store {
         })
     }
 
+    /// Reads the batch that ends at this offset from its segment. It blocks, so it is only for a producer's retry.
+    pub(crate) fn read_batch(&self, id: PartitionId, last: Offset) -> Option<RecordBatch> {
+        self.reader()?.read(id, last, last.plus(1)?, 1).ok()?.pop()
+    }
+
     /// Handles a checkpoint after which segments hold everything below these offsets.
     pub(crate) fn stored(&mut self, below: BTreeMap<PartitionId, Offset>, replicas: &mut Replicas) {
         self.catch_up(replicas);

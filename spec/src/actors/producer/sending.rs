@@ -7,6 +7,7 @@ use super::{InFlight, Item, Outcome, Phase, Producer, ProducerContext};
 use crate::actors::{Out, Step};
 use crate::protocol::message::*;
 use crate::protocol::types::*;
+use crate::rules::Client;
 
 impl Producer {
     /// Starts the instance: InitProducerId without an expected producer ID and epoch.
@@ -267,8 +268,11 @@ impl Producer {
         let plain = !ctx.rules.client.batches_are_transactional && later_in_txn;
         let payload = if ctx.workload.processes_input() {
             self.position
-        } else {
+        } else if ctx.client == Client::Flushing {
             Payload(self.item + 1)
+        } else {
+            // These clients reuse the sequence number of an aborted batch, so a broker may compare the two values.
+            Payload::of(self.txn, self.item)
         };
         self.in_flight.push(InFlight {
             partition,

@@ -1,10 +1,10 @@
-//! Reproduces the two defects of librdkafka's abort that the model finds with `client librdkafka`. Only a proxy is needed.
+//! Reproduces the defects of librdkafka's abort that the model finds with `client librdkafka`. Only a proxy is needed.
 
 use crate::support::{fencepost, json};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
-use std::sync::{Arc, mpsc};
+use std::sync::{Arc, Mutex, mpsc};
 use std::thread::sleep;
 use std::time::Duration;
 
@@ -26,7 +26,10 @@ struct Application {
     proxy: SocketAddr,
     producer: Remote,
     breaks: Arc<AtomicBool>,
-    has_broken: mpsc::Receiver<()>,
+    /// The request at which it broke.
+    has_broken: mpsc::Receiver<proxy::Request>,
+    /// Requests that reach the broker just before the next Produce.
+    late: mpsc::Sender<proxy::Request>,
 }
 
 /// What the broken connection loses.
@@ -42,9 +45,16 @@ impl Application {
         Fixture(broker).topic(TOPIC, 2);
         let breaks = Arc::new(AtomicBool::new(false));
         let (sender, has_broken) = mpsc::channel();
+        let (late, delayed) = mpsc::channel::<proxy::Request>();
+        let delayed = Mutex::new(delayed);
         let proxy = proxy::start(broker, {
             let breaks = Arc::clone(&breaks);
             move |request| {
+                if request.api == ApiKey::Produce
+                    && let Ok(delayed) = delayed.lock().unwrap().try_recv()
+                {
+                    delayed.forward()?;
+                }
                 let (Lost::Request(api) | Lost::Response(api)) = lost;
                 if request.api != api || !breaks.load(SeqCst) {
                     return request.forward();
@@ -52,7 +62,9 @@ impl Application {
                 if let Lost::Response(_) = lost {
                     request.forward()?;
                 }
-                sender.send(()).map_err(io::Error::other)?;
+                sender
+                    .send(request)
+                    .map_err(|_| io::ErrorKind::BrokenPipe)?;
                 Err(io::ErrorKind::ConnectionReset.into())
             }
         });
@@ -63,6 +75,7 @@ impl Application {
             producer,
             breaks,
             has_broken,
+            late,
         })
     }
 
@@ -74,13 +87,13 @@ impl Application {
         self.producer.call("commit")
     }
 
-    /// Sends the value 1, and aborts once the connection has broken. A failed producer is replaced.
-    fn abort_after_disconnect(&mut self) -> Result<(), CallError> {
+    /// Sends the value 1, aborts once the connection has broken, and returns the request at which it broke. A failed producer is replaced.
+    fn abort_after_disconnect(&mut self) -> Result<proxy::Request, CallError> {
         while self.has_broken.try_recv().is_ok() {}
         self.breaks.store(true, SeqCst);
         self.producer.call("begin").unwrap();
         self.producer.call(&format!("send {TOPIC} 0 1")).unwrap();
-        self.has_broken.recv_timeout(TIMEOUT).unwrap();
+        let request = self.has_broken.recv_timeout(TIMEOUT).unwrap();
         // The abort must fall into the client's backoff of 100 ms. Before that, it waits for the batch until it times out.
         sleep(Duration::from_millis(40));
         let result = self.producer.call("abort");
@@ -89,7 +102,7 @@ impl Application {
             let proxy = self.proxy.to_string();
             self.producer = self.client.producer(&proxy, "shop").unwrap();
         }
-        result
+        result.map(|()| request)
     }
 }
 
@@ -173,6 +186,43 @@ fn our_broker_fails_that_commit_and_the_producer_continues() {
     assert_eq!(replayed("reused-sequence", ours.address), "did_not_occur");
 }
 
+/// Delivers an aborted batch just before the next transaction's first batch, and returns the result of that commit.
+fn commit_after_late_batch(application: &mut Application) -> Result<(), CallError> {
+    let late = eventually(|| {
+        let result = application.abort_after_disconnect();
+        Ok(result.map_err(|error| format!("{error:?}"))?)
+    });
+    application.late.send(late).unwrap();
+    application.commit(&[2])
+}
+
+#[test]
+fn our_broker_does_not_commit_a_delayed_batch_in_place_of_the_next_one() {
+    let _cores = cpu::reserve(1);
+    let Some(ours) = start(Broker::Ours) else {
+        return;
+    };
+    let Some(mut application) = Application::start(ours.address, Lost::Request(ApiKey::Produce))
+    else {
+        return;
+    };
+    let mut expected = Vec::new();
+    // If the client has also moved to another coordinator connection, the connection fence stops the late batch.
+    let error = eventually(|| match commit_after_late_batch(&mut application) {
+        Ok(()) => {
+            expected.push(2);
+            assert_eq!(committed(ours.address), expected);
+            Err("every commit succeeds".into())
+        }
+        Err(error) => Ok(format!("{error:?}")),
+    });
+    assert!(error.contains("UNKNOWN_PRODUCER_ID"), "{error}");
+    application.producer.call("abort").unwrap();
+    application.commit(&[3]).unwrap();
+    expected.push(3);
+    assert_eq!(committed(ours.address), expected);
+}
+
 fn an_early_abort_is_fatal(broker: Broker) {
     let _cores = cpu::reserve(1);
     let Some(broker) = start(broker) else { return };
@@ -181,7 +231,7 @@ fn an_early_abort_is_fatal(broker: Broker) {
         return;
     };
     application.commit(&[0]).unwrap();
-    let error = format!("{:?}", application.abort_after_disconnect());
+    let error = format!("{:?}", application.abort_after_disconnect().err());
     assert!(
         error.contains("FATAL") && error.contains("INVALID_TXN_STATE"),
         "{error}"

@@ -3,6 +3,7 @@ mod admin;
 mod authorization;
 mod connection_fence;
 mod cost;
+mod false_duplicates;
 mod fetches;
 #[path = "../../../tests/largest_requests/generate.rs"]
 mod generate;
