@@ -107,14 +107,13 @@ fn aiokafka_and_franz_go_survive_60_leadership_transfers() {
 fn every_client_loses_nothing_through_faults() {
     let _cores = cpu::reserve(3);
     let clients = selected();
-    let healthy = resumable("healthy", || {
-        run(
-            &clients,
-            ThreeNodes,
-            &[SHORT_IDLE_TIME],
-            &vec![Idle; scaled(10)],
-        )
-    });
+    let mut healthy = Vec::new();
+    for topology in [ThreeNodes, TwoShards] {
+        let faults = [Idle, Fault::None, Fault::None].repeat(scaled(10));
+        healthy.extend(resumable(&format!("{topology:?}-healthy"), || {
+            run(&clients, topology, &[SHORT_IDLE_TIME], &faults)
+        }));
+    }
     // Five faults, so that each kind alternates between two shards.
     let faults = [Transfer, Kill, Transfer, Transfer, RollingRestart].repeat(scaled(4));
     let [mut fenced, mut unfenced] = [Vec::new(), Vec::new()];
