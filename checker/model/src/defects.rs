@@ -121,6 +121,8 @@ pub struct Defect {
     pub assumption: Option<&'static str>,
     /// Whether it also occurs on our broker with its default settings.
     pub occurs_on_fencepost: bool,
+    /// The condition that shows it there, if not the result's own.
+    pub condition_on_fencepost: Option<&'static str>,
     /// A built-in trace of it that `replay --bootstrap` can force.
     pub for_broker: Option<&'static str>,
     /// Further properties that the defect violates, each with its rules and scenario.
@@ -178,6 +180,7 @@ impl Defect {
             assumption: field("assumption"),
             for_broker: field("for a broker"),
             occurs_on_fencepost: field("fencepost").is_some(),
+            condition_on_fencepost: field("fencepost").and_then(|it| it.strip_prefix("has it: ")),
             also: fields("also").map(also).collect::<Option<_>>()?,
             signs: Signs {
                 repairs: fields("repair").collect(),

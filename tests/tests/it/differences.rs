@@ -67,7 +67,8 @@ fn our_rules_have_a_defect_of_kafka_only_if_the_catalogue_says_so() {
         let defect = summary.first_result();
         let rules = format!("fencepost-{}", defect.rules).replace("-tv2", "");
         let violation = format!("{} is violated", defect.property.name());
-        let condition = defect.condition.unwrap_or(&violation);
+        let condition = defect.condition_on_fencepost.or(defect.condition);
+        let condition = condition.unwrap_or(&violation);
         let output = fencepost(&["find", condition, defect.scenario, "--rules", &rules]);
         assert!(code(&output) < 2, "{summary}: {}", stderr(&output));
         let occurs = code(&output) == 0;

@@ -11,6 +11,8 @@ use std::time::Duration;
 use fencepost_tests::clients::{Broker, CallError, Client, Remote};
 use fencepost_tests::cluster::{TIMEOUT, eventually};
 use fencepost_tests::cpu;
+use fencepost_tests::program::program;
+use fencepost_tests::serve::Serve;
 use kafka_protocol::messages::ApiKey;
 
 use super::{proxy, start};
@@ -186,41 +188,35 @@ fn our_broker_fails_that_commit_and_the_producer_continues() {
     assert_eq!(replayed("reused-sequence", ours.address), "did_not_occur");
 }
 
-/// Delivers an aborted batch just before the next transaction's first batch, and returns the result of that commit.
-fn commit_after_late_batch(application: &mut Application) -> Result<(), CallError> {
-    let late = eventually(|| {
-        let result = application.abort_after_disconnect();
-        Ok(result.map_err(|error| format!("{error:?}"))?)
-    });
-    application.late.send(late).unwrap();
-    application.commit(&[2])
-}
-
+/// The connection fence is off, because it stops that batch if librdkafka has also reconnected to its coordinator.
 #[test]
 fn our_broker_does_not_commit_a_delayed_batch_in_place_of_the_next_one() {
     let _cores = cpu::reserve(1);
-    let Some(ours) = start(Broker::Ours) else {
-        return;
-    };
-    let Some(mut application) = Application::start(ours.address, Lost::Request(ApiKey::Produce))
-    else {
+    let settings = ["--set=transaction.connection.fence.enable=false"];
+    let ours = Serve::start(program(), &settings).unwrap();
+    let lost = Lost::Request(ApiKey::Produce);
+    let Some(mut application) = Application::start(ours.address(), lost) else {
         return;
     };
     let mut expected = Vec::new();
-    // If the client has also moved to another coordinator connection, the connection fence stops the late batch.
-    let error = eventually(|| match commit_after_late_batch(&mut application) {
-        Ok(()) => {
+    let error = eventually(|| {
+        let delayed = application
+            .abort_after_disconnect()
+            .map_err(|error| format!("{error:?}"))?;
+        application.late.send(delayed).unwrap();
+        let Err(error) = application.commit(&[2]) else {
+            // The abort has waited for the batch, and bumped the epoch.
             expected.push(2);
-            assert_eq!(committed(ours.address), expected);
-            Err("every commit succeeds".into())
-        }
-        Err(error) => Ok(format!("{error:?}")),
+            assert_eq!(committed(ours.address()), expected);
+            return Err("every commit succeeds".into());
+        };
+        Ok(format!("{error:?}"))
     });
     assert!(error.contains("UNKNOWN_PRODUCER_ID"), "{error}");
     application.producer.call("abort").unwrap();
     application.commit(&[3]).unwrap();
     expected.push(3);
-    assert_eq!(committed(ours.address), expected);
+    assert_eq!(committed(ours.address()), expected);
 }
 
 fn an_early_abort_is_fatal(broker: Broker) {
