@@ -13,7 +13,8 @@ pub(crate) fn lassos<W: Layer>(
     world: &W,
     options: &Options,
 ) -> LivenessOutcome<W::State, W::Action> {
-    let mut liveness = fairness::<W, _>();
+    let mut liveness = fairness::<W, W>()
+        .stepping(|world, from, action, to| world.step_into(from, &action, to, &mut None));
     for id in WITH_LASSOS {
         let is_settled =
             move |world: &W, state: &W::State| world.violated_terminally(state) & id.bit() == 0;
@@ -33,7 +34,8 @@ pub fn find_cycle(
     may_rest: bool,
     options: &Options,
 ) -> LivenessOutcome<QueryState<State>, Action> {
-    let mut liveness = fairness::<System, _>();
+    let mut liveness = fairness::<System, QueryModel<System>>()
+        .stepping(|query, from, action, to| query.step(from, &action, to));
     if !may_rest {
         let is_fetch = |action: &Action| {
             matches!(

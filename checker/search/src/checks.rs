@@ -14,7 +14,7 @@ pub(crate) const MAX_NAMES: usize = 64;
 
 type Evaluator<M> = Box<dyn Fn(&M, &<M as Model>::State) -> u64 + Send + Sync>;
 type ActionKind<M> = Box<dyn Fn(&M, &<M as Model>::Action) -> u16 + Send + Sync>;
-type Step<M> = Box<
+pub(crate) type Step<M> = Box<
     dyn Fn(&M, &<M as Model>::State, <M as Model>::Action, &mut <M as Model>::State) -> bool
         + Send
         + Sync,
@@ -102,6 +102,19 @@ impl<M: Model> Checks<M> {
         Ok(self)
     }
 
+    /// Replaces the witnesses with a function that is called for each state. Unlike an [`Observer`](crate::Observer), it does not
+    /// make the compiler instantiate the search again.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn visiting(mut self, visit: impl Fn(&M, &M::State) + Send + Sync + 'static) -> Self {
+        self.witnesses.clear();
+        self.reached = Some(Box::new(move |model, state| {
+            visit(model, state);
+            0
+        }));
+        self
+    }
+
     /// Also keeps each property's first hit per kind of last action, which `action_kind` numbers. Only the transition that first reached a
     /// state counts, and only if its predecessor satisfies the property.
     #[must_use]
@@ -181,16 +194,7 @@ impl<M: Model> Checks<M> {
         action: M::Action,
         to: &mut M::State,
     ) -> bool {
-        if let Some(step) = &self.step {
-            return step(model, from, action, to);
-        }
-        match model.next_state(from, action) {
-            Some(next) => {
-                *to = next;
-                true
-            }
-            None => false,
-        }
+        step_into(self.step.as_ref(), model, from, action, to)
     }
 
     /// The bits that `state` violates, terminal or not.
@@ -277,6 +281,27 @@ impl<M: Model + 'static> Checks<M> {
         .witnesses(witnesses, move |model, state| {
             bits(&sometimes, |property| (property.condition)(model, state))
         })
+    }
+}
+
+/// Writes the state after `action` over `to`, with `step` or else with the model's `next_state`; false when there is none.
+#[inline]
+pub(crate) fn step_into<M: Model>(
+    step: Option<&Step<M>>,
+    model: &M,
+    from: &M::State,
+    action: M::Action,
+    to: &mut M::State,
+) -> bool {
+    if let Some(step) = step {
+        return step(model, from, action, to);
+    }
+    match model.next_state(from, action) {
+        Some(next) => {
+            *to = next;
+            true
+        }
+        None => false,
     }
 }
 

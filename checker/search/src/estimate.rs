@@ -71,15 +71,19 @@ pub fn estimate_within<M: SearchModel>(
             false => caught(next.values().map(|(_, halves)| *halves)),
         };
         seen.extend(next.keys());
-        // Sorting by fingerprint gives a reproducible random sample.
-        let mut marks = Vec::from_iter(next.keys().copied());
-        marks.sort_unstable();
-        exact &= marks.len() <= kept;
-        marks.truncate(kept);
+        exact &= next.len() <= kept;
+        let marks = lowest(next.keys().copied().collect(), kept);
         let sample = marks.iter().filter_map(|mark| next.remove(mark));
         level = sample.map(|(state, _)| state).collect();
     }
     (Estimate { distinct, exact }, true)
+}
+
+/// The lowest fingerprints are a reproducible random sample.
+fn lowest(mut fingerprints: Vec<u128>, count: usize) -> Vec<u128> {
+    fingerprints.sort_unstable();
+    fingerprints.truncate(count);
+    fingerprints
 }
 
 /// The capture-recapture estimate, from the halves in which each state appeared.

@@ -40,9 +40,9 @@ impl HitsByAction {
         for ((bit, action_kind), state) in &other.first {
             self.record(1 << bit, *action_kind, *state);
         }
-        self.terminal.extend(&other.terminal);
-        self.terminal.sort_unstable();
-        self.terminal.truncate(MOST_TERMINAL);
+        for (state, bits) in &other.terminal {
+            self.record_terminal(*bits, *state);
+        }
     }
 
     /// Bit, way and number of each first hit.
@@ -60,13 +60,12 @@ impl HitsByAction {
     /// The first hit per bit and action kind, including terminal violations, which `action_kind_of` classifies.
     pub(crate) fn all(
         &self,
-        mut action_kind_of: impl FnMut(u64) -> Option<u16>,
-    ) -> BTreeMap<(u32, u16), (u64, HitPlace)> {
-        let mut all: BTreeMap<_, _> = self
-            .first
-            .iter()
-            .map(|(key, state)| (*key, (*state, HitPlace::State)))
-            .collect();
+        action_kind_of: &dyn Fn(u64) -> Option<u16>,
+    ) -> Vec<(u32, u64, HitPlace)> {
+        let mut all = BTreeMap::new();
+        for (key, state) in &self.first {
+            all.insert(*key, (*state, HitPlace::State));
+        }
         for (state, bits) in &self.terminal {
             let Some(action_kind) = action_kind_of(*state) else {
                 continue;
@@ -80,7 +79,8 @@ impl HitsByAction {
                 }
             }
         }
-        all
+        let hits = all.iter();
+        Vec::from_iter(hits.map(|((bit, _), (state, place))| (*bit, *state, *place)))
     }
 }
 
@@ -97,9 +97,10 @@ mod tests {
         one.merge(&other);
         let first: Vec<_> = one.first().collect();
         assert_eq!(first, [(0, 7, 20), (2, 7, 30)]);
-        let all = one.all(|_| Some(7));
-        assert_eq!(all[&(0, 7)], (10, HitPlace::Terminal));
-        assert_eq!(all[&(2, 7)], (30, HitPlace::State));
+        assert_eq!(
+            one.all(&|_| Some(7)),
+            [(0, 10, HitPlace::Terminal), (2, 30, HitPlace::State)]
+        );
     }
 
     #[test]

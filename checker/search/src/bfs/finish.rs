@@ -1,13 +1,15 @@
 //! From a finished search to its outcome.
 
-use super::hits::FirstHits;
+use super::hits::Totals;
 use super::{Search, Task};
-use crate::hits_by_action::HitsByAction;
 use crate::model::SearchModel;
 use crate::observer::Observer;
 use crate::outcome::{Hit, HitPlace, Outcome, Reason, collision_probability};
 use crate::path_hits::Hits;
 use crate::trace::Trace;
+use stateright::Model;
+
+type TraceOf<M> = Trace<<M as Model>::State, <M as Model>::Action>;
 
 impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
     pub(super) fn finish(mut self, stopped: Option<Reason>) -> (Outcome<M::State, M::Action>, O) {
@@ -16,47 +18,40 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
             self.levels.push(self.next.len() as u64);
         }
         let seconds = self.limits.elapsed().as_secs_f64();
-        let (violated, reached) = self.hits();
-        let properties = self.task.checks.property_names();
-        let witnesses = self.task.checks.witness_names();
+        let totals = self.totals();
         let Task { model, checks } = self.task;
-        let violations = self.replay(&violated, properties, |state, bit, place| match place {
-            HitPlace::State => checks.violated(model, state) >> bit & 1 == 1,
-            HitPlace::Terminal => {
-                checks.terminal(model, state) >> bit & 1 == 1 && model.next_states(state).is_empty()
+        let (properties, witnesses) = (checks.property_names(), checks.witness_names());
+        let violated = |state: &M::State, place| match place {
+            HitPlace::State => checks.violated(model, state),
+            HitPlace::Terminal if model.next_states(state).is_empty() => {
+                checks.terminal(model, state)
             }
-        });
-        let witnesses = self.replay(&reached, witnesses, |state, bit, _| {
-            checks.reached(model, state) >> bit & 1 == 1
-        });
-        let by_action = self.hits_by_action();
+            HitPlace::Terminal => 0,
+        };
+        let violations = self.replay(&totals.violated.list(), properties, &violated);
+        let reached = |state: &M::State, _| checks.reached(model, state);
+        let witnesses = self.replay(&totals.reached.list(), witnesses, &reached);
+        let by_action = totals.by_action.all(&|state| self.last_action_kind(state));
+        let by_action = self.replay(&by_action, properties, &|_, _| u64::MAX);
         let reproducible = violations.is_some() && witnesses.is_some() && by_action.is_some();
         let distinct = self.links.len();
-        let outside_boundary = self.sum(|worker| worker.outside_boundary);
         let outcome = Outcome {
             distinct,
-            generated: self.sum(|worker| worker.generated),
+            generated: totals.generated,
             depth: self.levels.len() as u32,
             digest: self.visited.digest(),
-            terminal: self.sum(|worker| worker.terminal),
-            deadlocks: self.sum(|worker| worker.deadlocks),
-            outside_boundary,
+            terminal: totals.terminal,
+            deadlocks: totals.deadlocks,
+            outside_boundary: totals.outside_boundary,
             seconds,
             peak_frontier: self.peak_frontier,
             bytes_per_state: self.memory() as f64 / distinct.max(1) as f64,
             collision_probability: collision_probability(distinct),
-            incomplete: [
-                (!reproducible).then_some(Reason::NotReproducible),
-                stopped,
-                self.workers
-                    .iter()
-                    .any(|worker| worker.too_many_actions)
-                    .then_some(Reason::TooManyActions),
-                (outside_boundary > 0).then_some(Reason::Boundary),
-            ]
-            .into_iter()
-            .flatten()
-            .next(),
+            incomplete: (!reproducible)
+                .then_some(Reason::NotReproducible)
+                .or(stopped)
+                .or(totals.too_many_actions.then_some(Reason::TooManyActions))
+                .or((totals.outside_boundary > 0).then_some(Reason::Boundary)),
             violations: violations.unwrap_or_default(),
             ways: by_action.unwrap_or_default(),
             witnesses: witnesses.unwrap_or_default(),
@@ -68,76 +63,50 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         (outcome, observer)
     }
 
-    pub(super) fn sum(&self, count: impl Fn(&super::Worker<M, O>) -> u64) -> u64 {
-        self.workers.iter().map(count).sum()
-    }
-
-    pub(super) fn hits(&self) -> (FirstHits, FirstHits) {
-        let (mut violated, mut reached) = (FirstHits::new(), FirstHits::new());
+    pub(super) fn totals(&self) -> Totals {
+        let mut totals = Totals::new();
         for worker in &self.workers {
-            violated.merge(&worker.violated);
-            reached.merge(&worker.reached);
+            totals.merge(&worker.totals);
         }
-        (violated, reached)
+        totals
     }
 
-    /// Merges the workers' violations by kind of last action.
-    pub(super) fn merged_by_action(&self) -> HitsByAction {
-        let mut seen = HitsByAction::default();
-        for worker in &self.workers {
-            seen.merge(&worker.by_action);
-        }
-        seen
+    /// The trace to a state, and the position of its last action; `None` if the model does not replay it.
+    fn trace_to(&self, state: u64) -> Option<(TraceOf<M>, Option<u16>)> {
+        let (initial, actions) = self.links.path(state);
+        let positions = actions.iter().copied().map(usize::from);
+        let trace = Trace::from_positions(self.task.model, initial as usize, positions).ok()?;
+        Some((trace, actions.last().copied()))
     }
 
-    /// The first hit per property and kind of last action; `None` if a replay fails.
-    fn hits_by_action(&self) -> Option<Hits<M>> {
+    /// The kind of the action that first reached a state.
+    fn last_action_kind(&self, state: u64) -> Option<u16> {
         let Task { model, checks } = self.task;
-        let trace_to = |state| {
-            let (initial, actions) = self.links.path(state);
-            let positions = actions.iter().copied().map(usize::from);
-            let trace = Trace::from_positions(model, initial as usize, positions).ok()?;
-            Some((trace, actions.last().copied()))
-        };
-        let action_kind_of = |state| {
-            let (trace, last) = trace_to(state)?;
-            let before = trace.states.len().checked_sub(2)?;
-            checks.action_kind(model, &trace.states[before], last?)
-        };
-        let hits = self.merged_by_action().all(action_kind_of);
-        hits.into_iter()
-            .map(|((bit, _), (state, place))| {
-                let (trace, _) = trace_to(state)?;
-                Some(Hit {
-                    bit,
-                    name: checks.property_names()[bit as usize].clone(),
-                    place,
-                    trace,
-                })
-            })
-            .collect()
+        let (trace, last) = self.trace_to(state)?;
+        let before = trace.states.len().checked_sub(2)?;
+        checks.action_kind(model, &trace.states[before], last?)
     }
 
     /// The hits with their traces; `None` when a trace does not lead where it led during the search.
     fn replay(
         &self,
-        hits: &FirstHits,
+        hits: &[(u32, u64, HitPlace)],
         names: &[String],
-        is_hit: impl Fn(&M::State, u32, HitPlace) -> bool,
+        bits_of: &dyn Fn(&M::State, HitPlace) -> u64,
     ) -> Option<Hits<M>> {
-        hits.iter()
-            .map(|(bit, state, place)| {
-                let (initial, actions) = self.links.path(state);
-                let positions = actions.into_iter().map(usize::from);
-                let model = self.task.model;
-                let trace = Trace::from_positions(model, initial as usize, positions).ok()?;
-                is_hit(trace.last()?, bit, place).then_some(Hit {
-                    bit,
-                    name: names[bit as usize].clone(),
-                    place,
-                    trace,
-                })
-            })
-            .collect()
+        let mut replayed = Vec::new();
+        for &(bit, state, place) in hits {
+            let (trace, _) = self.trace_to(state)?;
+            if bits_of(trace.last()?, place) >> bit & 1 == 0 {
+                return None;
+            }
+            replayed.push(Hit {
+                bit,
+                name: names[bit as usize].clone(),
+                place,
+                trace,
+            });
+        }
+        Some(replayed)
     }
 }

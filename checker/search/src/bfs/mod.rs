@@ -67,8 +67,7 @@ pub fn run_bfs_observed<M: SearchModel, O: Observer<M>>(
     options: &Options,
     observer: O,
 ) -> (Outcome<M::State, M::Action>, O) {
-    let spools = [None, None];
-    let mut search = Search::new(Task { model, checks }, options, observer, spools);
+    let mut search = Search::new(Task { model, checks }, options, observer, [None, None]);
     search
         .admit_initial_states()
         .and_then(|()| search.run(None))
@@ -168,8 +167,10 @@ impl<'a, M: SearchModel, O: Observer<M>> Search<'a, M, O> {
             1
         };
         let sharing = Sharing::between(shares);
-        let mut workers: Vec<_> = (1..threads).map(|_| Worker::new(observer.fork())).collect();
-        workers.insert(0, Worker::new(observer));
+        let mut workers = vec![Worker::new(observer)];
+        for _ in 1..threads {
+            workers.push(Worker::new(workers[0].observer.fork()));
+        }
         Self {
             task,
             options,
@@ -243,9 +244,9 @@ impl<'a, M: SearchModel, O: Observer<M>> Search<'a, M, O> {
         let mut states = Vec::new();
         let worker = &mut self.workers[0];
         for (position, state) in (0..).zip(self.task.model.init_states()) {
-            worker.generated += 1;
+            worker.totals.generated += 1;
             if !self.task.model.within_boundary(&state) {
-                worker.outside_boundary += 1;
+                worker.totals.outside_boundary += 1;
             } else if self.visited.insert(self.task.fingerprint(&state)) {
                 worker.admit_initial(&self.task, self.links.len(), &state);
                 self.links.push_root(position);
@@ -260,7 +261,7 @@ impl<'a, M: SearchModel, O: Observer<M>> Search<'a, M, O> {
         let hit = self
             .workers
             .iter()
-            .fold(0, |bits, worker| bits | worker.violated.bits());
+            .fold(0, |bits, worker| bits | worker.totals.violated.bits());
         let wanted = self.options.stop_when;
         if (wanted != 0 && hit & wanted == wanted) || (self.options.stop_at_first && hit != 0) {
             return Some(Reason::Stopped);
@@ -276,7 +277,11 @@ impl<'a, M: SearchModel, O: Observer<M>> Search<'a, M, O> {
         Progress {
             depth: self.levels.len() as u32,
             distinct: self.links.len(),
-            generated: self.workers.iter().map(|worker| worker.generated).sum(),
+            generated: self
+                .workers
+                .iter()
+                .map(|worker| worker.totals.generated)
+                .sum(),
             frontier: (self.frontier.len() + self.next.len()) as u64,
             elapsed: self.limits.elapsed(),
             memory: self.memory(),

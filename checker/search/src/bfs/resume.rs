@@ -1,7 +1,7 @@
 //! Saves and restores checkpoints.
 
 use super::Search;
-use super::hits::FirstHits;
+use super::hits::{FirstHits, Totals};
 use super::worker::Worker;
 use crate::links::PackedLinks;
 use crate::model::SearchModel;
@@ -12,19 +12,19 @@ use crate::storage::{LevelRecord, StorageError};
 impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
     /// The level that is about to be expanded, and the totals up to now.
     pub(super) fn record_level(&self) -> LevelRecord {
-        let (violated, reached) = self.hits();
+        let totals = self.totals();
         let first = self.links.len() - self.frontier.len() as u64;
         LevelRecord {
-            generated: self.sum(|worker| worker.generated),
-            terminal: self.sum(|worker| worker.terminal),
-            deadlocks: self.sum(|worker| worker.deadlocks),
-            outside_boundary: self.sum(|worker| worker.outside_boundary),
+            generated: totals.generated,
+            terminal: totals.terminal,
+            deadlocks: totals.deadlocks,
+            outside_boundary: totals.outside_boundary,
             peak_frontier: self.peak_frontier,
-            too_many_actions: self.workers.iter().any(|worker| worker.too_many_actions),
+            too_many_actions: totals.too_many_actions,
             digest: self.visited.digest().bits(),
-            violated: violated.iter().collect(),
-            reached: reached.iter().collect(),
-            by_action: self.merged_by_action(),
+            violated: totals.violated.list(),
+            reached: totals.reached.list(),
+            by_action: totals.by_action,
             links: self.links.iter_from(first).collect(),
         }
     }
@@ -47,7 +47,8 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
             if self.visited.digest().bits() != record.digest {
                 return Err(other_model());
             }
-            self.take_totals(&record);
+            self.peak_frontier = record.peak_frontier;
+            self.workers[0].totals = totals_of(record);
         }
         Ok(())
     }
@@ -90,24 +91,24 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         }
         Ok(Some(()))
     }
+}
 
-    fn take_totals(&mut self, record: &LevelRecord) {
-        let hits = |list: &[(u32, u64, HitPlace)]| {
-            let mut hits = FirstHits::new();
-            for (bit, state, place) in list {
-                hits.record(1 << bit, *state, *place);
-            }
-            hits
-        };
-        let worker = &mut self.workers[0];
-        worker.generated = record.generated;
-        worker.terminal = record.terminal;
-        worker.deadlocks = record.deadlocks;
-        worker.outside_boundary = record.outside_boundary;
-        worker.too_many_actions = record.too_many_actions;
-        worker.violated = hits(&record.violated);
-        worker.reached = hits(&record.reached);
-        worker.by_action = record.by_action.clone();
-        self.peak_frontier = record.peak_frontier;
+fn totals_of(record: LevelRecord) -> Totals {
+    let hits = |list: &[(u32, u64, HitPlace)]| {
+        let mut hits = FirstHits::new();
+        for (bit, state, place) in list {
+            hits.record(1 << bit, *state, *place);
+        }
+        hits
+    };
+    Totals {
+        generated: record.generated,
+        terminal: record.terminal,
+        deadlocks: record.deadlocks,
+        outside_boundary: record.outside_boundary,
+        too_many_actions: record.too_many_actions,
+        violated: hits(&record.violated),
+        reached: hits(&record.reached),
+        by_action: record.by_action,
     }
 }

@@ -8,13 +8,12 @@ use stateright::Model;
 use super::batch::Batch;
 use super::candidates::{Candidates, Marks, is_marked};
 use super::frontier::{Frontier, Parents};
-use super::hits::FirstHits;
+use super::hits::Totals;
 use super::prefetch;
 use super::recent::Recent;
 use super::state_buffer::{BUFFER_STATES, StateBuffer, StateBuffers};
 use crate::checks::Checks;
 use crate::fingerprint::Fingerprint;
-use crate::hits_by_action::HitsByAction;
 use crate::links::Link;
 use crate::model::SearchModel;
 use crate::observer::Observer;
@@ -42,14 +41,7 @@ impl<M: SearchModel> Task<'_, M> {
 #[repr(align(128))]
 pub(super) struct Worker<M: Model, O> {
     pub(super) observer: O,
-    pub(super) generated: u64,
-    pub(super) terminal: u64,
-    pub(super) deadlocks: u64,
-    pub(super) outside_boundary: u64,
-    pub(super) too_many_actions: bool,
-    pub(super) violated: FirstHits,
-    pub(super) reached: FirstHits,
-    pub(super) by_action: HitsByAction,
+    pub(super) totals: Totals,
     /// Buffers for new states.
     pub(super) spare: Vec<StateBuffer<M::State>>,
     /// A buffer for spilled parents.
@@ -96,14 +88,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
     pub(super) fn new(observer: O) -> Self {
         Self {
             observer,
-            generated: 0,
-            terminal: 0,
-            deadlocks: 0,
-            outside_boundary: 0,
-            too_many_actions: false,
-            violated: FirstHits::new(),
-            reached: FirstHits::new(),
-            by_action: HitsByAction::default(),
+            totals: Totals::new(),
             spare: Vec::new(),
             decoded: StateBuffer::default(),
             recent: Recent::new(),
@@ -157,13 +142,15 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
             }
             self.last = number;
             if !self.take_steps(task, number, from, table, found) {
-                self.terminal += 1;
+                self.totals.terminal += 1;
                 let bits = task.checks.terminal(task.model, from);
-                self.violated.record(bits, number, HitPlace::Terminal);
+                self.totals
+                    .violated
+                    .record(bits, number, HitPlace::Terminal);
                 if bits != 0 {
-                    self.deadlocks += 1;
+                    self.totals.deadlocks += 1;
                     if task.checks.groups_by_action() {
-                        self.by_action.record_terminal(bits, number);
+                        self.totals.by_action.record_terminal(bits, number);
                     }
                 }
                 if O::ACTIVE {
@@ -187,18 +174,17 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         let mut any = false;
         let mut enabled = std::mem::take(&mut self.enabled);
         task.model.actions(from, &mut enabled);
-        self.too_many_actions |= enabled.len() > MOST_ACTIONS;
+        self.totals.too_many_actions |= enabled.len() > MOST_ACTIONS;
         enabled.truncate(MOST_ACTIONS);
-        for (position, action) in enabled.drain(..).enumerate() {
-            let kept = O::ACTIVE.then(|| action.clone());
+        for (position, action) in enabled.iter().enumerate() {
             let to = self.batch.states.slot(from);
-            if !task.checks.step(task.model, from, action, to) {
+            if !task.checks.step(task.model, from, action.clone(), to) {
                 continue;
             }
             any = true;
-            self.generated += 1;
+            self.totals.generated += 1;
             if !task.model.within_boundary(to) {
-                self.outside_boundary += 1;
+                self.totals.outside_boundary += 1;
                 continue;
             }
             if Self::HASHES_AT_ONCE {
@@ -213,11 +199,14 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
             self.batch.states.keep();
             // The position is below `MOST_ACTIONS`.
             self.batch.links.push(Link::new(number, position as u16));
-            self.batch.actions.extend(kept);
+            if O::ACTIVE {
+                self.batch.actions.push(action.clone());
+            }
             if self.batch.is_full() {
                 self.look_up(task, table, found);
             }
         }
+        enabled.clear();
         self.enabled = enabled;
         any
     }
@@ -283,9 +272,11 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
             }
             if let Some(it) = checked {
                 let number = first + links.len() as u64;
-                self.violated.record(it.violated, number, HitPlace::State);
+                self.totals
+                    .violated
+                    .record(it.violated, number, HitPlace::State);
                 if let Some((broken, action_kind)) = it.last_action {
-                    self.by_action.record(broken, action_kind, number);
+                    self.totals.by_action.record(broken, action_kind, number);
                 }
             }
             links.push(*link);
@@ -295,7 +286,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         if task.checks.has_witnesses() {
             for (number, state) in (first..).zip(states.iter().flat_map(StateBuffer::iter)) {
                 let reached = task.checks.reached(task.model, state);
-                self.reached.record(reached, number, HitPlace::State);
+                self.totals.reached.record(reached, number, HitPlace::State);
             }
         }
         found.clear();
@@ -366,9 +357,11 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
     /// An initial state was visited for the first time.
     pub(super) fn admit_initial(&mut self, task: &Task<'_, M>, number: u64, state: &M::State) {
         let violated = task.checks.violated(task.model, state);
-        self.violated.record(violated, number, HitPlace::State);
+        self.totals
+            .violated
+            .record(violated, number, HitPlace::State);
         let reached = task.checks.reached(task.model, state);
-        self.reached.record(reached, number, HitPlace::State);
+        self.totals.reached.record(reached, number, HitPlace::State);
         if O::ACTIVE {
             self.observer.state(task.model, state);
         }

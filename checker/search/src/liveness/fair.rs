@@ -2,9 +2,9 @@
 
 use std::collections::VecDeque;
 
-use super::graph::Graph;
+use super::graph::{Graph, States};
 use super::scc::Components;
-use super::{Goal, Liveness, Predicate, Strength};
+use super::{Goal, Predicate};
 use crate::model::SearchModel;
 
 /// Where a violating run can go.
@@ -40,38 +40,44 @@ impl Path {
     }
 }
 
+/// The weakly and the strongly fair classes, by bit.
+#[derive(Clone, Copy)]
+pub(super) struct Fairness {
+    pub(super) weak: u64,
+    pub(super) strong: u64,
+}
+
 /// A fair component that violates `goal`, with a shortest path to it, if there is one.
 pub(super) fn search<M: SearchModel>(
     model: &M,
-    liveness: &Liveness<M>,
-    graph: &Graph<M::State>,
+    fairness: Fairness,
+    (graph, states): (&Graph, &States<M>),
     goal: &Goal<M>,
 ) -> Option<Found> {
-    let holds =
-        |predicate: &Predicate<M>, state: &u32| predicate(model, &graph.states[*state as usize]);
+    let holds = |predicate: &Predicate<M>, state: &u32| predicate(model, &states[*state as usize]);
     let all = || 0..graph.len() as u32;
     let roots = || all().take(graph.roots.len());
-    let from_roots = Reach::from(graph, roots(), |_| true);
+    let from_roots = Reach::from(graph, &mut roots(), &|_| true);
     match goal {
         Goal::Eventually(good) => {
             let bad = |state: &u32| !holds(good, state);
-            let reach = Reach::from(graph, roots().filter(bad), bad);
-            Fair::on(liveness, graph, reach.visited.clone(), None).nearest(&reach)
+            let reach = Reach::from(graph, &mut roots().filter(bad), &bad);
+            Fair::on(fairness, graph, reach.visited.clone(), None).nearest(&reach)
         }
         Goal::AlwaysEventually(good) => {
             let bad = all().filter(|state| !holds(good, state)).collect();
-            Fair::on(liveness, graph, bad, None).nearest(&from_roots)
+            Fair::on(fairness, graph, bad, None).nearest(&from_roots)
         }
         Goal::EventuallyAlways(good) => {
             let bad = all().map(|state| !holds(good, &state)).collect();
-            Fair::on(liveness, graph, all().collect(), Some(bad)).nearest(&from_roots)
+            Fair::on(fairness, graph, all().collect(), Some(bad)).nearest(&from_roots)
         }
         Goal::LeadsTo(trigger, good) => {
             let bad = |state: &u32| !holds(good, state);
-            let triggered = all().filter(|state| bad(state) && holds(trigger, state));
-            let reach = Reach::from(graph, triggered, bad);
+            let mut triggered = all().filter(|state| bad(state) && holds(trigger, state));
+            let reach = Reach::from(graph, &mut triggered, &bad);
             let mut found =
-                Fair::on(liveness, graph, reach.visited.clone(), None).nearest(&reach)?;
+                Fair::on(fairness, graph, reach.visited.clone(), None).nearest(&reach)?;
             let mut path = from_roots.path_to(found.path.first);
             path.steps.append(&mut found.path.steps);
             found.path = path;
@@ -94,10 +100,10 @@ struct Reach {
 }
 
 impl Reach {
-    fn from<S>(
-        graph: &Graph<S>,
-        first: impl Iterator<Item = u32>,
-        allowed: impl Fn(&u32) -> bool,
+    fn from(
+        graph: &Graph,
+        first: &mut dyn Iterator<Item = u32>,
+        allowed: &dyn Fn(&u32) -> bool,
     ) -> Self {
         let mut reach = Self {
             visited: Vec::new(),
@@ -138,9 +144,9 @@ impl Reach {
 }
 
 /// The search for fair components.
-struct Fair<'a, M: SearchModel> {
-    liveness: &'a Liveness<M>,
-    graph: &'a Graph<M::State>,
+struct Fair<'a> {
+    fairness: Fairness,
+    graph: &'a Graph,
     /// The states of which a violating run must visit one infinitely often; `None` for no constraint.
     must_visit: Option<Vec<bool>>,
     /// Which states belong to the current component.
@@ -149,18 +155,18 @@ struct Fair<'a, M: SearchModel> {
     found: Vec<Vec<u32>>,
 }
 
-impl<'a, M: SearchModel> Fair<'a, M> {
+impl<'a> Fair<'a> {
     /// Finds the fair components of the graph restricted to `states`.
     fn on(
-        liveness: &'a Liveness<M>,
-        graph: &'a Graph<M::State>,
+        fairness: Fairness,
+        graph: &'a Graph,
         mut states: Vec<u32>,
         must_visit: Option<Vec<bool>>,
     ) -> Self {
         // Unexpanded states have unknown transitions, so they are excluded.
         states.retain(|state| (*state as usize) < graph.expanded());
         let mut fair = Self {
-            liveness,
+            fairness,
             graph,
             must_visit,
             inside: vec![false; graph.len()],
@@ -185,11 +191,11 @@ impl<'a, M: SearchModel> Fair<'a, M> {
         let enabled = component.iter().map(|state| self.graph.enabled(*state));
         let everywhere = enabled.clone().fold(u64::MAX, |bits, here| bits & here);
         let somewhere = enabled.fold(0, |bits, here| bits | here);
-        if self.liveness.of_strength(Strength::Weak) & everywhere & !taken != 0 {
+        if self.fairness.weak & everywhere & !taken != 0 {
             // Then the same is true of every part of the component.
             return None;
         }
-        let starved = self.liveness.of_strength(Strength::Strong) & somewhere & !taken;
+        let starved = self.fairness.strong & somewhere & !taken;
         if starved == 0 {
             self.found.push(component);
             return None;
@@ -224,8 +230,7 @@ impl<'a, M: SearchModel> Fair<'a, M> {
 
     /// The nearest fair component and its entry state, preferring a state in which the run can stutter.
     fn nearest(&self, reach: &Reach) -> Option<Found> {
-        let classes =
-            self.liveness.of_strength(Strength::Weak) | self.liveness.of_strength(Strength::Strong);
+        let classes = self.fairness.weak | self.fairness.strong;
         let rests =
             |state: &u32| self.graph.enabled(*state) & classes == 0 && self.must_visit(*state);
         let (_, entry, component) = self
@@ -266,9 +271,8 @@ impl<'a, M: SearchModel> Fair<'a, M> {
                 .map(|bit| 1 << bit)
                 .filter(move |bit| bits & bit != 0)
         };
-        let weak = each(self.liveness.of_strength(Strength::Weak)).map(Obligation::RestOrTake);
-        let strong =
-            each(self.liveness.of_strength(Strength::Strong) & somewhere).map(Obligation::Take);
+        let weak = each(self.fairness.weak).map(Obligation::RestOrTake);
+        let strong = each(self.fairness.strong & somewhere).map(Obligation::Take);
         let visit = self.must_visit.as_ref().map(|_| {
             let wanted = component.iter().copied();
             Obligation::Visit(wanted.filter(|state| self.must_visit(*state)).collect())

@@ -1,13 +1,17 @@
 //! The whole graph: states, steps, and the classes of each step.
 
-use std::hash::Hash;
+use stateright::Model;
 
 use super::Liveness;
+use crate::checks::step_into;
 use crate::fingerprint::{Digest, Fingerprint, FingerprintMap};
 use crate::limits::Limits;
 use crate::model::SearchModel;
 use crate::options::{Options, Progress};
 use crate::outcome::Reason;
+
+/// The states by number. They are boxed, so that the list does not copy them when it grows.
+pub(super) type States<M> = Vec<Box<<M as Model>::State>>;
 
 /// A step to another state, or to the same.
 #[derive(Clone, Copy, Debug)]
@@ -20,8 +24,9 @@ pub(super) struct Edge {
 }
 
 /// The explored graph. States are numbered in breadth-first order.
-pub(super) struct Graph<S> {
-    pub(super) states: Vec<S>,
+#[derive(Default)]
+pub(super) struct Graph {
+    numbers: FingerprintMap<u32>,
     /// The position among the model's initial states, for each state that is one: the first states.
     pub(super) roots: Vec<u32>,
     /// Where the edges of each state begin; one more entry than states that were expanded.
@@ -35,9 +40,9 @@ pub(super) struct Graph<S> {
     pub(super) depth: u32,
 }
 
-impl<S> Graph<S> {
+impl Graph {
     pub(super) fn len(&self) -> usize {
-        self.states.len()
+        self.numbers.len()
     }
 
     pub(super) fn edge_count(&self) -> usize {
@@ -61,39 +66,30 @@ impl<S> Graph<S> {
     pub(super) fn enabled(&self, state: u32) -> u64 {
         self.enabled[state as usize]
     }
-}
 
-type Numbers = FingerprintMap<u32>;
-
-impl<S> Graph<S> {
-    /// Visits the reachable states, within the bounds.
-    pub(super) fn explore<M: SearchModel<State = S>>(
+    /// Visits the reachable states, within the bounds, and returns them too.
+    pub(super) fn explore<M: SearchModel>(
         model: &M,
         liveness: &Liveness<M>,
         options: &Options,
         limits: &mut Limits<'_>,
-    ) -> Self
-    where
-        S: Clone + Hash + Eq + Send + Sync,
-    {
+    ) -> (Self, States<M>) {
         let mut graph = Self {
-            states: Vec::new(),
-            roots: Vec::new(),
             starts: vec![0],
-            edges: Vec::new(),
-            enabled: Vec::new(),
-            incomplete: None,
-            digest: Digest::default(),
-            depth: 0,
+            ..Self::default()
         };
-        let mut numbers = Numbers::default();
+        let mut states = Vec::new();
         for (position, state) in (0..).zip(model.init_states()) {
             if !model.within_boundary(&state) {
                 graph.incomplete = Some(Reason::Boundary);
-            } else if graph.number(&mut numbers, state).1 {
+            } else if graph.number(Fingerprint::of(&state)).1 {
                 graph.roots.push(position);
+                states.push(Box::new(state));
             }
         }
+        let Some(mut next) = states.first().cloned() else {
+            return (graph, states);
+        };
         graph.depth = u32::from(!graph.roots.is_empty());
         let mut level_end = graph.len();
         while graph.expanded() < graph.len() {
@@ -101,63 +97,60 @@ impl<S> Graph<S> {
                 graph.depth += 1;
                 level_end = graph.len();
             }
-            if let Some(reason) = graph.bound(options, limits) {
+            if let Some(reason) = graph.bound(options, limits, size_of::<M::State>()) {
                 graph.incomplete = Some(reason);
                 break;
             }
-            graph.expand(model, liveness, &mut numbers);
+            graph.expand(model, liveness, &mut states, &mut next);
         }
-        graph
+        (graph, states)
     }
 
     /// The number of a state, and whether it is new.
-    fn number(&mut self, numbers: &mut Numbers, state: S) -> (u32, bool)
-    where
-        S: Hash,
-    {
+    fn number(&mut self, fingerprint: Fingerprint) -> (u32, bool) {
         // Fits: `bound` stops before numbers run out.
-        let next = self.states.len() as u32;
-        let fingerprint = Fingerprint::of(&state);
-        let number = *numbers.entry(fingerprint.bits()).or_insert(next);
+        let next = self.len() as u32;
+        let number = *self.numbers.entry(fingerprint.bits()).or_insert(next);
         if number == next {
             self.digest.add(fingerprint);
-            self.states.push(state);
         }
         (number, number == next)
     }
 
-    fn expand<M: SearchModel<State = S>>(
+    /// Takes every step of the first unexpanded state. Each successor overwrites `next`.
+    fn expand<M: SearchModel>(
         &mut self,
         model: &M,
         liveness: &Liveness<M>,
-        numbers: &mut Numbers,
-    ) where
-        S: Clone + Hash + Eq + Send + Sync,
-    {
+        states: &mut States<M>,
+        next: &mut M::State,
+    ) {
         let from = self.expanded();
-        let state = self.states[from].clone();
         let mut actions = Vec::new();
-        model.actions(&state, &mut actions);
+        model.actions(&states[from], &mut actions);
         if actions.len() > usize::from(u16::MAX) + 1 {
             self.incomplete = Some(Reason::TooManyActions);
         }
         let mut enabled = 0;
         for (position, action) in (0..=u16::MAX).zip(actions) {
-            let kept = action.clone();
-            let Some(next) = model.next_state(&state, action) else {
+            let state = &*states[from];
+            if !step_into(liveness.step.as_ref(), model, state, action.clone(), next) {
                 continue;
-            };
-            let classes = if next == state {
-                0
-            } else {
-                liveness.classes_of(model, &state, &kept)
-            };
-            enabled |= classes;
-            if !model.within_boundary(&next) {
+            }
+            if !model.within_boundary(next) {
+                enabled |= liveness.classes_of(model, state, &action);
                 self.incomplete = Some(Reason::Boundary);
                 continue;
             }
-            let (to, _) = self.number(numbers, next);
+            let (to, is_new) = self.number(Fingerprint::of(next));
+            let classes = match to as usize == from {
+                true => 0,
+                false => liveness.classes_of(model, state, &action),
+            };
+            enabled |= classes;
+            if is_new {
+                states.push(Box::new(next.clone()));
+            }
             self.edges.push(Edge {
                 to,
                 action: position,
@@ -168,7 +161,12 @@ impl<S> Graph<S> {
         self.starts.push(self.edges.len());
     }
 
-    fn bound(&self, options: &Options, limits: &mut Limits<'_>) -> Option<Reason> {
+    fn bound(
+        &self,
+        options: &Options,
+        limits: &mut Limits<'_>,
+        state_bytes: usize,
+    ) -> Option<Reason> {
         if options.max_depth.is_some_and(|max| self.depth >= max) {
             return Some(Reason::MaxDepth);
         }
@@ -185,7 +183,7 @@ impl<S> Graph<S> {
             generated: self.edge_count() as u64,
             frontier: (self.len() - self.expanded()) as u64,
             elapsed: limits.elapsed(),
-            memory: (size_of_val(&self.edges[..]) + size_of_val(&self.states[..])) as u64,
+            memory: (size_of_val(&self.edges[..]) + self.len() * state_bytes) as u64,
         };
         limits.check(&progress, false)
     }

@@ -29,7 +29,7 @@ impl<S, A> Lasso<S, A> {
 /// The lasso along a component; `None` when the model does not replay it.
 pub(super) fn build<M: SearchModel>(
     model: &M,
-    graph: &Graph<M::State>,
+    graph: &Graph,
     property: &str,
     found: Found,
 ) -> Option<Lasso<M::State, M::Action>> {
@@ -51,7 +51,7 @@ pub(super) fn build<M: SearchModel>(
 }
 
 /// Extends `path` by a cycle through the component that meets every obligation.
-fn around<S>(graph: &Graph<S>, component: &[u32], obligations: &[Obligation], path: &mut Path) {
+fn around(graph: &Graph, component: &[u32], obligations: &[Obligation], path: &mut Path) {
     let entry = path.last();
     let inside: HashSet<u32> = component.iter().copied().collect();
     let start = path.steps.len();
@@ -80,7 +80,7 @@ fn around<S>(graph: &Graph<S>, component: &[u32], obligations: &[Obligation], pa
 }
 
 impl Obligation {
-    fn done_in<S>(&self, graph: &Graph<S>, state: u32) -> bool {
+    fn done_in(&self, graph: &Graph, state: u32) -> bool {
         match self {
             Obligation::RestOrTake(class) => graph.enabled(state) & class == 0,
             Obligation::Take(_) => false,
@@ -98,12 +98,7 @@ impl Obligation {
 
 /// Walks a shortest path through the component that ends with a wanted step. There is one: the component is strongly connected and
 /// has a wanted step.
-fn walk<S>(
-    graph: &Graph<S>,
-    inside: &HashSet<u32>,
-    path: &mut Path,
-    wanted: impl Fn(&Edge) -> bool,
-) {
+fn walk(graph: &Graph, inside: &HashSet<u32>, path: &mut Path, wanted: impl Fn(&Edge) -> bool) {
     let start = path.last();
     let mut before: HashMap<u32, (u32, u16)> = HashMap::new();
     let mut queue = VecDeque::from([start]);

@@ -21,11 +21,13 @@ pub use lasso::Lasso;
 
 use stateright::{Expectation, Model};
 
+use crate::checks::Step;
 use crate::fingerprint::Digest;
 use crate::limits::Limits;
 use crate::model::SearchModel;
 use crate::options::Options;
 use crate::outcome::{Reason, Verdict, collision_probability};
+use fair::Fairness;
 use graph::Graph;
 
 type Predicate<M> = Box<dyn Fn(&M, &<M as Model>::State) -> bool + Send + Sync>;
@@ -60,6 +62,7 @@ pub enum Strength {
 pub struct Liveness<M: Model> {
     properties: Vec<(String, Goal<M>)>,
     classes: Vec<FairClass<M>>,
+    step: Option<Step<M>>,
 }
 
 struct FairClass<M: Model> {
@@ -74,6 +77,7 @@ impl<M: Model> Liveness<M> {
         Self {
             properties: Vec::new(),
             classes: Vec::new(),
+            step: None,
         }
     }
 
@@ -97,6 +101,16 @@ impl<M: Model> Liveness<M> {
             strength,
             contains: Box::new(contains),
         });
+        self
+    }
+
+    /// Replaces `next_state` in the search, as [`Checks::stepping`](crate::Checks::stepping) does.
+    #[must_use]
+    pub fn stepping(
+        mut self,
+        step: impl Fn(&M, &M::State, M::Action, &mut M::State) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.step = Some(Box::new(step));
         self
     }
 
@@ -203,11 +217,15 @@ pub fn run_liveness<M: SearchModel>(
         };
     }
     let mut limits = Limits::start(options);
-    let graph = Graph::explore(model, liveness, options, &mut limits);
+    let (graph, states) = Graph::explore(model, liveness, options, &mut limits);
     let mut incomplete = graph.incomplete;
     let mut violations = Vec::new();
+    let fairness = Fairness {
+        weak: liveness.of_strength(Strength::Weak),
+        strong: liveness.of_strength(Strength::Strong),
+    };
     for (name, goal) in &liveness.properties {
-        let Some(found) = fair::search(model, liveness, &graph, goal) else {
+        let Some(found) = fair::search(model, fairness, (&graph, &states), goal) else {
             continue;
         };
         match lasso::build(model, &graph, name, found) {

@@ -22,7 +22,7 @@ const OUTSIDE: u32 = u32::MAX;
 const UNSEEN: u32 = u32::MAX - 1;
 
 impl Components {
-    pub(super) fn of<S>(graph: &Graph<S>) -> Self {
+    pub(super) fn of(graph: &Graph) -> Self {
         Self {
             order: vec![OUTSIDE; graph.len()],
             low: vec![0; graph.len()],
@@ -33,7 +33,7 @@ impl Components {
     }
 
     /// The components of the graph restricted to `states`. A state on no cycle is a component of its own.
-    pub(super) fn within<S>(&mut self, graph: &Graph<S>, states: &[u32]) -> Vec<Vec<u32>> {
+    pub(super) fn within(&mut self, graph: &Graph, states: &[u32]) -> Vec<Vec<u32>> {
         let mut components = Vec::new();
         self.set_order(states, UNSEEN);
         self.next = 0;
@@ -52,7 +52,7 @@ impl Components {
         }
     }
 
-    fn search<S>(&mut self, graph: &Graph<S>, root: u32, components: &mut Vec<Vec<u32>>) {
+    fn search(&mut self, graph: &Graph, root: u32, components: &mut Vec<Vec<u32>>) {
         let mut frames = vec![self.enter(root)];
         while let Some(frame) = frames.last_mut() {
             let state = frame.state;
