@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use fencepost_search::{Checks, Options, run_bfs};
+use fencepost_search::{Checks, Options};
 use fencepost_spec::coverage::Cell;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 
+use crate::instrumented::Instrumented;
 use crate::layer::{Layer, OutcomeOf};
 
 /// A delivery that leaves its request pending counts too.
@@ -14,9 +15,9 @@ pub(crate) fn count<W: Layer>(model: &W, options: &Options) -> (OutcomeOf<W>, BT
     let counts: Arc<[(OnceLock<Cell>, AtomicU64)]> =
         (0..Cell::NUMBERS).map(|_| Default::default()).collect();
     let shared = Arc::clone(&counts);
-    let checks = Checks::none().stepping(move |model: &W, from, action, to| {
+    let checks = Checks::none().stepping(move |model: &Instrumented<W>, from, action, to| {
         let mut cell = None;
-        let is_enabled = model.step_into(from, &action, to, &mut cell);
+        let is_enabled = model.world.step_into(from, &action, to, &mut cell);
         if let Some(cell) = cell {
             let (name, count) = &shared[cell.number()];
             name.get_or_init(|| cell);
@@ -24,9 +25,12 @@ pub(crate) fn count<W: Layer>(model: &W, options: &Options) -> (OutcomeOf<W>, BT
         }
         is_enabled
     });
-    let found = run_bfs(model, &checks, options);
-    let reached = counts
-        .iter()
-        .filter_map(|(cell, count)| Some((*cell.get()?, count.load(Relaxed))));
-    (found, reached.collect())
+    let found = Instrumented::new(model.clone()).search(&checks, options);
+    let mut reached = BTreeMap::new();
+    for (cell, count) in counts.iter() {
+        if let Some(cell) = cell.get() {
+            reached.insert(*cell, count.load(Relaxed));
+        }
+    }
+    (found, reached)
 }

@@ -1,11 +1,10 @@
 //! Fault interaction: whether two faults were injected in one run, and together led to a state that needs both.
 
-use fencepost_search::{
-    Checks, Observer, Options, Simulation, TooManyProperties, run_bfs, run_bfs_observed,
-};
+use fencepost_search::{Checks, Options, Simulation, TooManyProperties};
 use fencepost_spec::scenario::pairs::Faults;
 use fencepost_spec::system::{Actors, BaseAction, Budgets};
 use std::collections::HashSet;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::Path;
 use crate::instrumented::{self, Instrumented};
@@ -13,7 +12,7 @@ use crate::layer::{Layer, OutcomeOf};
 use crate::sum::Sum;
 use stateright::Model;
 
-type WithInteraction<W> = (
+pub(crate) type WithInteraction<W> = (
     OutcomeOf<W>,
     FaultInteraction<<W as Model>::State, <W as Model>::Action>,
 );
@@ -29,74 +28,41 @@ pub struct FaultInteraction<S = Actors, A = BaseAction> {
     pub way: Option<Path<S, A>>,
 }
 
-/// The states of a run, ignoring budgets, partitioned by whether all of the faults have been injected.
-struct InteractionObserver {
-    faults: Faults,
-    budgets: Budgets,
+/// The digests of a run's states, ignoring budgets, partitioned by whether all of the faults have been injected.
+#[derive(Default)]
+struct Digests {
     injected: HashSet<u128>,
     others: HashSet<u128>,
 }
 
-impl InteractionObserver {
-    fn of(world: &impl Layer, faults: Faults) -> Self {
-        Self {
-            faults,
-            budgets: world.budgets(),
-            injected: HashSet::new(),
-            others: HashSet::new(),
-        }
-    }
-
-    fn all_injected(&self, left: Budgets) -> bool {
-        let spent = |fault| left.left(fault) < self.budgets.left(fault);
-        self.faults.members().all(spent)
-    }
-}
-
-impl<W: Layer> Observer<Instrumented<W>> for InteractionObserver {
-    fn fork(&self) -> Self {
-        Self {
-            injected: HashSet::new(),
-            others: HashSet::new(),
-            ..*self
-        }
-    }
-
-    fn join(&mut self, other: Self) {
-        self.injected.extend(other.injected);
-        self.others.extend(other.others);
-    }
-
-    fn state(&mut self, _: &Instrumented<W>, state: &W::State) {
-        let digest = W::digest_without_budgets(state).bits();
-        match self.all_injected(W::faults_left(state)) {
-            true => self.injected.insert(digest),
-            false => self.others.insert(digest),
-        };
-    }
+fn all_injected(faults: Faults, budgets: Budgets, left: Budgets) -> bool {
+    let spent = |fault| left.left(fault) < budgets.left(fault);
+    faults.members().all(spent)
 }
 
 impl<W: Layer> Instrumented<W> {
-    /// Runs a breadth-first search and reports whether the faults interact. Includes a witness path if `with_path` is set.
-    ///
-    /// # Errors
-    /// Never returns [`TooManyProperties`]: there is only one property.
-    #[inline(never)]
-    pub fn search_meeting(
+    /// Checks every property breadth first, and reports whether the faults interact. Includes a witness path if `with_path` is set.
+    pub(crate) fn interaction(
         &self,
-        checks: &Checks<Self>,
         options: &Options,
-        (faults, with_path): (Faults, bool),
+        faults: Faults,
+        with_path: bool,
     ) -> Result<WithInteraction<W>, TooManyProperties> {
-        let observer = InteractionObserver::of(&self.world, faults);
-        let (found, observer) = run_bfs_observed(self, checks, options, observer);
-        let only: HashSet<_> = observer
-            .injected
-            .difference(&observer.others)
-            .copied()
-            .collect();
+        let digests = Arc::new(Mutex::new(Digests::default()));
+        let (shared, budgets) = (Arc::clone(&digests), self.world.budgets());
+        let checks = instrumented::checks_of::<W>()?.visiting(move |_, state| {
+            let digest = W::digest_without_budgets(state).bits();
+            let mut digests = shared.lock().unwrap_or_else(PoisonError::into_inner);
+            match all_injected(faults, budgets, W::faults_left(state)) {
+                true => digests.injected.insert(digest),
+                false => digests.others.insert(digest),
+            };
+        });
+        let found = self.search(&checks, options);
+        let digests = digests.lock().unwrap_or_else(PoisonError::into_inner);
+        let only = HashSet::from_iter(digests.injected.difference(&digests.others).copied());
         let met = FaultInteraction {
-            struck: observer.injected.len() as u64,
+            struck: digests.injected.len() as u64,
             mattered: only.len() as u64,
             way: match with_path && !only.is_empty() {
                 true => shortest_path(&self.world, only, options)?,
@@ -115,7 +81,7 @@ fn shortest_path<W: Layer>(
 ) -> Result<Option<PathOf<W>>, TooManyProperties> {
     let checks = Checks::new(
         ["met"],
-        move |_: &W, state: &W::State| {
+        move |_: &Instrumented<W>, state: &W::State| {
             u64::from(states.contains(&W::digest_without_budgets(state).bits()))
         },
         |_, _| 0,
@@ -124,7 +90,9 @@ fn shortest_path<W: Layer>(
         stop_when: 1,
         ..options.clone()
     };
-    let hit = run_bfs(world, &checks, &options).violations.pop();
+    let hit = instrumented::search_unrecorded(world, checks, &options)
+        .violations
+        .pop();
     Ok(hit.map(|hit| Path {
         actions: hit.trace.actions,
         states: hit.trace.states,
@@ -146,10 +114,10 @@ impl<W: Layer> Instrumented<W> {
         walks: Simulation,
         faults: Faults,
     ) -> Result<WithInteraction<W>, TooManyProperties> {
-        let observer = InteractionObserver::of(&self.world, faults);
-        let checks = instrumented::checks_of::<W>()?
-            .witnesses(["struck"], move |_, state: &W::State| {
-                u64::from(observer.all_injected(W::faults_left(state)))
+        let budgets = self.world.budgets();
+        let checks =
+            instrumented::checks_of::<W>()?.witnesses(["struck"], move |_, state: &W::State| {
+                u64::from(all_injected(faults, budgets, W::faults_left(state)))
             })?;
         let mut sum = Sum::new(options, self.empty_outcome(walks)?);
         for part in 0..MAX_ROUNDS {

@@ -43,6 +43,7 @@ pub struct Observations {
 
 impl Observations {
     /// Merges another run's coverage.
+    #[inline]
     pub fn join(&mut self, other: &Self) {
         self.tried.extend(&other.tried);
         self.taken.extend(&other.taken);
@@ -143,7 +144,9 @@ fn set(bits: &[AtomicU64], number: usize) -> bool {
 fn numbers(bits: &[AtomicU64]) -> BTreeSet<usize> {
     let is_set =
         |number: &usize| bits[number / 64].load(Ordering::Relaxed) >> (number % 64) & 1 == 1;
-    (0..bits.len() * 64).filter(is_set).collect()
+    let mut numbers = BTreeSet::new();
+    numbers.extend((0..bits.len() * 64).filter(is_set));
+    numbers
 }
 
 impl<W: Layer> Model for Instrumented<W> {
@@ -178,6 +181,17 @@ pub(crate) fn checks_of<W: Layer>() -> Result<Checks<Instrumented<W>>, TooManyPr
     // The number of verbs fits in a `u16`.
     let checks = checks.ways(|_, action: &W::Action| W::verb_number(action) as u16);
     Ok(checks.stepping(|watched, from, action, to| watched.step(from, &action, to)))
+}
+
+/// Searches breadth first without recording coverage. The wrapper only lets it share the compiled engine with the searches that do.
+pub(crate) fn search_unrecorded<W: Layer>(
+    world: &W,
+    checks: Checks<Instrumented<W>>,
+    options: &Options,
+) -> OutcomeOf<W> {
+    let checks =
+        checks.stepping(|it, from, action, to| it.world.step_into(from, &action, to, &mut None));
+    Instrumented::new(world.clone()).search(&checks, options)
 }
 
 impl<W: Layer> Instrumented<W> {

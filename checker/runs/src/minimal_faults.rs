@@ -1,6 +1,7 @@
 //! Finds the smallest fault budgets under which properties are violated.
 
-use fencepost_search::{Checks, Options, Reason, TooManyProperties, run_bfs};
+use crate::instrumented::{Instrumented, search_unrecorded};
+use fencepost_search::{Checks, Options, Reason, TooManyProperties};
 use fencepost_spec::system::{Budgets, Id, NAMES, State, System};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -21,7 +22,8 @@ pub fn minimal_faults(
     let seen = Arc::new(Mutex::new(BTreeSet::new()));
     let recording = |violated: fn(&System, &State) -> u32| {
         let seen = Arc::clone(&seen);
-        move |world: &System, state: &State| {
+        move |model: &Instrumented<System>, state: &State| {
+            let world = &model.world;
             for id in Id::in_mask(violated(world, state) & wanted) {
                 let mut seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
                 seen.insert((id, world.scenario.budgets.spent(state.world.budgets)));
@@ -34,16 +36,18 @@ pub fn minimal_faults(
         recording(System::violated),
         recording(System::violated_terminally),
     )?
-    .packing(State::encode_all, State::decode_all)
-    .stepping(|world, from, action, to| world.take_into(from, &action, to));
-    let incomplete = run_bfs(world, &checks, options).incomplete;
+    .packing(State::encode_all, State::decode_all);
+    let incomplete = search_unrecorded(world, checks, options).incomplete;
     let seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
     let is_minimal = |(id, faults): &(Id, Budgets)| {
         let is_within = |other: &Budgets| other.faults().all(|(fault, n)| n <= faults.left(fault));
         let mut others = seen.iter().filter(|it| it.0 == *id && it.1 != *faults);
         !others.any(|it| is_within(&it.1))
     };
-    let mut minimal = Vec::from_iter(seen.iter().copied().filter(is_minimal));
-    minimal.sort_by_key(|(_, faults)| faults.total());
+    let mut minimal: Vec<(Id, Budgets)> = Vec::new();
+    for (id, faults) in seen.iter().copied().filter(is_minimal) {
+        let at = minimal.partition_point(|(_, other)| other.total() <= faults.total());
+        minimal.insert(at, (id, faults));
+    }
     Ok((minimal, incomplete))
 }

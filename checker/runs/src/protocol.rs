@@ -4,7 +4,7 @@ use crate::layer::property_checks;
 use crate::{FaultCoverage, QueryResult, instrumented};
 use fencepost_search::{
     Checks, Estimate, LivenessOutcome, Options, Outcome, Simulation, Storage, StorageError,
-    TooManyProperties, run_bfs,
+    TooManyProperties,
 };
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::query::QueryModel;
@@ -34,14 +34,14 @@ pub fn search_except(
     ignored: u32,
     options: &Options,
 ) -> Result<Found, TooManyProperties> {
-    let checks = property_checks(|model: &System| model, ignored)?;
-    let checks = checks.stepping(|model, from, action, to| model.take_into(from, &action, to));
-    Ok(search_with(model, &checks, options))
+    let checks = property_checks(|it: &Instrumented| &it.world, ignored)?;
+    Ok(search_with(model, checks, options))
 }
 
+/// Searches breadth first, without recording coverage.
 #[inline(never)]
-pub fn search_with(model: &System, checks: &Checks<System>, options: &Options) -> Found {
-    run_bfs(model, checks, options)
+pub fn search_with(model: &System, checks: Checks<Instrumented>, options: &Options) -> Found {
+    instrumented::search_unrecorded(model, checks, options)
 }
 
 #[inline(never)]
@@ -95,14 +95,14 @@ impl Search<'_> {
             .search_within(self.checks, self.options, storage, visited_memory)
     }
 
+    /// Checks every property, whatever [`Self::checks`] has.
     #[inline(never)]
     pub fn interaction(
         &self,
         faults: Faults,
         with_path: bool,
     ) -> Result<(Found, FaultInteraction), TooManyProperties> {
-        self.model
-            .search_meeting(self.checks, self.options, (faults, with_path))
+        self.model.interaction(self.options, faults, with_path)
     }
 
     #[inline(never)]

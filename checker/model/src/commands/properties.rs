@@ -7,6 +7,7 @@ use crate::output::{bold, print_json, print_text};
 use crate::plan::properties::violations;
 use crate::traces::Trace;
 use crate::{run, select, wrap};
+use fencepost_runs::protocol::{self, Instrumented};
 use fencepost_search::{Checks, Options};
 use fencepost_spec::properties::witness::{self, WITNESSES, Witness};
 use fencepost_spec::properties::{self, Kind};
@@ -111,8 +112,8 @@ fn reached(witness: &Witness, save: Option<&Path>) -> Result<Reached, Failure> {
     let bit = u64::from(witness.id.bit());
     let checks = Checks::new(
         properties::NAMES.iter().copied(),
-        move |system: &System, state: &State| {
-            u64::from(witness::witnessed(system, &state.world)) & bit
+        move |model: &Instrumented, state: &State| {
+            u64::from(witness::witnessed(&model.world, &state.world)) & bit
         },
         |_, _| 0,
     )
@@ -123,7 +124,7 @@ fn reached(witness: &Witness, save: Option<&Path>) -> Result<Reached, Failure> {
         ..Options::default()
     };
     let run = (select::scenario(witness.scenario)?, witness.rules);
-    let found = fencepost_runs::protocol::search_with(&run::world(run, None), &checks, &options);
+    let found = protocol::search_with(&run::world(run, None), checks, &options);
     let hit = found.violation(witness.id.name());
     let saved = match hit {
         Some(hit) => {

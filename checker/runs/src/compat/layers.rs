@@ -1,4 +1,4 @@
-//! Lets the searches run on the released models.
+//! Lets the searches run on the released models. The larger methods are `#[inline]`, for the same reason as the searches.
 
 use crate::layer::Layer;
 use fencepost_search::Fingerprint;
@@ -22,6 +22,7 @@ impl Layer for World {
         System::from(self).scenario.budgets
     }
 
+    #[inline]
     fn with_budgets(mut self, budgets: Budgets) -> Self {
         self.scenario.budgets = budgets;
         self
@@ -47,10 +48,12 @@ impl Layer for World {
         Activity::of(&system::Action::Step(*action), next)
     }
 
+    #[inline]
     fn encode_all(states: &[&Self::State], bytes: &mut Vec<u8>) {
         State::encode_all(states, bytes);
     }
 
+    #[inline]
     fn decode_all(bytes: &[u8], slots: &mut Vec<Self::State>) -> Option<usize> {
         State::decode_all(bytes, slots)
     }
@@ -71,6 +74,7 @@ impl Layer for ExtendedWorld {
         System::from(self).scenario.budgets
     }
 
+    #[inline]
     fn with_budgets(self, budgets: Budgets) -> Self {
         Self::from(&System::from(&self).with_budgets(budgets))
     }
@@ -95,11 +99,13 @@ impl Layer for ExtendedWorld {
         Activity::of(action, &next.world)
     }
 
+    #[inline]
     fn encode_all(states: &[&Self::State], bytes: &mut Vec<u8>) {
         let states = Vec::from_iter(states.iter().copied().map(current));
         system::State::encode_all(&Vec::from_iter(&states), bytes);
     }
 
+    #[inline]
     fn decode_all(bytes: &[u8], slots: &mut Vec<Self::State>) -> Option<usize> {
         let mut states = Vec::new();
         let count = system::State::decode_all(bytes, &mut states)?;

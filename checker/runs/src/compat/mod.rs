@@ -3,9 +3,10 @@
 pub mod combined;
 mod layers;
 
+use crate::fault_interaction::WithInteraction;
 use crate::find::{QueryResult, find_in};
 use crate::instrumented::Instrumented;
-use crate::layer::property_checks;
+use crate::layer::{Layer, property_checks};
 use crate::protocol::SAMPLE_SIZE;
 use fencepost_search::{
     Checks, Estimate, LivenessOutcome, Options, Outcome, TooManyProperties, run_bfs,
@@ -14,6 +15,7 @@ use fencepost_spec::coverage::Cell;
 use fencepost_spec::precedence::Precedence;
 use fencepost_spec::query::QueryModel;
 use fencepost_spec::rules::ProtocolRules;
+use fencepost_spec::scenario::pairs::Faults;
 use fencepost_spec::world::{Action, State, World};
 use std::collections::{BTreeMap, HashSet};
 use std::time::Duration;
@@ -116,6 +118,22 @@ pub fn contested(
 ) -> (Found, HashSet<Precedence>) {
     let (_, contested) = crate::contested::contested(&world.into(), orders, options);
     (run_bfs(world, &Checks::none(), options), contested)
+}
+
+impl<W: Layer> Instrumented<W> {
+    /// Runs a breadth-first search and reports whether the faults interact. Includes a witness path if `with_path` is set.
+    ///
+    /// # Errors
+    /// Never returns [`TooManyProperties`]: the model is within the limit.
+    pub fn search_meeting(
+        &self,
+        checks: &Checks<Self>,
+        options: &Options,
+        (faults, with_path): (Faults, bool),
+    ) -> Result<WithInteraction<W>, TooManyProperties> {
+        let (_, met) = Self::new(self.world.clone()).interaction(options, faults, with_path)?;
+        Ok((self.search(checks, options), met))
+    }
 }
 
 impl Instrumented {
