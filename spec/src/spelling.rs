@@ -1,7 +1,5 @@
 //! Suggestions for misspelt words.
 
-use std::collections::BTreeSet;
-
 /// The maximum number of suggestions.
 const OFFERED: usize = 3;
 /// The minimum similarity, from 0 to 1, for a suggestion.
@@ -20,8 +18,8 @@ pub(crate) fn is_same_name(one: &str, other: &str) -> bool {
     one.len() == other.len() && one.bytes().map(fold).eq(other.bytes().map(fold))
 }
 
-/// The known words with their similarity to `word`, the nearest first.
-fn ranked<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Vec<(f64, &'a str)> {
+/// The distinct known words with their similarity to `word`, the nearest first.
+fn ranked<'a>(word: &str, known: &mut dyn Iterator<Item = &'a str>) -> Vec<(f64, &'a str)> {
     // Edit distance is quadratic, and no known word is nearly this long.
     let word = word[..word.floor_char_boundary(200)].to_lowercase();
     let likeness = |other: &str| {
@@ -32,42 +30,59 @@ fn ranked<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Vec<(f64, &'a
         let like = strsim::normalized_damerau_levenshtein(&word, &other);
         if part { like.max(PART) } else { like }
     };
-    let known: BTreeSet<_> = known.collect();
-    let ranked = known.into_iter().map(|other| (likeness(other), other));
-    let mut ranked: Vec<_> = ranked.collect();
-    ranked.sort_by(|(a, _), (b, _)| b.total_cmp(a));
+    let mut ranked: Vec<(f64, &str)> = Vec::new();
+    for other in known {
+        let like = likeness(other);
+        let order = |(it, name): &(f64, &str)| like.total_cmp(it).then((*name).cmp(other));
+        if let Err(at) = ranked.binary_search_by(order) {
+            ranked.insert(at, (like, other));
+        }
+    }
     ranked
+}
+
+fn offer(ranked: &[(f64, &str)]) -> String {
+    let names = Vec::from_iter(ranked.iter().take(OFFERED).map(|(_, name)| *name));
+    format!("did you mean `{}`?", names.join("` or `"))
+}
+
+fn near<'a>(ranked: &[(f64, &'a str)]) -> Vec<&'a str> {
+    let count = match ranked.partition_point(|(like, _)| *like >= NEAR) {
+        0 => ranked.len(),
+        near => near.min(OFFERED),
+    };
+    ranked[..count].iter().map(|(_, name)| *name).collect()
+}
+
+fn expectation(kind: &str, ranked: &[(f64, &str)]) -> String {
+    if ranked.len() > LISTED {
+        return format!("{kind}; {}", offer(ranked));
+    }
+    let near = near(ranked);
+    match near.len() == ranked.len() {
+        true => near.join(" or "),
+        false => format!("{kind}; {}", offer(&ranked[..near.len()])),
+    }
 }
 
 /// Offers the three known words nearest to `word`, however far they are.
 #[doc(hidden)]
-pub fn did_you_mean<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> String {
-    let ranked = ranked(word, known).into_iter().take(OFFERED);
-    let names = Vec::from_iter(ranked.map(|(_, name)| name));
-    format!("did you mean `{}`?", names.join("` or `"))
+pub fn did_you_mean<'a>(word: &str, mut known: impl Iterator<Item = &'a str>) -> String {
+    offer(&ranked(word, &mut known))
 }
 
 /// The known words nearest to `word`, the nearest first; all of them where none is near.
-pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
-    let mut ranked = ranked(word, known);
-    let near = ranked.iter().filter(|(like, _)| *like >= NEAR).count();
-    if near > 0 {
-        ranked.truncate(near.min(OFFERED));
-    }
-    ranked.into_iter().map(|(_, other)| other).collect()
+pub fn nearest<'a>(word: &str, mut known: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
+    near(&ranked(word, &mut known))
 }
 
 /// What an error expects in place of `word`: `kind` with suggestions, or a small vocabulary in full where none is near.
-pub(crate) fn expected<'a>(kind: &str, word: &str, known: impl Iterator<Item = &'a str>) -> String {
-    let known: BTreeSet<_> = known.collect();
-    if known.len() > LISTED {
-        return format!("{kind}; {}", did_you_mean(word, known.into_iter()));
-    }
-    let near = nearest(word, known.iter().copied());
-    match near.len() == known.len() {
-        true => near.join(" or "),
-        false => format!("{kind}; did you mean `{}`?", near.join("` or `")),
-    }
+pub(crate) fn expected<'a>(
+    kind: &str,
+    word: &str,
+    mut known: impl Iterator<Item = &'a str>,
+) -> String {
+    expectation(kind, &ranked(word, &mut known))
 }
 
 #[cfg(test)]

@@ -23,7 +23,10 @@ impl Value for Overrides {
     }
 
     fn text(&self) -> String {
-        let cells: Vec<_> = self.clone().into_iter().map(cell_text).collect();
+        let cells: Vec<_> = self
+            .iter()
+            .map(|(cell, row)| cell_text((*cell, *row)))
+            .collect();
         match cells.is_empty() {
             true => "none".to_owned(),
             false => cells.join(","),
@@ -31,10 +34,14 @@ impl Value for Overrides {
     }
 
     fn parse(text: &str) -> Option<Self> {
-        if text.eq_ignore_ascii_case("none") {
-            return Some(Self::new());
+        let mut overrides = Self::new();
+        if !text.eq_ignore_ascii_case("none") {
+            for text in text.split(',') {
+                let (cell, row) = parse_cell(text)?;
+                overrides.insert(cell, row);
+            }
         }
-        text.split(',').map(parse_cell).collect()
+        Some(overrides)
     }
 
     /// Overrides of different cells accumulate; `none` removes them all.
@@ -54,12 +61,15 @@ impl Value for Overrides {
             EndTxnRow::Refuse(ErrorCode::ProducerFenced),
             EndTxnRow::Refuse(ErrorCode::ConcurrentTransactions),
         ];
-        let others = |cell: EndTxnCell| {
-            let own = cell.row();
-            let others = rows.into_iter().filter(move |row| *row != own);
-            others.map(move |row| Self::from([(cell, row)]))
-        };
-        EndTxnCell::all().flat_map(others).collect()
+        let mut mutations = Vec::new();
+        for cell in EndTxnCell::all() {
+            for row in rows.into_iter().filter(|row| *row != cell.row()) {
+                let mut overrides = Self::new();
+                overrides.insert(cell, row);
+                mutations.push(overrides);
+            }
+        }
+        mutations
     }
 }
 

@@ -126,6 +126,7 @@ impl Actors {
 
     /// Decodes the output of [`Self::encode_all`] over the start of `slots`, which holds any states of the same world and grows
     /// if necessary. Returns the number of states; `None` if the bytes are invalid or have trailing data.
+    #[inline]
     pub fn decode_all(bytes: &[u8], slots: &mut Vec<Self>) -> Option<usize> {
         Self::decode_within(bytes, slots, |state| state, |state| state)
     }
@@ -168,11 +169,11 @@ impl Actors {
     }
 }
 
-fn put(value: &impl Serialize, bytes: &mut Vec<u8>) {
+pub(crate) fn put(value: &impl Serialize, bytes: &mut Vec<u8>) {
     *bytes = postcard::to_extend(value, std::mem::take(bytes)).expect("memory is writable");
 }
 
-fn take<T: DeserializeOwned>(bytes: &mut &[u8]) -> Option<T> {
+pub(crate) fn take<T: DeserializeOwned>(bytes: &mut &[u8]) -> Option<T> {
     let (value, rest) = postcard::take_from_bytes(bytes).ok()?;
     *bytes = rest;
     Some(value)

@@ -15,7 +15,7 @@ mod base;
 mod callback;
 mod candidates;
 mod digest;
-mod encoding;
+pub(crate) mod encoding;
 mod environment;
 pub(crate) mod exemptions;
 mod late_messages;

@@ -112,6 +112,10 @@ impl FactList {
 
     /// Adds a fact. Facts with the same name are merged, because a step's changes are matched by name.
     pub(crate) fn add(&mut self, actor: impl Display, field: impl Display, value: impl Display) {
+        self.merge(&actor, &field, &value);
+    }
+
+    fn merge(&mut self, actor: &dyn Display, field: &dyn Display, value: &dyn Display) {
         let fact = Fact {
             actor: actor.to_string(),
             field: field.to_string(),

@@ -6,7 +6,6 @@ use crate::properties::Id;
 use crate::properties::fair::{FAIR_CLASSES, fair_class, is_settled};
 use crate::system::{self, Action, State};
 use crate::system::{Actors, System};
-use std::collections::BTreeSet;
 use thiserror::Error;
 
 /// Why a replayed trace is not a lasso for a property.
@@ -37,6 +36,7 @@ impl Replayed {
     ///
     /// # Errors
     /// [`NoLasso`] with the reason.
+    #[inline]
     pub fn is_lasso_in(&self, world: &System, id: Id, from: usize) -> Result<(), NoLasso> {
         let settled = |state: &Actors| is_settled(world, state, id);
         check_lasso(
@@ -52,6 +52,7 @@ impl Replayed {
 impl System {
     /// Whether repeating the steps after step `from` for ever is fair and violates `id`.
     #[doc(hidden)]
+    #[inline]
     pub fn is_lasso(&self, run: (&[State], &[Action]), id: system::Id, from: usize) -> bool {
         let Some(id) = id.released() else {
             return false;
@@ -83,15 +84,12 @@ fn check_lasso<S: PartialEq, A>(
         });
     }
     let steps = cycle.windows(2).zip(&actions[from..]);
-    let taken: BTreeSet<usize> = steps
-        .filter(|(pair, _)| pair[0] != pair[1])
-        .filter_map(|(_, action)| fair_class(action))
-        .collect();
+    let changing = steps.filter(|(pair, _)| pair[0] != pair[1]);
+    let taken = Vec::from_iter(changing.filter_map(|(_, action)| fair_class(action)));
     let enabled = Vec::from_iter(cycle.iter().map(|state| {
-        let changing = successors(state)
-            .into_iter()
-            .filter(|(_, next)| next != state);
-        BTreeSet::from_iter(changing.filter_map(|(action, _)| fair_class(&action)))
+        let successors = successors(state);
+        let changing = successors.iter().filter(|(_, next)| next != state);
+        Vec::from_iter(changing.filter_map(|(action, _)| fair_class(action)))
     }));
     for (class, fair) in FAIR_CLASSES.iter().enumerate() {
         let again = if fair.strong {

@@ -28,7 +28,12 @@ impl Line {
         }
     }
 
-    fn with(mut self, key: &str, value: impl fmt::Display) -> Self {
+    fn with(self, key: &str, value: impl fmt::Display) -> Self {
+        self.with_field(key, &value)
+    }
+
+    #[inline(never)]
+    fn with_field(mut self, key: &str, value: &dyn fmt::Display) -> Self {
         self.fields.push((key.to_owned(), value.to_string()));
         self
     }

@@ -100,7 +100,7 @@ fn search<'a>(
     result.failure = breadth_first(world, max_states, &mut simulation, &mut result).err();
     result.abstract_states = simulation.states().len() as u64;
     let actions = simulation.taken.iter().map(|it| &protocol.actions[*it]);
-    result.actions = actions.map(|it| it.name.clone()).collect();
+    result.actions.extend(actions.map(|it| it.name.clone()));
     (result, Some(simulation))
 }
 

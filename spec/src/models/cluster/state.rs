@@ -4,6 +4,7 @@ use crate::actors::partition::Record;
 use crate::models::journal;
 use crate::protocol::clone_in_place::clone_in_place;
 use crate::protocol::types::{List, Offset, PartitionIndex};
+use crate::system::encoding;
 use crate::trace::{self, Fact, Wording};
 use serde::{Deserialize, Serialize};
 
@@ -80,14 +81,14 @@ impl State {
 
     /// Appends the state's encoding, which only this build can decode.
     pub fn encode(&self, bytes: &mut Vec<u8>) {
-        postcard::to_io(self, bytes).expect("a state can be written to memory");
+        encoding::put(self, bytes);
     }
 
     /// Decodes exactly one state.
-    pub fn decode(bytes: &[u8]) -> Option<Self> {
-        let (mut state, rest): (Self, _) = postcard::take_from_bytes(bytes).ok()?;
+    pub fn decode(mut bytes: &[u8]) -> Option<Self> {
+        let mut state: Self = encoding::take(&mut bytes)?;
         state.seal();
-        rest.is_empty().then_some(state)
+        bytes.is_empty().then_some(state)
     }
 
     pub(super) fn seal(&mut self) {

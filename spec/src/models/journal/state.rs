@@ -3,6 +3,7 @@
 use super::{Journal, Node};
 use crate::protocol::clone_in_place::clone_in_place;
 use crate::system::Actors;
+use crate::system::encoding;
 use serde::{Deserialize, Serialize};
 
 /// The global state.
@@ -27,14 +28,14 @@ clone_in_place!(State {
 impl State {
     /// Appends the state's encoding, which only this build can decode.
     pub fn encode(&self, bytes: &mut Vec<u8>) {
-        postcard::to_io(self, bytes).expect("a state can be written to memory");
+        encoding::put(self, bytes);
     }
 
     /// Decodes exactly one state; `None` if the bytes are invalid or have trailing data.
-    pub fn decode(bytes: &[u8]) -> Option<Self> {
-        let (mut state, rest): (Self, _) = postcard::take_from_bytes(bytes).ok()?;
+    pub fn decode(mut bytes: &[u8]) -> Option<Self> {
+        let mut state: Self = encoding::take(&mut bytes)?;
         state.world.seal();
-        rest.is_empty().then_some(state)
+        bytes.is_empty().then_some(state)
     }
 }
 

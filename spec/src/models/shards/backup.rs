@@ -129,7 +129,11 @@ fn committed(partition: &Partition) -> BTreeSet<Ghost> {
         .log
         .iter()
         .filter(|record| record.kind == RecordKind::Data);
-    data.filter(|record| decided(&partition.log, record) == Some(TransactionResult::Commit))
-        .map(|record| record.ghost)
-        .collect()
+    let mut committed = BTreeSet::new();
+    for record in data {
+        if decided(&partition.log, record) == Some(TransactionResult::Commit) {
+            committed.insert(record.ghost);
+        }
+    }
+    committed
 }

@@ -17,7 +17,6 @@ use crate::scenario::seed::Seed;
 use crate::scenario::{CATALOGUE, EXTENDED, Entry, Granularity, RuleSet, Scenario, fencepost};
 use crate::spelling;
 use crate::syntax::Unreadable;
-use std::collections::BTreeSet;
 
 impl Definition {
     /// An editable copy of an entry.
@@ -405,8 +404,10 @@ fn fencepost_sets(value: &str) -> Option<Vec<RuleSet>> {
             .into_iter()
             .find(|set| Variant::Fencepost.name(*set).eq_ignore_ascii_case(word))
     };
-    let sets: BTreeSet<_> = words.map(named).collect::<Option<_>>()?;
-    (!sets.is_empty()).then(|| Vec::from_iter(sets))
+    let mut sets: Vec<_> = words.map(named).collect::<Option<_>>()?;
+    sets.sort_short();
+    sets.dedup();
+    (!sets.is_empty()).then_some(sets)
 }
 
 fn rule_set(word: &str) -> Result<RuleSet, Wrong> {

@@ -12,7 +12,7 @@ use super::{ClientSet, FaultCombination, Faults};
 use crate::protocol::property_id::{self, extended::Id};
 use crate::protocol::short_list::ShortList;
 use crate::scenario::RuleSet;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::LazyLock;
 
@@ -53,11 +53,13 @@ pub(super) fn known_violations(combination: FaultCombination, rules: RuleSet) ->
     let of_two = TABLE.iter().filter(|((pair, set), _)| {
         is_of_cast(pair) && is_under(*set) && faults.include(pair.faults)
     });
-    let ids: BTreeSet<_> = of_two
-        .flat_map(|(_, found)| &found.breaks)
-        .copied()
-        .collect();
-    ids.into_iter().collect()
+    let mut ids = Vec::new();
+    for (_, found) in of_two {
+        ids.extend(&found.breaks);
+    }
+    ids.sort_short();
+    ids.dedup();
+    ids
 }
 
 /// Parses a table; `None` if the text is invalid.
@@ -97,6 +99,7 @@ fn run(word: &str) -> Option<(RuleSet, Found<Id>)> {
 
 /// The table as a text that [`parse`] takes.
 #[doc(hidden)]
+#[inline]
 pub fn print(table: &Table<Id>) -> String {
     let mut text = String::new();
     // By faults first: a pair has one line.
@@ -144,11 +147,13 @@ pub fn breaks(combination: FaultCombination, rules: RuleSet) -> Vec<property_id:
 }
 
 /// Parses a table; `None` if the text is invalid.
+#[inline]
 pub fn read(text: &str) -> Option<Table> {
     Some(convert(&parse(text)?, Id::released))
 }
 
 /// The table as a text that [`read`] takes.
+#[inline]
 pub fn write(table: &Table) -> String {
     print(&convert(table, |id| Some(id.into())))
 }
