@@ -325,6 +325,7 @@ impl Model for ActorSystem {
         }
     }
 
+    #[inline]
     fn format_step(&self, last: &SystemState, action: SystemAction) -> Option<String> {
         let next = self.step(last, &action)?;
         let [before, after] =
@@ -343,6 +344,7 @@ impl Model for ActorSystem {
         )
     }
 
+    #[inline]
     fn as_svg(&self, path: Path<SystemState, SystemAction>) -> Option<String> {
         // stateright leaves room for labels of about 30 characters.
         let svg = self.actors.as_svg(path)?;

@@ -65,6 +65,7 @@ impl ActorSystem {
     }
 
     /// [`search`](Self::search) in the terms of [`world`](Self::world), for a system built by [`new`](Self::new).
+    #[inline]
     pub fn check(&self, threads: usize, max_generated: Option<usize>) -> Report {
         let report = self.search(threads, max_generated);
         let released = report.counterexamples.into_iter().filter_map(|found| {

@@ -67,6 +67,7 @@ const FAULTS: [Fault; 3] = [Fault::ResendRequest, Fault::ResendMarker, Fault::Ti
 
 /// The scenario of `world` as a bare [`ActorModel`]; `None` if it needs a feature that only
 /// [`ActorSystem`](crate::actor_model::ActorSystem) supports.
+#[inline]
 pub fn actor_model(world: &World) -> Option<ActorModel<Role>> {
     let scenario = &world.scenario;
     let known = scenario
@@ -208,6 +209,7 @@ impl Role {
     }
 
     /// Every tick that the actor might take.
+    #[inline]
     fn ticks(&self, state: &RoleState) -> Vec<Tick> {
         match state {
             RoleState::Producer(..) => vec![
@@ -231,6 +233,7 @@ impl Role {
         }
     }
 
+    #[inline]
     fn tick(&self, system: &System, state: &mut RoleState, tick: Tick, out: &mut Out) -> Step {
         match (self, state, tick) {
             (Self::Producer(_, p), RoleState::Producer(producer, budgets), tick) => {
@@ -283,6 +286,7 @@ impl Role {
     }
 
     /// Sends what a step has sent, and keeps the timers equal to the ticks that are enabled.
+    #[inline]
     fn finish(&self, system: &System, state: &RoleState, sent: Out, o: &mut ActorOut<Self>) {
         let world = self.world();
         for message in sent.messages {
@@ -307,6 +311,7 @@ impl Actor for Role {
     type Storage = ();
     type Random = ();
 
+    #[inline]
     fn on_start(&self, _id: Id, _storage: &Option<()>, o: &mut ActorOut<Self>) -> RoleState {
         let system = System::from(self.world());
         let state = self.start();
@@ -318,6 +323,7 @@ impl Actor for Role {
         state
     }
 
+    #[inline]
     fn on_msg(
         &self,
         _id: Id,
@@ -336,6 +342,7 @@ impl Actor for Role {
         }
     }
 
+    #[inline]
     fn on_timeout(
         &self,
         _id: Id,

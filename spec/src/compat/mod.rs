@@ -1,4 +1,6 @@
 //! The types and paths of earlier releases, as adapters of the current ones. Other modules only re-export them.
+//!
+//! The larger functions are `#[inline]`, so that only a program that calls them compiles them.
 
 pub(crate) mod actor_model;
 pub(crate) mod bare_actor_model;
@@ -48,6 +50,7 @@ macro_rules! adapt {
                 type State = $state;
                 type Action = $action;
 
+                #[inline]
                 fn init_states(&self) -> Vec<$state> {
                     <$model>::from(self)
                         .init_states()
@@ -56,16 +59,19 @@ macro_rules! adapt {
                         .collect()
                 }
 
+                #[inline]
                 fn actions(&self, state: &$state, actions: &mut Vec<$action>) {
                     <$model>::from(self).actions(&current(state), actions);
                 }
 
+                #[inline]
                 fn next_state(&self, state: &$state, action: $action) -> Option<$state> {
                     <$model>::from(self)
                         .next_state(&current(state), action)
                         .map(Into::into)
                 }
 
+                #[inline]
                 fn properties(&self) -> Vec<Property<Self>> {
                     $properties
                 }
@@ -75,6 +81,7 @@ macro_rules! adapt {
                 clippy::useless_conversion,
                 reason = "some models have kept their state"
             )]
+            #[inline]
             fn current(state: &$state) -> Current {
                 state.clone().into()
             }
@@ -90,30 +97,37 @@ macro_rules! adapt {
                     <$model>::has_word(action, word)
                 }
 
+                #[inline]
                 fn observes(&self, fact: Fact) -> bool {
                     <$model>::from(self).observes(fact)
                 }
 
+                #[inline]
                 fn transactions(&self) -> Vec<Txn> {
                     <$model>::from(self).transactions()
                 }
 
+                #[inline]
                 fn holds_in(&self, fact: Fact, state: &$state) -> bool {
                     <$model>::from(self).holds_in(fact, &current(state))
                 }
 
+                #[inline]
                 fn observes_term(&self, term: Term) -> bool {
                     <$model>::from(self).observes_term(term)
                 }
 
+                #[inline]
                 fn value_in(&self, term: Term, state: &$state) -> Option<i32> {
                     <$model>::from(self).value_in(term, &current(state))
                 }
 
+                #[inline]
                 fn is_event(&self, fact: Fact) -> bool {
                     <$model>::from(self).is_event(fact)
                 }
 
+                #[inline]
                 fn happens_in(
                     fact: Fact,
                     from: &$state,
@@ -123,6 +137,7 @@ macro_rules! adapt {
                     <$model>::happens_in(fact, &current(from), action, cell)
                 }
 
+                #[inline]
                 fn happens(
                     &self,
                     fact: Fact,
@@ -133,6 +148,7 @@ macro_rules! adapt {
                     <$model>::from(self).happens(fact, &current(from), action, cell)
                 }
 
+                #[inline]
                 fn step_into(
                     &self,
                     from: &$state,

@@ -13,6 +13,7 @@ macro_rules! delegate {
     ($model:ty: $( fn $name:ident($($parameter:ident: $kind:ty),*) $(-> $result:ty)?; )+) => {
         $(
             #[doc = concat!("The released form of [`", stringify!($model), "::", stringify!($name), "`].")]
+            #[inline]
             pub fn $name(&self, $($parameter: $kind),*) $(-> $result)? {
                 <$model>::from(self).$name($($parameter),*)
             }
@@ -37,6 +38,7 @@ pub mod journal {
     }
 
     impl From<&Node> for models::journal::Node {
+        #[inline]
         fn from(node: &Node) -> Self {
             Self {
                 system: (&node.world).into(),
@@ -47,6 +49,7 @@ pub mod journal {
     }
 
     impl From<models::journal::Node> for Node {
+        #[inline]
         fn from(node: models::journal::Node) -> Self {
             Self {
                 world: (&node.system).into(),
@@ -58,6 +61,7 @@ pub mod journal {
 
     impl Node {
         /// The model of `scenario` under `rules`.
+        #[inline]
         pub fn new(scenario: Scenario, rules: Rules) -> Self {
             models::journal::Node::new(scenario, rules).into()
         }
@@ -107,6 +111,7 @@ pub mod cluster {
     }
 
     impl From<&Cluster> for models::cluster::Cluster {
+        #[inline]
         fn from(cluster: &Cluster) -> Self {
             let mut model = cluster.model.clone();
             model.leader = (&cluster.leader).into();
@@ -117,6 +122,7 @@ pub mod cluster {
 
     impl Cluster {
         /// The model of a built-in scenario, optionally with an injected bug.
+        #[inline]
         pub fn new(entry: &Entry, rules: RuleSet, mutant: Option<&Mutant>) -> Self {
             let model = models::cluster::Cluster::new(entry, rules, mutant);
             Self {
@@ -152,6 +158,7 @@ macro_rules! with_world {
         }
 
         impl From<&$name> for models::$module::$name {
+            #[inline]
             fn from(released: &$name) -> Self {
                 let mut model = released.model.clone();
                 model.system = (&released.world).into();
@@ -162,6 +169,7 @@ macro_rules! with_world {
 
         impl $name {
             /// The model of a built-in scenario, optionally with an injected bug.
+            #[inline]
             pub fn new(entry: &Entry, rules: RuleSet, mutant: Option<&Mutant>) -> Self {
                 let model = models::$module::$name::new(entry, rules, mutant);
                 Self {

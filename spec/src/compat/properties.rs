@@ -18,6 +18,7 @@ pub fn violated_terminally(world: &World, state: &Actors) -> u32 {
 }
 
 /// The safety properties as stateright's own, for its Explorer and its search.
+#[inline]
 pub fn as_stateright() -> Vec<Property<World>> {
     let released = invariants!(World, violates).filter(|(id, _)| id.released().is_some());
     released.map(|(_, property)| property).collect()

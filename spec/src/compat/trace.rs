@@ -17,6 +17,7 @@ impl Replayed {
     ///
     /// # Errors
     /// [`NoLasso`] with the reason.
+    #[inline]
     pub fn lasso(&self, world: &World, id: Id, from: usize) -> Result<(), NoLasso> {
         self.is_lasso_in(&world.into(), id, from)
     }

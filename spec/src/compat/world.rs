@@ -126,6 +126,7 @@ impl World {
     }
 
     /// The released form of [`System::symmetries`].
+    #[inline]
     pub fn symmetries(&self) -> Vec<Renaming> {
         System::from(self).symmetries()
     }

@@ -31,6 +31,7 @@ impl Mutant {
 }
 
 /// The mutant of this id.
+#[inline]
 pub fn find(id: &str) -> Option<&'static Mutant> {
     MUTANTS.iter().find(|m| m.id.eq_ignore_ascii_case(id))
 }

@@ -30,6 +30,7 @@ impl Precedence {
     };
 
     /// Kafka's order with each swap of two guards of one request.
+    #[inline]
     pub fn swaps() -> Vec<Swap> {
         fn swaps<G: Named, const N: usize>(
             request: &'static str,

@@ -46,6 +46,7 @@ pub fn variants() -> &'static [Entry] {
 }
 
 /// The variants, and the scenarios of the catalogue that start near an overflow.
+#[inline]
 pub fn all() -> impl Iterator<Item = &'static Entry> {
     let written = CATALOGUE.iter().filter(|entry| is_seeded(entry));
     variants().iter().chain(written)

@@ -77,6 +77,7 @@ impl Activity {
     }
 
     /// The faults and actors of `world` that took no part.
+    #[inline]
     pub fn idle(self, world: &System) -> Vec<Idle> {
         let scenario = &world.scenario;
         let mut idle = Vec::new();
@@ -142,6 +143,7 @@ impl Activity {
         idle
     }
 
+    #[inline]
     fn idle_producer(self, world: &System, producer: ProducerIndex) -> Option<String> {
         // Under symmetry reduction, one of several interchangeable producers stands for all.
         let symmetries = world.symmetries();

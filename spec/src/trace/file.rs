@@ -68,6 +68,7 @@ impl TraceFile {
     /// # Errors
     /// [`Unreadable`], with the line, if the header is incomplete or has an unknown name, or if an action has an
     /// unknown word.
+    #[inline]
     pub fn read(text: &str) -> Result<Self, Unreadable> {
         let parts = Parts::of(text)?;
         let sets = RuleSet::ALL.iter().map(|r| r.name());

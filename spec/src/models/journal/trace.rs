@@ -65,6 +65,7 @@ impl TraceFile {
     ///
     /// # Errors
     /// [`Unreadable`], with the line, if the header is incomplete or has an unknown name.
+    #[inline]
     pub fn read(text: &str) -> Result<Self, Unreadable> {
         let parts = Parts::of(text)?;
         let scenarios = catalogue::CATALOGUE.iter().map(|entry| entry.name);
@@ -88,6 +89,7 @@ impl TraceFile {
     ///
     /// # Errors
     /// [`NotEnabled`] for the first line that is not.
+    #[inline]
     pub fn replay(&self) -> Result<Replayed, NotEnabled> {
         let node = self.scenario.model(self.rules, self.mutant);
         let mut state = node.initial();

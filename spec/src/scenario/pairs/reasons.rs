@@ -388,6 +388,7 @@ pub fn cause(
 
 /// The known violations of these faults under this rule set, of any property.
 #[doc(hidden)]
+#[inline]
 pub fn known_violations(faults: Faults, rules: RuleSet) -> Vec<extended::Id> {
     let casts = ClientSet::ALL
         .into_iter()

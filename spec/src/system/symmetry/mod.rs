@@ -32,6 +32,7 @@ pub struct Renaming {
 
 impl System {
     /// The permutations that preserve the scenario and its initial state, except the identity.
+    #[inline]
     pub fn symmetries(&self) -> Vec<Renaming> {
         let start = self.initial_actors();
         self.scenario
@@ -58,6 +59,7 @@ pub fn canonical(symmetries: &[Renaming], state: &Actors) -> (Actors, usize) {
 
 impl Scenario {
     /// Every renaming of its producers, and of the ids and data partitions that they use.
+    #[inline]
     fn renamings(&self) -> impl Iterator<Item = Renaming> {
         let orders = |count: u8, is_used: &dyn Fn(u8) -> bool| {
             let used = (0..count).filter(|it| is_used(*it)).collect_vec();
