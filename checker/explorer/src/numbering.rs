@@ -7,6 +7,7 @@ use stateright::{Model, Path};
 use std::cell::RefCell;
 use std::fmt;
 use std::hash::{Hash, Hasher};
+use std::sync::Arc;
 
 /// A state or an action with the number of its step. That is no part of its identity, so a search counts the same states.
 #[derive(Clone)]
@@ -35,11 +36,13 @@ impl<T: fmt::Debug> fmt::Debug for Numbered<T> {
 
 /// The same path for the model inside.
 pub(crate) fn without_numbers<S: Clone + PartialEq, A: Clone + PartialEq>(
-    path: Path<Numbered<S>, Numbered<A>>,
+    path: Path<Numbered<Arc<S>>, Numbered<A>>,
 ) -> Option<Path<S, A>> {
     let (states, actions): (Vec<_>, Vec<_>) = path.into_vec().into_iter().unzip();
     let actions = Vec::from_iter(actions.into_iter().flatten().map(|action| action.value));
-    let mut states = states.into_iter().map(|state| state.value);
+    let mut states = states
+        .into_iter()
+        .map(|state| Arc::unwrap_or_clone(state.value));
     let recording = Recording {
         start: states.next()?,
         rest: RefCell::new(actions.iter().cloned().zip(states).rev().collect()),

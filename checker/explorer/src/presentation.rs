@@ -8,6 +8,7 @@ use fencepost_spec::system::Id;
 use maud::{Markup, PreEscaped, html};
 use stateright::{Model, Path, Property};
 use std::fmt::Debug;
+use std::sync::Arc;
 
 /// `Self::holds` for each bit of a property mask. stateright takes function pointers, which cannot capture an index.
 macro_rules! conditions {
@@ -42,6 +43,7 @@ pub(crate) struct Standalone<A> {
 
 pub(crate) struct Presentation<M: Model> {
     model: M,
+    initial: Vec<Arc<M::State>>,
     /// Each with the states of its path.
     exhibits: Vec<(Exhibit, Vec<M::State>)>,
     properties: Vec<(&'static str, Condition<M>)>,
@@ -99,6 +101,7 @@ impl<M: Model<State: Clone + PartialEq>> Presentation<M> {
             ));
         }
         Self {
+            initial: model.init_states().into_iter().map(Arc::new).collect(),
             model,
             exhibits,
             properties,
@@ -111,10 +114,10 @@ impl<M: Model<State: Clone + PartialEq>> Presentation<M> {
         self
     }
 
-    fn holds<const INDEX: usize>(&self, state: &Numbered<M::State>) -> bool {
+    fn holds<const INDEX: usize>(&self, state: &Numbered<Arc<M::State>>) -> bool {
         match &self.properties[INDEX].1 {
             Condition::Invariant(condition) => condition(&self.model, &state.value),
-            Condition::FailsAt(end) => state.value != *end,
+            Condition::FailsAt(end) => *state.value != *end,
         }
     }
 
@@ -142,27 +145,28 @@ impl<M> Model for Presentation<M>
 where
     M: Model<State: Clone + PartialEq + Debug, Action: Clone + PartialEq + Debug>,
 {
-    type State = Numbered<M::State>;
+    /// stateright replays the path to each state that it visits, and clones every state on it.
+    type State = Numbered<Arc<M::State>>;
     type Action = Numbered<M::Action>;
 
     fn init_states(&self) -> Vec<Self::State> {
-        let states = self.model.init_states().into_iter();
+        let states = self.initial.iter().cloned();
         states.map(|value| Numbered { step: 0, value }).collect()
     }
 
     fn actions(&self, state: &Self::State, actions: &mut Vec<Self::Action>) {
         let mut enabled = Vec::new();
         self.model.actions(&state.value, &mut enabled);
-        actions.extend(enabled.into_iter().map(|value| Numbered {
-            step: state.step + usize::from(!self.continues_step(&value)),
-            value,
-        }));
+        for value in enabled {
+            let step = state.step + usize::from(!self.continues_step(&value));
+            actions.push(Numbered { step, value });
+        }
     }
 
     fn next_state(&self, state: &Self::State, action: Self::Action) -> Option<Self::State> {
         Some(Numbered {
             step: action.step,
-            value: self.model.next_state(&state.value, action.value)?,
+            value: Arc::new(self.model.next_state(&state.value, action.value)?),
         })
     }
 
@@ -204,7 +208,7 @@ where
         let ending = self
             .exhibits
             .iter()
-            .filter(|(_, states)| states.last() == Some(&path.last_state().value));
+            .filter(|(_, states)| states.last() == Some(&*path.last_state().value));
         let explanations =
             String::from_iter(ending.map(|(exhibit, _)| exhibit.explanation.as_str()));
         let step = path.last_state().step;
