@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::case::Requirement;
 use super::context::Exchange;
 use super::guarantees::{GuaranteeResult, Status, Verdicts};
-use super::watchdog::{GIVEN_UP, OUT_OF_TIME};
+use super::watchdog::{BROKER_GONE, GIVEN_UP, OUT_OF_TIME};
 
 /// The outcome of a case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
@@ -89,9 +89,9 @@ impl CaseResult {
         self.verdict != Verdict::Inconclusive || self.requirement == Requirement::May.name()
     }
 
-    /// Whether the run ended before this case.
+    /// Whether the run ended before this case, or during it.
     pub(super) fn is_cut_off(&self) -> bool {
-        [GIVEN_UP, OUT_OF_TIME].contains(&&*self.reason)
+        [BROKER_GONE, GIVEN_UP, OUT_OF_TIME].contains(&&*self.reason)
     }
 }
 

@@ -22,7 +22,7 @@ use super::protocol_fixes;
 use super::result::{Assessment, CaseResult, Report, Verdict};
 use super::run_case::{CaseRun, run_case};
 use super::walk::Walks;
-use super::watchdog::{GIVEN_UP, OUT_OF_TIME, Watchdog};
+use super::watchdog::{BROKER_GONE, GIVEN_UP, OUT_OF_TIME, Watchdog};
 use super::{seeded, workload};
 
 /// Case selection and time limits.
@@ -304,6 +304,11 @@ fn one(
     };
     watchdog.record(outcome.stop.as_ref());
     let stop = match outcome.stop {
+        // A broker that dies closes its connections, and so does a proxy in front of it. That is no response to compare.
+        Some(stop) if stop.is_disconnect() && setting.judge.is_none() && !responds(setting) => {
+            watchdog.give_up();
+            Some(Stop::Skip(BROKER_GONE.to_owned()))
+        }
         // Only cases that act as a broker need a permission on the cluster.
         Some(Stop::Wrong(found))
             if setting.judge.is_none() && found.contains("CLUSTER_AUTHORIZATION_FAILED") =>
@@ -345,6 +350,11 @@ fn one(
     }
 }
 
+/// Whether the broker responds on a new connection.
+fn responds(setting: &RunConfig) -> bool {
+    api_versions(&setting.bootstrap, setting.timeout).is_ok()
+}
+
 fn reproduce(setting: &RunConfig, id: &str) -> String {
     match &setting.judge {
         Some(broker) => {
@@ -377,7 +387,7 @@ fn verdict_of(case: &Case, stop: Option<Stop>, known: Option<&str>) -> (Verdict,
         (None, None) => (Verdict::Pass, String::new()),
         (None, Some(reason)) => (
             Verdict::UnexpectedPass,
-            format!("listed as a known failure: {reason}"),
+            format!("passes, but is listed as a known failure: {reason}"),
         ),
         (Some(Stop::Skip(reason)), _) => (Verdict::Skip, reason),
         (Some(Stop::Unclear(reason)), None) => (Verdict::Inconclusive, reason),

@@ -8,7 +8,10 @@ use super::context::Stop;
 const ENOUGH: usize = 3;
 
 /// Why the rest is skipped.
-pub(super) const GIVEN_UP: &str = "abandoned: too many consecutive cases got no response";
+pub(super) const GIVEN_UP: &str = "abandoned: the broker has stopped responding";
+
+/// Why a case whose connection was closed has no verdict.
+pub(super) const BROKER_GONE: &str = "the broker closed the connection, and has stopped responding";
 
 /// Why the rest is skipped on a broker that responds.
 pub(super) const OUT_OF_TIME: &str = "the run reached its time limit";
@@ -31,6 +34,11 @@ impl Watchdog {
     /// Whether the run is abandoned.
     pub(super) fn is_over(&self) -> bool {
         self.in_a_row.load(Relaxed) >= self.enough
+    }
+
+    /// Abandons the run.
+    pub(super) fn give_up(&self) {
+        self.in_a_row.store(self.enough, Relaxed);
     }
 
     /// Records a case's outcome, unless it did not run.

@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use fencepost_wire::WireError;
 
+const CLOSED: &str = "the connection was closed";
+
 /// How a case ends before its last step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Stop {
@@ -28,6 +30,11 @@ impl Stop {
             Self::Wrong(text) | Self::Skip(text) | Self::Unclear(text) => text,
             Self::ResponseFailure(failure) => failure.text,
         }
+    }
+
+    /// Whether a closed connection has ended the case. Some steps report that as a difference from the model.
+    pub(crate) fn is_disconnect(&self) -> bool {
+        self.clone().reason().contains(CLOSED)
     }
 
     /// A broker that the suite started could not be controlled.
@@ -112,10 +119,7 @@ impl From<WireError> for ResponseFailure {
             {
                 (Kind::Unreachable, format!("no response: {error}"))
             }
-            WireError::Io(error) => (
-                Kind::Malformed,
-                format!("the connection was closed: {error}"),
-            ),
+            WireError::Io(error) => (Kind::Malformed, format!("{CLOSED}: {error}")),
             WireError::Malformed(what) => (Kind::Malformed, format!("malformed response: {what}")),
             WireError::Unencodable(what) => (Kind::Unencodable, format!("cannot be sent: {what}")),
         };

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use fencepost::types::TransactionVersion;
 use fencepost_conformance::suite::{
-    CaseResult, Format, Options, Report, Verdict, lacks_transactions, run,
+    CaseResult, Format, Options, Report, Verdict, assess, lacks_transactions, run,
 };
 
 use super::broker;
@@ -92,6 +92,25 @@ fn a_run_on_an_unresponsive_broker_is_abandoned() {
     let last = report.told();
     let last = last.lines().last().expect("a line");
     assert!(last.contains("abandoned"), "{last}");
+}
+
+/// Wherever it dies, it is neither cleared nor accused.
+#[test]
+fn a_run_on_a_dying_broker_is_inconclusive() {
+    let broker = broker(TransactionVersion::V2);
+    let options = Options {
+        globs: vec!["visible".to_owned(), "end".to_owned()],
+        ..Options::default()
+    };
+    for requests in (8..100).step_by(7) {
+        let address = proxy::dying(broker.address(), requests);
+        let mut found = assess(&address.into(), &options, 1, |_| {}).expect("a broker");
+        for guarantees_only in [false, true] {
+            found.guarantees_only = guarantees_only;
+            let text = found.render(Format::Text);
+            assert_eq!(found.outcome().exit_code(), 2, "{requests}: {text}");
+        }
+    }
 }
 
 /// Cases that need a missing API are skipped, so the totals alone would suggest a correct broker.

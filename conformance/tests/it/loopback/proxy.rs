@@ -1,7 +1,9 @@
 //! A proxy between the suite and a broker, which alters requests and responses.
 
 use std::cell::Cell;
+use std::io;
 use std::net::{SocketAddr, TcpStream};
+use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 
 use fencepost_harness::relay;
 use kafka_protocol::messages::{RequestHeader, ResponseHeader};
@@ -20,6 +22,23 @@ pub(super) fn start(broker: SocketAddr, change: Change) -> SocketAddr {
                 i16::from_be_bytes([request[0], request[1]]),
                 response,
             ))
+        };
+        let _ = relay::exchanges(&client, broker, |_| Ok(()), on_response);
+    };
+    relay::listen(serve).expect("a free port of 127.0.0.1")
+}
+
+/// A proxy whose broker seems to die after this many requests: every connection is then accepted and closed.
+pub(super) fn dying(broker: SocketAddr, requests: usize) -> SocketAddr {
+    let served = AtomicUsize::new(0);
+    let serve = move |client: TcpStream| {
+        let own = client.local_addr().expect("an address");
+        let on_response = |_: &[u8], response: &mut Vec<u8>| {
+            if served.fetch_add(1, SeqCst) >= requests {
+                return Err(io::ErrorKind::ConnectionReset.into());
+            }
+            rename(response, broker, own);
+            Ok(true)
         };
         let _ = relay::exchanges(&client, broker, |_| Ok(()), on_response);
     };
