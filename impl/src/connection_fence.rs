@@ -5,7 +5,7 @@
 //! the client has long since retried. The fence *retires* those connections, and the broker rejects a request on one with a
 //! retriable error. Only a client that still has the connection can repeat the request there, so the retry *renews* the connection.
 //!
-//! `docs/internals/connection-fence.md` explains each clause. N01 to N13 are their mutants in the model.
+//! `docs/internals/connection-fence.md` explains each clause. N01 to N14 are their mutants in the model.
 
 use std::collections::BTreeMap;
 
@@ -100,6 +100,7 @@ struct Entry {
     offsets: Barrier,
     records: Barrier,
     began: Beginning,
+    follows_abort: bool,
     last_used: Timestamp,
 }
 
@@ -111,6 +112,7 @@ impl Entry {
             offsets: Barrier::default(),
             records: Barrier::default(),
             began: Beginning::Unknown,
+            follows_abort: false,
             last_used: now,
         }
     }
@@ -126,6 +128,8 @@ impl Entry {
     /// `barrier` retires every connection but the request's own.
     fn record(&mut self, kind: RequestKind, connection: ConnectionOrder, barrier: Barrier) {
         match kind {
+            // Abandoned batches on another connection could continue this one's sequence numbers (N14).
+            RequestKind::Produce if self.follows_abort => self.records = barrier,
             // Sequence numbers already make the late copy of a retried batch harmless.
             RequestKind::Produce => {}
             RequestKind::AddToTxn => match self.began {
@@ -137,7 +141,7 @@ impl Entry {
             RequestKind::TxnOffsetCommit => self.offsets = barrier,
             RequestKind::EndTxn(result) => {
                 // The producer may have abandoned a write with its previous connection (N05). Without that sign, this would
-                // disconnect librdkafka after each abort (N06). A reconnect between transactions, as after an idle period, is none.
+                // delay librdkafka after each abort (N06). A reconnect between transactions, as after an idle period, is none.
                 let has_moved = match self.began {
                     Beginning::Unknown => true,
                     Beginning::Presumed(first) | Beginning::On(first) => first != connection,
@@ -146,6 +150,7 @@ impl Entry {
                     self.offsets = barrier;
                     self.records = barrier;
                 }
+                self.follows_abort = result == TransactionResult::Abort;
                 self.coordinator = barrier;
                 self.began = Beginning::Presumed(connection);
             }

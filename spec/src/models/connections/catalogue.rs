@@ -31,6 +31,9 @@ pub(super) enum Client {
     Pipelining,
     /// Whether the producer fails on the fence's error, as KafkaJS does, so that a new leader closes its retired connections.
     WithoutRetries,
+    /// Whether the producer abandons only batches, and reuses their sequence numbers, as librdkafka does. It may abandon several
+    /// at once, so the last of them can have a sequence number that is still unused.
+    ReusingSequences,
 }
 
 /// The budget of each fault.
@@ -205,6 +208,16 @@ pub const CATALOGUE: &[Entry] = &[
                 elections: 2,
                 ..TIMEOUT
             },
+            ..RETRIES
+        },
+    ),
+    Entry::holding(
+        "connections-reuse",
+        "Fencepost's connection fence: a TV1 producer abandons batches on a separate connection, aborts, and reuses their sequence numbers.",
+        Scenario {
+            layout: Layout::SeparateWrites,
+            client: Client::ReusingSequences,
+            faults: ABANDONED_WRITE,
             ..RETRIES
         },
     ),

@@ -80,7 +80,11 @@ impl Connections {
         let node = state.connections[index].node;
         let known = state.shards[node.shard].fence_epoch;
         // Sequence numbers already make the late copy of a retried batch harmless.
-        if api == Api::Produce || (epoch < known && self.rules.ignores_old_epochs) {
+        let follows_abort = epoch == known && state.shards[node.shard].follows_abort;
+        if api == Api::Produce && !follows_abort {
+            return;
+        }
+        if epoch < known && self.rules.ignores_old_epochs {
             return;
         }
         if epoch != known && self.rules.new_epoch_resets {
@@ -88,7 +92,11 @@ impl Connections {
         }
         state.shards[node.shard].fence_epoch = epoch;
         match api {
-            Api::Produce => {}
+            Api::Produce => {
+                if self.rules.produce_after_abort_retires {
+                    self.retire(state, index, Class::Records);
+                }
+            }
             Api::AddPartitionsToTxn | Api::AddOffsetsToTxn => {
                 if !state.shards[node.shard].has_usual_connection {
                     set_usual(state, index);
@@ -110,6 +118,7 @@ impl Connections {
                 if self.rules.end_retires {
                     self.retire(state, index, Class::Coordinator);
                 }
+                state.shards[node.shard].follows_abort = result == TransactionResult::Abort;
                 set_usual(state, index);
                 // The next transaction may begin on another one, as after an idle period.
                 state.shards[node.shard].has_usual_connection = false;
@@ -131,7 +140,7 @@ impl Connections {
                     state.connections.retain(|it| it.node != leader)
                 }
                 Client::WithoutRetries => {}
-                Client::Java | Client::Pipelining => {
+                Client::Java | Client::Pipelining | Client::ReusingSequences => {
                     let is_kept = state.connections_to(leader).any(|it| !it.is_abandoned());
                     state.producer.ghost_allowed_retries +=
                         u8::from(is_kept) * self.scenario.pool_size;
@@ -181,5 +190,6 @@ fn clear(state: &mut State, node: Node) {
         connection.is_usual = false;
     }
     state.shards[node.shard].has_usual_connection = false;
+    state.shards[node.shard].follows_abort = false;
     state.shards[node.shard].fence_epoch = 0;
 }

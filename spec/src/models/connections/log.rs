@@ -23,6 +23,12 @@ impl Log {
         self.has_partition || self.has_group
     }
 
+    /// Whether this is a Produce, and the open transaction has a record of an earlier one.
+    pub(super) fn has_earlier_record(&self, request: Request) -> bool {
+        let earlier = (1 << request.transaction) - 1;
+        request.api == Api::Produce && self.pending_records & earlier != 0
+    }
+
     /// Returns whether the request succeeds.
     pub(super) fn apply(&mut self, request: Request) -> bool {
         if request.epoch != self.epoch {

@@ -110,4 +110,11 @@ pub const MUTANTS: &[Mutant] = &[
         violates: S1,
         edit: |rules| rules.only_retry_renews = false,
     },
+    Mutant {
+        id: "N14",
+        description: "No Produce retires a connection, so abandoned batches can follow the next transaction's first batch.",
+        scenario: "connections-reuse",
+        violates: S2,
+        edit: |rules| rules.produce_after_abort_retires = false,
+    },
 ];

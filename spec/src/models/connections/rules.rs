@@ -39,6 +39,8 @@ pub(super) struct Rules {
     pub offsets_retire: bool,
     /// An abort retires connections for offsets and records. The sign is that the producer has changed its connection.
     pub abort_retires_writes: When,
+    /// In the transaction after an abort, Produce retires connections for records.
+    pub produce_after_abort_retires: bool,
     /// A new leader retires all its connections. The sign is that it may have led before.
     pub election_retires: When,
     /// A node that leads again closes those of a client that does not retry an error.
@@ -60,6 +62,7 @@ impl Rules {
         fences_additions: true,
         offsets_retire: true,
         abort_retires_writes: When::Suspected,
+        produce_after_abort_retires: true,
         election_retires: When::Suspected,
         election_closes: true,
         only_retry_renews: true,

@@ -33,7 +33,7 @@ impl Connections {
             if state.faults.timeouts > 0 {
                 actions.push(Action::TimeOut(connection.id));
             }
-            if state.faults.abandoned_writes > 0 && request.api.class() != Class::Coordinator {
+            if state.faults.abandoned_writes > 0 && self.may_abandon(request.api) {
                 actions.push(Action::Abandon(connection.id));
             }
         }
@@ -54,6 +54,15 @@ impl Connections {
             }
             if state.faults.restarts > 0 {
                 actions.push(Action::Restart(leader));
+            }
+        }
+    }
+
+    fn may_abandon(&self, api: Api) -> bool {
+        match self.scenario.client {
+            Client::ReusingSequences => api == Api::Produce,
+            Client::Java | Client::Pipelining | Client::WithoutRetries => {
+                api.class() != Class::Coordinator
             }
         }
     }
@@ -151,7 +160,11 @@ impl Connections {
         let is_fenced = is_leader && !self.pass(state, index, request.api, request.epoch);
         // A forwarded request would reach the leader as if on a new connection.
         let is_served = !is_fenced && (is_leader || !self.rules.follower_redirects);
-        let succeeds = is_served && state.log.apply(request);
+        // The partition rejects a batch whose sequence number an abandoned one has taken.
+        let is_false_duplicate = is_served
+            && self.scenario.client == Client::ReusingSequences
+            && state.log.has_earlier_record(request);
+        let succeeds = is_served && !is_false_duplicate && state.log.apply(request);
         state.connections[index].in_flight = queued;
         state.connections[index].queued = None;
         if queued.is_some() {
@@ -164,6 +177,9 @@ impl Connections {
         }
         if succeeds {
             self.advance(state, request.api);
+        } else if is_false_duplicate {
+            state.producer.next = Some(Api::EndTxn(Abort));
+            state.producer.retries = 0;
         } else if is_fenced {
             state.producer.retries += 1;
         } else if is_served {
