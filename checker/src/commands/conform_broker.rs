@@ -212,7 +212,15 @@ fn print_suite_report(
     let has_core = args.level.is_none_or(|level| level.includes(Level::Core));
     assessment.needs_every_guarantee = has_core && args.names.is_empty() && args.shard.is_none();
     if let Some(path) = &args.write_known_failures {
-        traces::write(path, &assessment.known_failures())?;
+        // The list would lack the failures of the cases that did not run.
+        if assessment.report.cases.iter().any(|case| case.is_cut_off()) {
+            eprintln!(
+                "{} was not written, because the run was cut short",
+                path.display()
+            );
+        } else {
+            traces::write(path, &assessment.known_failures())?;
+        }
     }
     for file in &args.report {
         traces::write(&file.path, &assessment.render(file.format))?;

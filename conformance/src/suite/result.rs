@@ -90,7 +90,9 @@ impl CaseResult {
     }
 
     /// Whether the run ended before this case, or during it.
-    pub(super) fn is_cut_off(&self) -> bool {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_cut_off(&self) -> bool {
         [BROKER_GONE, GIVEN_UP, OUT_OF_TIME].contains(&&*self.reason)
     }
 }

@@ -303,12 +303,14 @@ fn one(
         run_case(case, known.is_some(), setting, time)
     };
     watchdog.record(outcome.stop.as_ref());
+    // A broker that dies closes its connections, and so does a proxy in front of it. That is no response to compare.
+    let is_gone = outcome.stop.as_ref().is_some_and(Stop::lacks_response)
+        && setting.judge.is_none()
+        && !responds(setting);
+    if is_gone {
+        watchdog.give_up();
+    }
     let stop = match outcome.stop {
-        // A broker that dies closes its connections, and so does a proxy in front of it. That is no response to compare.
-        Some(stop) if stop.is_disconnect() && setting.judge.is_none() && !responds(setting) => {
-            watchdog.give_up();
-            Some(Stop::Skip(BROKER_GONE.to_owned()))
-        }
         // Only cases that act as a broker need a permission on the cluster.
         Some(Stop::Wrong(found))
             if setting.judge.is_none() && found.contains("CLUSTER_AUTHORIZATION_FAILED") =>
@@ -326,6 +328,7 @@ fn one(
     };
     let (verdict, reason) = match outcome.violation {
         Some(violation) => verdict_of_violation(violation, stop, known),
+        None if is_gone => (Verdict::Inconclusive, BROKER_GONE.to_owned()),
         None => verdict_of(&case, stop, known),
     };
     let steps = outcome.exchanges.len();

@@ -10,8 +10,8 @@ const ENOUGH: usize = 3;
 /// Why the rest is skipped.
 pub(super) const GIVEN_UP: &str = "abandoned: the broker has stopped responding";
 
-/// Why a case whose connection was closed has no verdict.
-pub(super) const BROKER_GONE: &str = "the broker closed the connection, and has stopped responding";
+/// Why the case that was running then has no verdict.
+pub(super) const BROKER_GONE: &str = "the broker has stopped responding";
 
 /// Why the rest is skipped on a broker that responds.
 pub(super) const OUT_OF_TIME: &str = "the run reached its time limit";

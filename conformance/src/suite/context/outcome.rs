@@ -32,9 +32,13 @@ impl Stop {
         }
     }
 
-    /// Whether a closed connection has ended the case. Some steps report that as a difference from the model.
-    pub(crate) fn is_disconnect(&self) -> bool {
-        self.clone().reason().contains(CLOSED)
+    /// Whether a missing response has ended the case. Some steps report a closed connection as a difference from the model.
+    pub(crate) fn lacks_response(&self) -> bool {
+        match self {
+            Self::ResponseFailure(_) => true,
+            Self::Wrong(text) | Self::Unclear(text) => text.contains(CLOSED),
+            Self::Skip(_) => false,
+        }
     }
 
     /// A broker that the suite started could not be controlled.

@@ -113,6 +113,21 @@ fn a_run_on_a_dying_broker_is_inconclusive() {
     }
 }
 
+/// The first case has reached a guarantee, and the second has written nothing that could violate one.
+#[test]
+fn a_broker_that_stops_between_two_cases_is_not_cleared() {
+    let mut broker = Some(broker(TransactionVersion::V2));
+    let address = broker.as_ref().unwrap().address();
+    let options = Options {
+        globs: vec!["visible/01".to_owned(), "visible/02".to_owned()],
+        ..Options::default()
+    };
+    let mut found = assess(&address.into(), &options, 1, |_| broker = None).expect("a broker");
+    found.guarantees_only = true;
+    let text = found.render(Format::Text);
+    assert_eq!(found.outcome().exit_code(), 2, "{text}");
+}
+
 /// Cases that need a missing API are skipped, so the totals alone would suggest a correct broker.
 #[test]
 fn a_missing_transaction_api_is_reported() {
