@@ -100,7 +100,7 @@ struct Entry {
     offsets: Barrier,
     records: Barrier,
     began: Beginning,
-    follows_abort: bool,
+    has_aborted: bool,
     last_used: Timestamp,
 }
 
@@ -112,7 +112,7 @@ impl Entry {
             offsets: Barrier::default(),
             records: Barrier::default(),
             began: Beginning::Unknown,
-            follows_abort: false,
+            has_aborted: false,
             last_used: now,
         }
     }
@@ -129,7 +129,7 @@ impl Entry {
     fn record(&mut self, kind: RequestKind, connection: ConnectionOrder, barrier: Barrier) {
         match kind {
             // Abandoned batches on another connection could continue this one's sequence numbers (N14).
-            RequestKind::Produce if self.follows_abort => self.records = barrier,
+            RequestKind::Produce if self.has_aborted => self.records = barrier,
             // Sequence numbers already make the late copy of a retried batch harmless.
             RequestKind::Produce => {}
             RequestKind::AddToTxn => match self.began {
@@ -150,7 +150,7 @@ impl Entry {
                     self.offsets = barrier;
                     self.records = barrier;
                 }
-                self.follows_abort = result == TransactionResult::Abort;
+                self.has_aborted |= result == TransactionResult::Abort;
                 self.coordinator = barrier;
                 self.began = Beginning::Presumed(connection);
             }

@@ -80,8 +80,8 @@ impl Connections {
         let node = state.connections[index].node;
         let known = state.shards[node.shard].fence_epoch;
         // Sequence numbers already make the late copy of a retried batch harmless.
-        let follows_abort = epoch == known && state.shards[node.shard].follows_abort;
-        if api == Api::Produce && !follows_abort {
+        let has_aborted = epoch == known && state.shards[node.shard].has_aborted;
+        if api == Api::Produce && !has_aborted {
             return;
         }
         if epoch < known && self.rules.ignores_old_epochs {
@@ -118,7 +118,7 @@ impl Connections {
                 if self.rules.end_retires {
                     self.retire(state, index, Class::Coordinator);
                 }
-                state.shards[node.shard].follows_abort = result == TransactionResult::Abort;
+                state.shards[node.shard].has_aborted |= result == TransactionResult::Abort;
                 set_usual(state, index);
                 // The next transaction may begin on another one, as after an idle period.
                 state.shards[node.shard].has_usual_connection = false;
@@ -190,6 +190,6 @@ fn clear(state: &mut State, node: Node) {
         connection.is_usual = false;
     }
     state.shards[node.shard].has_usual_connection = false;
-    state.shards[node.shard].follows_abort = false;
+    state.shards[node.shard].has_aborted = false;
     state.shards[node.shard].fence_epoch = 0;
 }

@@ -87,7 +87,8 @@ const TABLE: &[(&[Step], &[Api])] = &[
     (&[Send(AddPartitions), Send(Abort)], COORDINATOR),
     (&[Send(AddOffsets), Send(Abort)], COORDINATOR),
     (&[Send(AddPartitions), Send(Abort), Send(Produce)], &[AddPartitions, AddOffsets, Commit, Abort, Produce]),
-    (&[Send(AddPartitions), Send(Abort), Send(AddPartitions), Send(Commit), Send(Produce)], COORDINATOR),
+    (&[Send(AddPartitions), Send(Abort), Send(AddOffsets), Send(Commit), Send(Produce)], &[AddPartitions, AddOffsets, Commit, Abort, Produce]),
+    (&[Send(AddPartitions), Send(Commit), Send(AddPartitions), Send(Produce)], COORDINATOR),
     (&[Send(AddPartitions), Reconnect, Send(Abort)], ALL),
     (&[Send(AddPartitions), Reconnect, Send(AddOffsets), Send(Abort)], ALL),
     // The broker has closed an idle connection between two transactions.
