@@ -47,7 +47,6 @@ pub(super) struct Client {
     producer_ids: BTreeMap<model::ProducerId, i64>,
     /// One member stands for all of the model's, which are fenced by generation.
     member_id: StrBytes,
-    records: u64,
 }
 
 /// The fields of a response that the model has too.
@@ -184,9 +183,9 @@ impl Client {
                 let id = m
                     .transactional_id
                     .ok_or("only transactional batches are replayed")?;
-                // No key repeats, so compaction removes only aborted records, as in the model.
-                self.records += 1;
-                let key = Bytes::from(self.records.to_string());
+                // Only a retry repeats a key, so compaction removes only aborted records, as in the model.
+                let key = format!("{:?}", (m.identity, m.sequence, m.ghost, m.payload));
+                let key = Bytes::from(key);
                 let value = Bytes::from(vec![m.payload.0]);
                 let record = NewRecord::new(now, Some(key), Some(value));
                 let request = wire::produce(&name(id), &batch, vec![record]).map_err(text)?;

@@ -158,6 +158,10 @@ pub(crate) fn may_repair(entry: &Entry, rules: RuleSet) -> bool {
     if entry.is_on_fencepost() {
         return true;
     }
+    // These clients reuse sequence numbers. The broker's fix lessens the harm even if the remedy lies in the client.
+    if entry.clients().are_named() {
+        return true;
+    }
     let remedy = entry.cause(rules).and_then(|cause| cause.remedy);
     deviations(entry, rules).iter().any(|deviation| {
         let is_default_fix = Deviation::default_fixes().any(|fix| fix == *deviation);
