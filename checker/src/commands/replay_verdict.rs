@@ -66,9 +66,8 @@ impl Violation {
     ) -> (Self, String) {
         let name = property_names([property.name()]);
         let Some(observation) = observation else {
-            let reason = format!(
-                "Inconclusive: the replay stopped before it could tell whether {name} is violated."
-            );
+            let reason =
+                format!("The replay stopped before it could tell whether {name} is violated.");
             return (Self::Inconclusive, reason);
         };
         let is_in_logs = run.blamed.iter().any(|(id, ..)| *id == property);
