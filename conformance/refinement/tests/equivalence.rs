@@ -66,3 +66,13 @@ fn markers_are_compared() {
     assert!(found.differences[0].contains("appends CompleteCommit"));
     assert!(found.differences[1].contains("sends p0 the commit marker"));
 }
+
+#[test]
+fn markers_are_compared_after_one_is_fenced() {
+    let found = difference_with("repair.fenced_marker_stops_only_itself=off");
+    assert!(
+        found.steps[1].contains("INVALID_PRODUCER_EPOCH"),
+        "{:?}",
+        found.steps
+    );
+}
