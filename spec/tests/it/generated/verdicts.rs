@@ -89,9 +89,15 @@ fn holds_unless_waived(world: System, states: u64) -> Result<(), String> {
 
 fn nothing_is_violated_without_faults(effort: Effort) {
     for_all(effort.seed, effort.cases, |text| {
+        let mut entry = text.with("faults: none");
+        // librdkafka needs no fault for Early abort, nor for Zombie abort beside a TV2 instance.
+        if entry.is_some_and(|it| it.clients().include(Client::Librdkafka)) {
+            let repairs =
+                "rule: repair.abort_waits_for_registration=on;rule: repair.retry_needs_tv2=on";
+            entry = text.with(&format!("faults: none;{repairs}"));
+        }
         // An upgrade is a fault.
-        let mut worlds =
-            worlds(text.with("faults: none")).filter(|it| !it.rules.upgrade && !has_takeover(it));
+        let mut worlds = worlds(entry).filter(|it| !it.rules.upgrade && !has_takeover(it));
         worlds.try_for_each(|world| holds_unless_waived(world, effort.states))
     });
 }
