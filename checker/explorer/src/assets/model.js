@@ -60,7 +60,7 @@
             byId('variables').setAttribute('open', '');
         }
         main.append(actions);
-        // Somebody who opens a model at its initial state is about to choose its steps.
+        // A user who opens a model at its initial state is about to choose its steps.
         if (loaded === '' && run === '/0') {
             actions.setAttribute('open', '');
         }

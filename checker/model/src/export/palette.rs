@@ -35,7 +35,7 @@ pub(super) fn colour(world: &System, transaction: Ghost) -> Option<usize> {
     Some(position(world, transaction)? % COLOURS)
 }
 
-/// As in `T1`.
+/// The short name of a transaction in a drawing, such as `T1`.
 pub(super) fn label(world: &System, transaction: Ghost) -> Option<String> {
     Some(format!("T{}", position(world, transaction)? + 1))
 }

@@ -96,7 +96,7 @@ impl<'a> Producer<'a> {
             for boundary in [Self::cross_epochs, Self::cross_last_sequence] {
                 self.init(DEFAULT_TIMEOUT_MS)?;
                 match boundary(self) {
-                    // The client has recorded the rejection, and the traffic goes on so that the guarantees are judged.
+                    // The client has recorded the rejection, and the traffic continues so that the guarantees are checked.
                     Ok(()) | Err(Stop::Wrong(_)) => {}
                     Err(stop) => return Err(stop),
                 }
