@@ -148,7 +148,10 @@ impl Node {
     fn broadcast(&self, input: &Input, state: &Kind, o: &mut Out<Self>) {
         let signal = match (input, state) {
             (Input::Base(BaseAction::ManagerDecides(_)), Kind::Manager(manager)) => {
-                Input::Decision(manager.0)
+                Input::Decision {
+                    prepared: manager.0.prepared,
+                    result: manager.0.decision,
+                }
             }
             (Input::Base(BaseAction::Upgrade), Kind::Controller(controller)) => {
                 Input::FinalizedVersion(controller.version)

@@ -88,8 +88,8 @@ impl fmt::Debug for Packet {
             Input::Prepared(identity) => {
                 write!(f, "prepared identity={}", identity.iter().format(""))
             }
-            Input::Decision(manager) => {
-                write!(f, "decision result={}", manager.decision.iter().format(""))
+            Input::Decision { result, .. } => {
+                write!(f, "decision result={}", result.iter().format(""))
             }
             Input::FinalizedVersion(version) => write!(f, "finalized_version version={version}"),
         }

@@ -1,12 +1,11 @@
 //! What an actor receives, and how it makes another actor take part in its step.
 
 use super::context::{Out, Step};
-use super::manager::Manager;
-use super::partition::Record;
-use super::transaction_log::TransactionLog;
 use crate::protocol::action::{Action, AppendError, LoadError, Variation};
 use crate::protocol::base_action::BaseAction;
 use crate::protocol::message::{AppendTxnRecord, WriteTxnMarkers};
+use crate::protocol::record::Record;
+use crate::protocol::transaction_metadata::TransactionMetadata;
 use crate::protocol::types::*;
 
 /// An actor of a scenario.
@@ -55,13 +54,16 @@ pub(crate) enum Input {
     /// Signal to a coordinator that still serves an older epoch: the current leader and epoch.
     Deposed(BrokerId, CoordinatorEpoch),
     /// Signal to a loading coordinator: the transaction log that it has read.
-    LogRecords(Box<TransactionLog>),
+    LogRecords(Box<LoadedLog>),
     /// Signal to a coordinator: the connection closed before the response to this marker.
     Disconnected(WriteTxnMarkers),
     /// Signal to the external manager: a producer has prepared its transaction (KIP-939).
     Prepared(Option<Identity>),
     /// Signal to every producer: the external manager has decided. In the compact system, they share its state.
-    Decision(Manager),
+    Decision {
+        prepared: Option<Identity>,
+        result: Option<TransactionResult>,
+    },
     /// Signal to every producer and broker: the new `transaction.version`. In the compact system, they share it.
     FinalizedVersion(TransactionVersion),
     /// Signal from the arbitrary client: a [`BaseAction::Stranger`].
@@ -69,7 +71,7 @@ pub(crate) enum Input {
     /// Signal to the transaction log: this broker leads it at the next epoch, and has this many unreplicated records.
     ElectWithTail(BrokerId, u8),
     /// Signal to a coordinator whose load pauses: the transaction log that it has read.
-    SlowLogRecords(Box<TransactionLog>),
+    SlowLogRecords(Box<LoadedLog>),
     /// Signal to a loading coordinator: the error, and the producer ID and epoch of the last record that it could read.
     LoadFailed(LoadError, Option<Identity>),
     /// Signal to a coordinator: its append has failed with an unexpected error.
@@ -80,6 +82,15 @@ pub(crate) enum Input {
     Varied(BaseAction, Variation),
     /// A coordinator's paused thread, by position, runs to its end.
     Resume(u8),
+}
+
+/// What a coordinator reads from the transaction log. The fields are those of the log itself.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) struct LoadedLog {
+    pub leader: BrokerId,
+    pub epoch: CoordinatorEpoch,
+    pub committed: List<Option<TransactionMetadata>, 2>,
+    pub appended: List<AppendTxnRecord, 2>,
 }
 
 impl From<Action> for Input {

@@ -18,4 +18,4 @@ pub mod producer;
 pub mod transaction_log;
 
 pub use context::{Context, Out, Step};
-pub(crate) use input::{Address, Input, Outbox};
+pub(crate) use input::{Address, Input, LoadedLog, Outbox};

@@ -10,6 +10,7 @@ pub(crate) mod fault;
 pub(crate) mod guard;
 pub mod message;
 pub(crate) mod property_id;
+pub(crate) mod record;
 pub(crate) mod short_list;
 pub(crate) mod transaction_metadata;
 pub mod types;

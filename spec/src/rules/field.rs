@@ -1,18 +1,6 @@
-//! Access to a rule by its key, whatever its type.
+//! Access to the value of a rule as text, whatever its type.
 
-use super::ProtocolRules;
 use super::value::Value;
-
-/// One rule: a field of [`ProtocolRules`].
-#[derive(Clone, Copy, Debug)]
-pub struct Rule {
-    /// Its key: `end_txn.bump_epoch_at_prepare`.
-    pub key: &'static str,
-    pub(super) description: &'static str,
-    /// The KIPs and Kafka issues that define it.
-    pub source: &'static str,
-    pub(super) field: fn(&mut ProtocolRules) -> Box<dyn Field + '_>,
-}
 
 /// Textual access to one rule. See [`Value`].
 pub(super) trait Field {

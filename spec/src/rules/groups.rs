@@ -4,7 +4,7 @@
 
 use super::choices::{EpochRule, OpenRule};
 use super::clients::Clients;
-use super::field::Rule;
+use super::field::Field;
 use super::overrides::Overrides;
 use super::precedence::Precedence;
 use crate::protocol::guard::EndTxnGuard::{self, *};
@@ -339,4 +339,15 @@ rules! {
         /// A topic may be deleted at any time, and a client then cannot add its partition to a transaction.
         early_topic_deletion: bool = false, "KAFKA-20077";
     }
+}
+
+/// One rule: a field of [`ProtocolRules`].
+#[derive(Clone, Copy, Debug)]
+pub struct Rule {
+    /// Its key: `end_txn.bump_epoch_at_prepare`.
+    pub key: &'static str,
+    pub(super) description: &'static str,
+    /// The KIPs and Kafka issues that define it.
+    pub source: &'static str,
+    pub(super) field: fn(&mut ProtocolRules) -> Box<dyn Field + '_>,
 }

@@ -1,6 +1,7 @@
 //! The one rule that is no field of its own, because it is an override of EndTxn's decision table.
 
-use super::field::{Field, Rule};
+use super::field::Field;
+use super::groups::Rule;
 use super::overrides::{Override, Overrides};
 use super::value::Value;
 use crate::protocol::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};

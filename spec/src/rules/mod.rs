@@ -15,8 +15,7 @@ pub(crate) mod value;
 
 pub use choices::{EpochRule, OpenRule};
 pub use clients::{Client, Clients};
-pub use field::Rule;
-pub use groups::ProtocolRules;
+pub use groups::{ProtocolRules, Rule};
 pub use setting::{NoSetting, Setting};
 
 pub use crate::compat::rules::{

@@ -1,7 +1,6 @@
 //! Rules by key, and settings that change them: `end_txn.bump_epoch_at_prepare=off`.
 
-use super::field::Rule;
-use super::groups::{FIELDS, KAFKA, ProtocolRules};
+use super::groups::{FIELDS, KAFKA, ProtocolRules, Rule};
 use super::late_commit::LATE_COMMIT_IS_FENCED;
 use crate::spelling;
 use std::fmt;

@@ -3,13 +3,13 @@
 //! `--rules fencepost`, lockstep and `replay --on impl` read it. Tests compare it with the "Fencepost:" entries of
 //! `conformance/findings.md`, and reproduce each [`Limit`] on the broker.
 
-use super::{Entry, RuleSet};
+use super::Scenario;
+use super::rule_set::RuleSet;
 use crate::actors::producer::Workload;
 use crate::protocol::fault::Fault;
 use crate::protocol::fault::Fault::{
     LateCallback, OffsetsFailOver, UnexpectedError, UnreplicatedTail,
 };
-use crate::protocol::property_id::extended::Id;
 use crate::protocol::types::TransactionVersion::Tv2;
 use crate::rules::{ProtocolRules, Setting};
 use Scope::{Adapted, DefaultFix, Node, Optional, Producer, StateMachines};
@@ -31,9 +31,9 @@ pub struct Difference {
 #[derive(Clone, Copy, Debug)]
 pub enum Scope {
     /// The state machines always have it. It can affect the runs that the function selects.
-    StateMachines(fn(&Entry, RuleSet) -> bool),
+    StateMachines(fn(&Scenario, &ProtocolRules) -> bool),
     /// Our own producer has it, in the runs that the function selects. Only lockstep runs that producer, so `--rules fencepost` lacks it.
-    Producer(fn(&Entry, RuleSet) -> bool),
+    Producer(fn(&Scenario, &ProtocolRules) -> bool),
     /// The broker always turns it on, but the state machines can follow a trace of Kafka without it.
     DefaultFix,
     /// `transaction.protocol.fixes.enable` turns it on.
@@ -59,8 +59,8 @@ impl Difference {
 pub const COMPACTION: Difference = Difference {
     rule: "storage.compact_after_replicas=on",
     reason: "a lagging Kafka replica can miss a compacted marker, and Fencepost's replicas cannot",
-    scope: StateMachines(|entry, rules| {
-        has(entry, rules, Fault::Compaction) && entry.scenario(rules).follower
+    scope: StateMachines(|scenario, _| {
+        scenario.budgets.has(Fault::Compaction) && scenario.follower
     }),
     findings: &["compacted_marker", "compacted_tombstone"],
 };
@@ -69,7 +69,7 @@ pub const COMPACTION: Difference = Difference {
 pub const DEPOSED_GROUP: Difference = Difference {
     rule: "repair.group_confirms_leadership=on",
     reason: "a deposed Kafka group coordinator serves OffsetFetch, and Fencepost's needs a quorum",
-    scope: StateMachines(|entry, rules| has(entry, rules, OffsetsFailOver)),
+    scope: StateMachines(|scenario, _| scenario.budgets.has(OffsetsFailOver)),
     findings: &[],
 };
 
@@ -93,11 +93,10 @@ pub const LAGGING_MEMBER: Difference = Difference {
 pub const KEEP_PREPARED: Difference = Difference {
     rule: "repair.keep_prepared_needs_tv2=on",
     reason: "the model accepts keepPreparedTxn with TV1, which KIP-939 does not specify, and Fencepost rejects it",
-    scope: StateMachines(|entry, rules| {
-        let workloads = entry.scenario(rules).workloads;
-        let may_keep = entry.protocol_rules(rules).two_phase
-            || workloads.iter().any(|it| it.takes_over.is_some());
-        has(entry, rules, Fault::Stranger) || rules != RuleSet::Tv2 && may_keep
+    scope: StateMachines(|scenario, rules| {
+        let may_keep =
+            rules.two_phase || scenario.workloads.iter().any(|it| it.takes_over.is_some());
+        scenario.budgets.has(Fault::Stranger) || rules.transaction_version != Tv2 && may_keep
     }),
     findings: &[],
 };
@@ -106,7 +105,7 @@ pub const KEEP_PREPARED: Difference = Difference {
 pub const SNAPSHOTS: Difference = Difference {
     rule: "repair.snapshot_keeps_batches=on",
     reason: "after a restart Kafka knows only the last batch of each producer in its snapshot, and Fencepost all that the log has",
-    scope: StateMachines(|entry, rules| has(entry, rules, Fault::Snapshot)),
+    scope: StateMachines(|scenario, _| scenario.budgets.has(Fault::Snapshot)),
     findings: &[],
 };
 
@@ -114,8 +113,8 @@ pub const SNAPSHOTS: Difference = Difference {
 pub const UNREPLICATED_SNAPSHOT: Difference = Difference {
     rule: "repair.recovery_ignores_unreplicated_snapshot=on",
     reason: "Kafka recovers from a snapshot above the high watermark, and Fencepost replays the log",
-    scope: StateMachines(|entry, rules| {
-        has(entry, rules, Fault::Snapshot) && has(entry, rules, Fault::Eviction)
+    scope: StateMachines(|scenario, _| {
+        scenario.budgets.has(Fault::Snapshot) && scenario.budgets.has(Fault::Eviction)
     }),
     findings: &[],
 };
@@ -155,55 +154,55 @@ pub const DIFFERENCES: &[Difference] = &[
     Difference {
         rule: "markers.drop_leaderless=off",
         reason: "Kafka drops the marker of a leaderless partition, and Fencepost retries it",
-        scope: StateMachines(|entry, rules| has(entry, rules, Fault::Leaderless)),
+        scope: StateMachines(|scenario, _| scenario.budgets.has(Fault::Leaderless)),
         findings: &["leaderless"],
     },
     COMPACTION,
     Difference {
         rule: "client.drain_before_bump=on",
         reason: "Kafka's idempotent producer renumbers batches that are in flight, and Fencepost's waits for them",
-        scope: Producer(|entry, rules| {
+        scope: Producer(|scenario, _| {
             let is_idempotent = |workload: &Workload| workload.transactional_id.is_none();
-            entry.scenario(rules).workloads.iter().any(is_idempotent)
+            scenario.workloads.iter().any(is_idempotent)
         }),
         findings: &[],
     },
     Difference {
         rule: "client.end_waits_for_registration=on",
         reason: "the EndTxn of Kafka's producer can overtake its first batch, and that of Fencepost's cannot",
-        scope: Producer(|entry, rules| entry.protocol_rules(rules).transaction_version == Tv2),
+        scope: Producer(|_, rules| rules.transaction_version == Tv2),
         findings: &[],
     },
     Difference {
         rule: "repair.late_failure_bumps=on",
         reason: "Kafka's TV1 producer does not bump its epoch if a batch fails during an abort, and Fencepost's does",
-        scope: Producer(|entry, rules| entry.protocol_rules(rules).allow.abort_in_flight),
+        scope: Producer(|_, rules| rules.allow.abort_in_flight),
         findings: &[],
     },
     Difference {
         rule: "repair.retry_needs_tv2=on",
         reason: "Kafka can return the epoch of a TV1 successor to a fenced instance's EndTxn v5, and Fencepost rejects the request",
-        scope: StateMachines(|entry, rules| {
-            entry.protocol_rules(rules).upgrade || has(entry, rules, Fault::Stranger)
+        scope: StateMachines(|scenario, rules| {
+            rules.upgrade || scenario.budgets.has(Fault::Stranger)
         }),
         findings: &["zombie_abort"],
     },
     Difference {
         rule: "later.load_waits_for_high_watermark=on",
         reason: "Kafka's coordinator loads unreplicated records, and Fencepost's only committed ones",
-        scope: StateMachines(|entry, rules| has(entry, rules, UnreplicatedTail)),
+        scope: StateMachines(|scenario, _| scenario.budgets.has(UnreplicatedTail)),
         findings: &["unreplicated_commit", "unreplicated_begin"],
     },
     Difference {
         rule: "repair.callbacks_check_epoch=on",
         reason: "Kafka runs the callbacks of an earlier coordinator epoch, and Fencepost ignores them",
-        scope: StateMachines(|entry, rules| has(entry, rules, LateCallback)),
+        scope: StateMachines(|scenario, _| scenario.budgets.has(LateCallback)),
         findings: &[],
     },
     Difference {
         rule: "repair.internal_errors_are_retried=on",
         reason: "after a rare error Kafka drops a completion or serves a partial load, and Fencepost does not",
-        scope: StateMachines(|entry, rules| has(entry, rules, UnexpectedError)),
+        scope: StateMachines(|scenario, _| scenario.budgets.has(UnexpectedError)),
         findings: &[],
     },
     DEPOSED_GROUP,
@@ -288,10 +287,6 @@ const fn optional(rule: &'static str, findings: &'static [&'static str]) -> Diff
     }
 }
 
-fn has(entry: &Entry, rules: RuleSet, fault: Fault) -> bool {
-    entry.scenario(rules).budgets.has(fault)
-}
-
 /// The value of `--rules` for our broker under a rule set.
 pub fn name(rules: RuleSet) -> &'static str {
     match rules {
@@ -315,34 +310,6 @@ pub fn apply_to_actors(rules: &mut ProtocolRules) {
         let setting = Setting::read(difference.rule).expect("a rule of the model");
         rules.set(&setting);
     }
-}
-
-/// The known violations of a built-in scenario that remain under our rules.
-pub(super) fn known_violations(entry: &Entry, rules: RuleSet) -> Vec<Id> {
-    if repairs(entry, rules) {
-        return Vec::new();
-    }
-    match entry.name {
-        // The broker rejects the reused sequence number, but cannot help a producer that waits for its own epoch bump.
-        "java-abort" | "java-abort-overflow" => vec![Id::S7],
-        _ => entry.known_violations(rules),
-    }
-}
-
-/// Whether our rules remove every cause of this run's known violations.
-fn repairs(entry: &Entry, rules: RuleSet) -> bool {
-    let is_removed = |line: &str| match line.trim_start_matches("rule: ") {
-        // Confirming the leadership replaces both.
-        "routing: shared" | "log.refused_completion_clears_pending=off" => true,
-        // The connection fence stops the late copy of any request but Produce, and no write that its client has given up.
-        "assume.no_late_coordinator_request=on" => true,
-        "assume.no_late_write=on" => {
-            !has(entry, rules, Fault::GiveUp) && !has(entry, rules, Fault::ResendBatch)
-        }
-        line => default_rules().any(|rule| rule == line),
-    };
-    let remedy = entry.remedy(rules);
-    remedy.is_some_and(|remedy| remedy.split(';').all(is_removed))
 }
 
 /// The cause of a violation that our broker has.

@@ -6,6 +6,7 @@ use super::fixes::TRUNK;
 use super::lookup::find;
 use super::pairs::reasons;
 use super::{fencepost, overflow};
+use crate::protocol::fault::Fault;
 use crate::protocol::property_id::extended::Id::{self, *};
 
 /// The explanation of a scenario's expected violations.
@@ -362,6 +363,35 @@ impl Entry {
         let built_in = find(self.origin()?)?;
         reasons::remedy(built_in.scenario(rules).budgets, rules)
     }
+}
+
+/// The known violations of a built-in scenario that remain under our broker's rules.
+pub(super) fn on_fencepost(entry: &Entry, rules: RuleSet) -> Vec<Id> {
+    if is_repaired(entry, rules) {
+        return Vec::new();
+    }
+    match entry.name {
+        // The broker rejects the reused sequence number, but cannot help a producer that waits for its own epoch bump.
+        "java-abort" | "java-abort-overflow" => vec![Id::S7],
+        _ => entry.known_violations(rules),
+    }
+}
+
+/// Whether our broker's rules remove every cause of this run's known violations.
+fn is_repaired(entry: &Entry, rules: RuleSet) -> bool {
+    let budgets = entry.scenario(rules).budgets;
+    let is_removed = |line: &str| match line.trim_start_matches("rule: ") {
+        // Confirming the leadership replaces both.
+        "routing: shared" | "log.refused_completion_clears_pending=off" => true,
+        // The connection fence stops the late copy of any request but Produce, and no write that its client has given up.
+        "assume.no_late_coordinator_request=on" => true,
+        "assume.no_late_write=on" => {
+            !budgets.has(Fault::GiveUp) && !budgets.has(Fault::ResendBatch)
+        }
+        line => fencepost::default_rules().any(|rule| rule == line),
+    };
+    let remedy = entry.remedy(rules);
+    remedy.is_some_and(|remedy| remedy.split(';').all(is_removed))
 }
 
 #[cfg(test)]

@@ -131,26 +131,6 @@ fn crates() -> BTreeSet<String> {
     folders
 }
 
-/// The siblings that still import each other through their parent's re-exports. No other module may join them.
-const KNOWN_CYCLES: &[(&str, &str)] = &[
-    (
-        "spec/src",
-        "actors/input, actors/manager, actors/partition, actors/transaction_log",
-    ),
-    ("spec/src", "rules/field, rules/groups"),
-    (
-        "spec/src",
-        "scenario/entry, scenario/fencepost, scenario/fixes",
-    ),
-];
-
-fn is_known_cycle(folder: &str, cycle: &str) -> bool {
-    let members = BTreeSet::from_iter(cycle.split(", "));
-    KNOWN_CYCLES.iter().any(|(known_folder, known)| {
-        *known_folder == folder && members.is_subset(&known.split(", ").collect())
-    })
-}
-
 #[test]
 fn sibling_modules_have_no_import_cycles() {
     let mut found = Vec::new();
@@ -162,9 +142,7 @@ fn sibling_modules_have_no_import_cycles() {
         // Released paths are re-exports of `compat`. The next test limits every other use of it.
         let files = files.filter(|(name, _)| !name.contains("compat"));
         for cycle in imports::cycles(files) {
-            if !is_known_cycle(folder, &cycle) {
-                found.push(format!("{folder}: {cycle}"));
-            }
+            found.push(format!("{folder}: {cycle}"));
         }
     }
     assert!(found.is_empty(), "{found:#?}");

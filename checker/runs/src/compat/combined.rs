@@ -41,6 +41,7 @@ impl Model for Combined {
 ///
 /// # Errors
 /// Never returns [`TooManyProperties`]: the model is within the limit.
+#[inline]
 pub fn checks() -> Result<Checks<Combined>, TooManyProperties> {
     let checks = property_checks(|it: &Combined| &it.0, 0)?;
     Ok(checks

@@ -126,13 +126,14 @@ pub(crate) fn of_walks() -> [Setting; 3] {
 
 /// The deviations that can affect this run.
 pub fn deviations(entry: &Entry, rules: RuleSet) -> Vec<Deviation> {
-    let applying = Deviation::all_in(move |scope| match scope {
-        Scope::StateMachines(affects) => affects(entry, rules),
+    let scenario = entry.scenario(rules);
+    let rules = entry.protocol_rules(rules);
+    let applying = Deviation::all_in(|scope| match scope {
+        Scope::StateMachines(affects) => affects(&scenario, &rules),
         // Our producer cannot act as another library, so the model's producer then drives both sides.
-        Scope::Producer(affects) => !entry.clients().are_named() && affects(entry, rules),
+        Scope::Producer(affects) => !entry.clients().are_named() && affects(&scenario, &rules),
         Scope::DefaultFix | Scope::Optional | Scope::Node | Scope::Adapted(_) => false,
     });
-    let rules = entry.protocol_rules(rules);
     // Two of the optional fixes have no switch, and stand for the setting.
     let further = Deviation::optional_fixes()
         .filter(|fix| protocol_fixes::has_switch(fix.rule) && protocol_fixes::are_enabled(&rules));

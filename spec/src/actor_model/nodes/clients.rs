@@ -27,7 +27,12 @@ impl Behaviour for ProducerNode {
 
     fn step(&mut self, system: &System, input: &Input, outbox: &mut Outbox) -> Step {
         match *input {
-            Input::Decision(manager) => self.manager = manager,
+            Input::Decision { prepared, result } => {
+                self.manager = Manager {
+                    prepared,
+                    decision: result,
+                }
+            }
             Input::FinalizedVersion(version) => self.version = version,
             _ => {
                 let ctx = system.producer_context(self.producer.index, self.version, self.manager);

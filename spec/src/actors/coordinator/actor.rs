@@ -72,7 +72,7 @@ pub(crate) fn step(broker: &mut Broker<'_>, input: &Input, outbox: &mut Outbox) 
             coordinator.on_election(&ctx, epoch);
             Step::Handled
         }
-        Input::LogRecords(ref log) => coordinator.load_log(&ctx, log, out),
+        Input::LogRecords(ref log) => coordinator.load_log(&ctx, &log.to_log(), out),
         Input::Deposed(leader, epoch) => broker.resign(leader, epoch, out),
         Input::Base(CrashCoordinator(id)) => {
             broker.crash(out);
@@ -105,7 +105,7 @@ pub(crate) fn step(broker: &mut Broker<'_>, input: &Input, outbox: &mut Outbox) 
             broker.pause_handler(message, point, out)
         }
         Input::Varied(Timeout(_, id), Pauses(point)) => broker.pause_timer(id, point),
-        Input::SlowLogRecords(ref log) => broker.pause_load((**log).clone()),
+        Input::SlowLogRecords(ref log) => broker.pause_load(log.to_log()),
         Input::Resume(position) => broker.resume(position.into(), out),
 
         // Unexpected errors.

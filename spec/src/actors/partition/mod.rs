@@ -15,6 +15,7 @@ mod verification;
 mod write_txn_markers;
 
 pub use crate::protocol::guard::ProduceGuard;
+pub use crate::protocol::record::{Record, RecordKind};
 pub use aborted_index::AbortedTxn;
 pub use fetch::{Bound, decided, read_committed_view};
 pub(crate) use produce::passed_error;
@@ -28,38 +29,6 @@ use crate::protocol::clone_in_place::clone_in_place;
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
 use serde::{Deserialize, Serialize};
-
-/// The type of a record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum RecordKind {
-    /// A data record or, on the offsets partition, a transactional offset commit.
-    Data,
-    /// A batch that compaction emptied: it keeps the producer's sequence.
-    Emptied,
-    /// A control record.
-    Marker(TransactionResult),
-}
-
-/// One record: the model's batches hold one record each.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Record {
-    /// Its offset: compaction leaves gaps.
-    pub offset: Offset,
-    /// Data or marker.
-    pub kind: RecordKind,
-    /// Producer id and epoch.
-    pub identity: Identity,
-    /// The sequence; 0 for markers.
-    pub sequence: Sequence,
-    /// Whether it belongs to a transaction.
-    pub transactional: bool,
-    /// A marker's coordinator epoch.
-    pub coordinator_epoch: Option<CoordinatorEpoch>,
-    /// The record's value.
-    pub payload: Payload,
-    /// The transaction that wrote it, or that the marker was meant for.
-    pub ghost: Ghost,
-}
 
 /// A response held until the high watermark passes `offset`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -6,7 +6,7 @@
 pub(crate) mod actor;
 pub(crate) mod tail;
 
-use crate::actors::{Out, Step};
+use crate::actors::{LoadedLog, Out, Step};
 use crate::protocol::clone_in_place::clone_in_place;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{AppendTxnRecord, AppendTxnRecordAnswer, Message};
@@ -80,5 +80,27 @@ impl TransactionLog {
             value: record.value,
             error,
         }));
+    }
+}
+
+impl From<TransactionLog> for Box<LoadedLog> {
+    fn from(log: TransactionLog) -> Self {
+        Box::new(LoadedLog {
+            leader: log.leader,
+            epoch: log.epoch,
+            committed: log.committed,
+            appended: log.appended,
+        })
+    }
+}
+
+impl LoadedLog {
+    pub(crate) fn to_log(&self) -> TransactionLog {
+        TransactionLog {
+            leader: self.leader,
+            epoch: self.epoch,
+            committed: self.committed.clone(),
+            appended: self.appended.clone(),
+        }
     }
 }

@@ -11,10 +11,10 @@ use crate::protocol::types::IsolationLevel;
 use crate::rules::{Client, Clients, NoSetting, Setting};
 use crate::scenario::entry::{Definition, Producers};
 use crate::scenario::fixes::{TRUNK, TV2_FIXED, Variant, fix_routing};
-use crate::scenario::known_violations::on_trunk;
+use crate::scenario::known_violations::{on_fencepost, on_trunk};
 use crate::scenario::lookup::find;
 use crate::scenario::seed::Seed;
-use crate::scenario::{CATALOGUE, EXTENDED, Entry, Granularity, RuleSet, Scenario, fencepost};
+use crate::scenario::{CATALOGUE, EXTENDED, Entry, Granularity, RuleSet, Scenario};
 use crate::spelling;
 use crate::syntax::Unreadable;
 
@@ -213,7 +213,7 @@ impl Definition {
 
     /// Selects the rules of our broker under these rule sets, with the known violations whose cause they do not remove.
     pub(super) fn select_fencepost(&mut self, sets: Vec<RuleSet>) {
-        let known = |set| Some(fencepost::known_violations(find(self.like?)?, set));
+        let known = |set| Some(on_fencepost(find(self.like?)?, set));
         self.runs = sets
             .into_iter()
             .map(|set| (set, known(set).unwrap_or_default()))
