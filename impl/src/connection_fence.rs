@@ -100,7 +100,6 @@ struct Entry {
     offsets: Barrier,
     records: Barrier,
     began: Beginning,
-    has_aborted: bool,
     last_used: Timestamp,
 }
 
@@ -112,7 +111,6 @@ impl Entry {
             offsets: Barrier::default(),
             records: Barrier::default(),
             began: Beginning::Unknown,
-            has_aborted: false,
             last_used: now,
         }
     }
@@ -128,10 +126,8 @@ impl Entry {
     /// `barrier` retires every connection but the request's own.
     fn record(&mut self, kind: RequestKind, connection: ConnectionOrder, barrier: Barrier) {
         match kind {
-            // Abandoned batches on another connection could continue this one's sequence numbers (N14).
-            RequestKind::Produce if self.has_aborted => self.records = barrier,
-            // Sequence numbers already make the late copy of a retried batch harmless.
-            RequestKind::Produce => {}
+            // After an abort, abandoned batches on another connection could continue this one's sequence numbers (N14).
+            RequestKind::Produce => self.records = barrier,
             RequestKind::AddToTxn => match self.began {
                 Beginning::Unknown | Beginning::Presumed(_) => {
                     self.began = Beginning::On(connection);
@@ -150,7 +146,6 @@ impl Entry {
                     self.offsets = barrier;
                     self.records = barrier;
                 }
-                self.has_aborted |= result == TransactionResult::Abort;
                 self.coordinator = barrier;
                 self.began = Beginning::Presumed(connection);
             }
@@ -166,6 +161,8 @@ pub struct ConnectionFence {
     common: Barrier,
     /// Clients are authorized by transactional ID, so the producer ID alone would let one retire another's connections.
     producers: BTreeMap<(ProducerId, TransactionalId), Entry>,
+    /// The epoch and the time of each producer's last abort marker. A marker has no transactional ID.
+    aborts: BTreeMap<ProducerId, (ProducerEpoch, Timestamp)>,
     bytes: usize,
 }
 
@@ -182,7 +179,22 @@ impl ConnectionFence {
     pub fn retire_all(&mut self) {
         self.common = self.barrier(None);
         self.producers.clear();
+        self.aborts.clear();
         self.bytes = 0;
+    }
+
+    /// Notes that a partition of this node has received a TV1 abort marker. The EndTxn itself may have gone to another shard.
+    #[doc(hidden)]
+    pub fn record_abort(&mut self, producer: ProducerIdAndEpoch, now: Timestamp) {
+        self.shrink_if_full();
+        let abort = (producer.producer_epoch, now);
+        let Some(known) = self.aborts.get_mut(&producer.producer_id) else {
+            self.aborts.insert(producer.producer_id, abort);
+            self.bytes += ENTRY_BYTES;
+            return;
+        };
+        // The late copy of an earlier epoch's marker must not hide the current epoch's abort.
+        *known = abort.max(*known);
     }
 
     /// Decides whether a request is served and, if so, retires the connections that it supersedes.
@@ -192,10 +204,7 @@ impl ConnectionFence {
         request: Request<'_>,
         now: Timestamp,
     ) -> Verdict {
-        if self.bytes > MAX_BYTES {
-            // Evicting a producer would admit its late requests. This costs each one a retry instead.
-            self.retire_all();
-        }
+        self.shrink_if_full();
         if self.serve(connection.order, request, now) {
             return Verdict::Serve;
         }
@@ -217,6 +226,13 @@ impl ConnectionFence {
         Verdict::Reject
     }
 
+    fn shrink_if_full(&mut self) {
+        if self.bytes > MAX_BYTES {
+            // Evicting a producer would admit its late requests. This costs each one a retry instead.
+            self.retire_all();
+        }
+    }
+
     /// Records a request and returns true, unless its connection is retired for it.
     fn serve(&mut self, connection: ConnectionOrder, request: Request<'_>, now: Timestamp) -> bool {
         if self.common.retires(connection) {
@@ -228,11 +244,13 @@ impl ConnectionFence {
             request.producer.producer_id,
             request.transactional_id.clone(),
         );
+        // Without an abort, sequence numbers already make the late copy of a retried batch harmless.
+        let may_retire = request.kind != RequestKind::Produce || self.has_aborted(request.producer);
         let entry = match self.producers.get_mut(&key) {
             // The epoch fences it, and its sender should receive that error (N10).
             Some(entry) if epoch < entry.epoch => return true,
             Some(entry) if epoch == entry.epoch => entry,
-            Some(_) | None if request.kind == RequestKind::Produce => return true,
+            Some(_) | None if !may_retire => return true,
             // Flink begins each epoch on a pooled producer's old connection (N09).
             Some(entry) => {
                 *entry = Entry::new(epoch, now);
@@ -246,16 +264,26 @@ impl ConnectionFence {
         if entry.barrier(request.kind).retires(connection) {
             return false;
         }
-        entry.record(request.kind, connection, barrier);
+        if may_retire {
+            entry.record(request.kind, connection, barrier);
+        }
         entry.last_used = now;
         true
+    }
+
+    fn has_aborted(&self, producer: ProducerIdAndEpoch) -> bool {
+        let abort = self.aborts.get(&producer.producer_id);
+        abort.is_some_and(|(epoch, _)| *epoch == producer.producer_epoch)
     }
 
     /// Removes the producers that have been idle for longer than `max_idle_ms`, which no request's delay may exceed.
     pub fn expire(&mut self, max_idle_ms: i64, now: Timestamp) {
         self.producers
             .retain(|_, entry| now.millis_since(entry.last_used) <= max_idle_ms);
+        self.aborts
+            .retain(|_, (_, time)| now.millis_since(*time) <= max_idle_ms);
         self.bytes = self.producers.keys().map(|(_, id)| size(id)).sum();
+        self.bytes += self.aborts.len() * ENTRY_BYTES;
     }
 
     fn next_order(&mut self) -> ConnectionOrder {
@@ -326,6 +354,22 @@ mod tests {
             assert!(fence.producers.len() <= capacity + 1);
         }
         assert_eq!(commit(&mut fence, late, &id, 0), Verdict::Reject);
+    }
+
+    #[test]
+    fn an_abort_is_kept_for_the_newest_epoch_until_it_expires() {
+        let mut fence = ConnectionFence::default();
+        let [earlier, newest] = [0, 1].map(|epoch| ProducerIdAndEpoch {
+            producer_id: ProducerId::new(1),
+            producer_epoch: ProducerEpoch::new(epoch),
+        });
+        fence.record_abort(newest, Timestamp::from_millis(0));
+        fence.record_abort(earlier, Timestamp::from_millis(5));
+        fence.expire(10, Timestamp::from_millis(10));
+        assert!(fence.has_aborted(newest) && !fence.has_aborted(earlier));
+        assert_eq!(fence.bytes, ENTRY_BYTES);
+        fence.expire(10, Timestamp::from_millis(11));
+        assert_eq!((fence.has_aborted(newest), fence.bytes), (false, 0));
     }
 
     #[test]

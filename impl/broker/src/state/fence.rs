@@ -4,9 +4,12 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use fencepost::connection_fence::{Request, RequestKind, Verdict};
+use fencepost::connection_fence::{ConnectionFence, Request, RequestKind, Verdict};
 use fencepost::coordinator::{Claim, Coordinator};
-use fencepost::types::{ProducerIdAndEpoch, Timestamp, TransactionalId};
+use fencepost::partition::WriteTxnMarker;
+use fencepost::types::{
+    ProducerIdAndEpoch, Timestamp, TransactionResult, TransactionVersion, TransactionalId,
+};
 use kafka_protocol::ResponseError;
 use tracing::debug;
 
@@ -98,6 +101,19 @@ impl RequestFence<'_> {
             stored.producer_id == producer.producer_id
                 && stored.producer_epoch == Some(producer.producer_epoch)
         })
+    }
+}
+
+/// Tells the fence of an abort that keeps its producer's epoch.
+pub(super) fn record_marker(fence: &mut ConnectionFence, marker: &WriteTxnMarker, now: Timestamp) {
+    if marker.result == TransactionResult::Abort
+        && marker.transaction_version != TransactionVersion::V2
+    {
+        let producer = ProducerIdAndEpoch {
+            producer_id: marker.producer_id,
+            producer_epoch: marker.producer_epoch,
+        };
+        fence.record_abort(producer, now);
     }
 }
 

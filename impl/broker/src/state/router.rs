@@ -319,6 +319,11 @@ impl<'a> Router<'a> {
             }
             return;
         };
+        if let Event::WriteTxnMarker(marker) = &event
+            && self.state.config.connection_fence
+        {
+            fence::record_marker(&mut self.state.connections.fence, marker, now);
+        }
         replica.set_protocol_fixes(self.state.config.protocol_fixes);
         replica.set_ordered_verifications(is_sharded);
         let access = BatchAccess {

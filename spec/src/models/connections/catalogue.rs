@@ -213,9 +213,9 @@ pub const CATALOGUE: &[Entry] = &[
     ),
     Entry::holding(
         "connections-reuse",
-        "Fencepost's connection fence: a TV1 producer abandons batches on a separate connection, aborts, and reuses their sequence numbers.",
+        "Fencepost's connection fence: a TV1 producer abandons batches to another shard, aborts, and reuses their sequence numbers.",
         Scenario {
-            layout: Layout::SeparateWrites,
+            shards: 2,
             client: Client::ReusingSequences,
             faults: ABANDONED_WRITE,
             ..RETRIES

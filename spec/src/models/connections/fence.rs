@@ -80,8 +80,7 @@ impl Connections {
         let node = state.connections[index].node;
         let known = state.shards[node.shard].fence_epoch;
         // Sequence numbers already make the late copy of a retried batch harmless.
-        let has_aborted = epoch == known && state.shards[node.shard].has_aborted;
-        if api == Api::Produce && !has_aborted {
+        if api == Api::Produce && state.shards[node.shard].aborted_epoch != Some(epoch) {
             return;
         }
         if epoch < known && self.rules.ignores_old_epochs {
@@ -118,7 +117,6 @@ impl Connections {
                 if self.rules.end_retires {
                     self.retire(state, index, Class::Coordinator);
                 }
-                state.shards[node.shard].has_aborted |= result == TransactionResult::Abort;
                 set_usual(state, index);
                 // The next transaction may begin on another one, as after an idle period.
                 state.shards[node.shard].has_usual_connection = false;
@@ -151,6 +149,7 @@ impl Connections {
             connection.predates_term = retires;
         }
         let shard = &mut state.shards[leader.shard];
+        shard.aborted_epoch = None;
         shard.leader = leader.replica;
         shard.has_led[leader.replica] = true;
     }
@@ -190,6 +189,5 @@ fn clear(state: &mut State, node: Node) {
         connection.is_usual = false;
     }
     state.shards[node.shard].has_usual_connection = false;
-    state.shards[node.shard].has_aborted = false;
     state.shards[node.shard].fence_epoch = 0;
 }

@@ -7,7 +7,7 @@ use crate::protocol::types::TransactionResult;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Log {
     pub epoch: u8,
-    has_partition: bool,
+    pub has_partition: bool,
     has_group: bool,
     last_result: Option<TransactionResult>,
     /// Stands for the sequence numbers, by which the partition recognizes a duplicate.

@@ -39,7 +39,7 @@ pub(super) struct Rules {
     pub offsets_retire: bool,
     /// An abort retires connections for offsets and records. The sign is that the producer has changed its connection.
     pub abort_retires_writes: When,
-    /// Once an epoch has had an abort, Produce retires connections for records.
+    /// Once a shard has written an abort marker of its epoch, Produce retires connections for records.
     pub produce_after_abort_retires: bool,
     /// A new leader retires all its connections. The sign is that it may have led before.
     pub election_retires: When,

@@ -52,8 +52,8 @@ pub(super) struct Shard {
     pub fence_epoch: u8,
     /// Whether the transaction has had its first coordinator request, whose connection may have closed since.
     pub has_usual_connection: bool,
-    /// Whether the leader's fence has recorded an abort at that epoch.
-    pub has_aborted: bool,
+    /// The epoch of the last abort marker that the leader has written.
+    pub aborted_epoch: Option<u8>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]

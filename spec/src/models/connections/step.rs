@@ -164,7 +164,11 @@ impl Connections {
         let is_false_duplicate = is_served
             && self.scenario.client == Client::ReusingSequences
             && state.log.has_earlier_record(request);
+        let needs_marker = state.log.has_partition;
         let succeeds = is_served && !is_false_duplicate && state.log.apply(request);
+        if succeeds && needs_marker && request.api == Api::EndTxn(Abort) {
+            state.shards[self.scenario.shards - 1].aborted_epoch = Some(request.epoch);
+        }
         state.connections[index].in_flight = queued;
         state.connections[index].queued = None;
         if queued.is_some() {

@@ -21,6 +21,13 @@ const APIS: [Api; 6] = [
     Api::EndTxn(Abort),
 ];
 
+fn producer(epoch: u8) -> ProducerIdAndEpoch {
+    ProducerIdAndEpoch {
+        producer_id: ProducerId::new(1),
+        producer_epoch: ProducerEpoch::new(epoch.into()),
+    }
+}
+
 /// The fence of each shard's leader.
 #[derive(Clone, Default, Hash)]
 pub(super) struct Fences {
@@ -59,10 +66,7 @@ impl Fences {
         let request = Request {
             fingerprint: api.fingerprint() as u64,
             transactional_id: &TransactionalId::new("id"),
-            producer: ProducerIdAndEpoch {
-                producer_id: ProducerId::new(1),
-                producer_epoch: ProducerEpoch::new(epoch.into()),
-            },
+            producer: producer(epoch),
             kind: match api {
                 Api::AddPartitionsToTxn | Api::AddOffsetsToTxn => RequestKind::AddToTxn,
                 Api::Produce => RequestKind::Produce,
@@ -110,6 +114,12 @@ impl Production<Connections> for Fences {
             Action::Receive(id, request) => {
                 let index = from.index_of(id).expect("the action is enabled");
                 self.admit(model, from, index, request.api, request.epoch)?;
+                let writes_marker = from.log.has_partition && !to.log.has_partition;
+                if writes_marker && request.api == Api::EndTxn(Abort) {
+                    // The last shard has the partition.
+                    self.by_shard[model.scenario.shards - 1]
+                        .record_abort(producer(request.epoch), Timestamp::from_millis(0));
+                }
             }
             Action::Elect(node) | Action::Restart(node) => {
                 self.by_shard[node.shard] = ConnectionFence::default();

@@ -3,11 +3,16 @@
 use std::ops::RangeInclusive;
 
 use bytes::Bytes;
+use fencepost::partition::WriteTxnMarker;
+use fencepost::types::TransactionResult::{self, Abort as Aborted, Commit as Committed};
+use fencepost::types::TransactionVersion::{self, V1, V2};
+use fencepost::types::{self, CoordinatorEpoch, ProducerEpoch, RequestId, TopicPartition};
 
 use super::*;
 use crate::node::{ConnectionId, Reply, Request};
 use crate::protocol::split;
 use crate::security::session::Session;
+use crate::state::queue::Work;
 
 const ID: &str = "payments";
 const HOUR_MS: i64 = 60 * 60 * 1000;
@@ -71,12 +76,14 @@ enum Step {
     Reconnect,
     /// Another shard coordinates the transactional ID.
     CoordinatorElsewhere,
+    /// That shard sends the partition a marker.
+    Marker(TransactionResult, TransactionVersion),
     /// The node is elected, and has led before.
     Election,
     Hours(i64),
 }
 
-use Step::{CoordinatorElsewhere, Election, Hours, Reconnect, Send};
+use Step::{CoordinatorElsewhere, Election, Hours, Marker, Reconnect, Send};
 
 /// Each history, and the TV1 requests for which it retires a connection that was open before it.
 #[rustfmt::skip]
@@ -95,6 +102,10 @@ const TABLE: &[(&[Step], &[Api])] = &[
     (&[Send(AddPartitions), Send(Commit), Reconnect, Send(AddPartitions), Send(Abort)], COORDINATOR),
     (&[Send(AddOffsets), Send(CommitOffset)], &[CommitOffset]),
     (&[CoordinatorElsewhere, Send(CommitOffset)], &[CommitOffset]),
+    (&[CoordinatorElsewhere, Marker(Aborted, V1), Send(Produce)], &[Produce]),
+    (&[CoordinatorElsewhere, Marker(Aborted, V1)], &[]),
+    (&[CoordinatorElsewhere, Marker(Aborted, V2), Send(Produce)], &[]),
+    (&[CoordinatorElsewhere, Marker(Committed, V1), Send(Produce)], &[]),
     (&[Election], ALL),
     (&[CoordinatorElsewhere, Election], WRITES),
     // A producer expires after a day without a request.
@@ -140,6 +151,19 @@ fn after(history: &[Step], has_fence: bool) -> (Fixture, ProducerId, ConnectionI
             Send(api) => assert!(!is_rejected(&mut broker, current, api.frame(3, producer))),
             Reconnect => current = broker.connect(),
             CoordinatorElsewhere => broker.operate(FaultCommand::Resign),
+            Marker(result, transaction_version) => {
+                let marker = WriteTxnMarker {
+                    request: RequestId(u64::MAX),
+                    producer_id: types::ProducerId::new(producer.0),
+                    producer_epoch: ProducerEpoch::ZERO,
+                    result,
+                    coordinator_epoch: CoordinatorEpoch::new(0),
+                    transaction_version,
+                };
+                let work = Work::marker(TopicPartition::new("t", 0), marker);
+                broker.node.state.queue.push(work);
+                broker.skip(1);
+            }
             Election => broker.node.retire_connections(),
             Hours(count) => (0..count).for_each(|_| broker.skip(HOUR_MS)),
         }
