@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::Client;
 use crate::setup::Missing;
 
-/// After this time a call counts as hanging. The programs give their clients 15 s where a call has a timeout.
+/// The default [deadline](Remote::deadline). The programs give their clients 15 s where a call has a timeout.
 const CALL_WITHIN: Duration = Duration::from_secs(20);
 
 /// A JVM starts slowly on a busy machine.
@@ -30,6 +30,8 @@ pub enum CallError {
 pub struct Remote {
     process: Child,
     results: Receiver<String>,
+    /// After this time a call counts as hanging.
+    pub deadline: Duration,
 }
 
 impl Client {
@@ -65,7 +67,11 @@ impl Client {
             let mut results = lines.filter(|line| line == "ok" || line.starts_with("failed "));
             results.try_for_each(|line| sender.send(line))
         });
-        let remote = Remote { process, results };
+        let remote = Remote {
+            process,
+            results,
+            deadline: CALL_WITHIN,
+        };
         remote.result(START_WITHIN).map(|()| remote)
     }
 }
@@ -78,7 +84,7 @@ impl Remote {
     pub fn call(&mut self, command: &str) -> Result<(), CallError> {
         let input = self.process.stdin.as_mut().ok_or(CallError::Exited)?;
         writeln!(input, "{command}").map_err(|_| CallError::Exited)?;
-        self.result(CALL_WITHIN)
+        self.result(self.deadline)
     }
 
     fn result(&self, timeout: Duration) -> Result<(), CallError> {

@@ -218,8 +218,10 @@ pub(crate) fn a_run_with_long_outages_is_accepted(rng: &mut Rng) -> Result<bool,
     }
     let text = lines(&events);
     let report = validate(&text, is_tv2, rng.u8(..8) == 0);
+    // About one recording in 200 loses so many responses that `validate` stops at its limit, and says so.
+    let is_at_limit = report.code == 2 && report.mentions("have an unknown outcome");
     report.require(
-        report.code == 0 || !report.has("/judged"),
+        report.code == 0 || is_at_limit || !report.has("/judged"),
         "no alarm",
         &text,
     )?;

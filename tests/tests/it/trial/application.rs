@@ -1,4 +1,4 @@
-//! An application that commits and aborts at random, and replaces its producer only if it cannot abort.
+//! An application that commits and aborts at random, and replaces its producer only if a call hangs or it cannot abort.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::thread::sleep;
@@ -8,6 +8,10 @@ use fencepost_simulation::history::Kind;
 use fencepost_tests::clients::{CallError, Client, Remote};
 
 use super::ledger::{Ledger, PARTITIONS, Transaction};
+
+/// Several times as long as a fail-over. Some clients never return from a call whose coordinator has died, so an application that
+/// must resume needs a deadline of its own.
+const CALL_DEADLINE: Duration = Duration::from_secs(10);
 
 /// One producer with a topic of its own, which has the name of its transactional ID.
 pub(super) struct Application {
@@ -62,7 +66,7 @@ impl Application {
             }
             let Some(current) = &mut producer else {
                 match self.client.producer(bootstrap, &self.name) {
-                    Ok(started) => producer = Some(started),
+                    Ok(started) => producer.insert(started).deadline = CALL_DEADLINE,
                     Err(error) => println!("{} does not start: {error:?}", self.client.name),
                 }
                 continue;
