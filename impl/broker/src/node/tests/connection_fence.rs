@@ -161,8 +161,7 @@ fn after(history: &[Step], has_fence: bool) -> (Fixture, ProducerId, ConnectionI
                     transaction_version,
                 };
                 let work = Work::marker(TopicPartition::new("t", 0), marker);
-                broker.node.state.queue.push(work);
-                broker.skip(1);
+                broker.node.router().run_with(work);
             }
             Election => broker.node.retire_connections(),
             Hours(count) => (0..count).for_each(|_| broker.skip(HOUR_MS)),
