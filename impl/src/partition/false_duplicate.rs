@@ -55,8 +55,17 @@ impl Partition {
         let Some(original) = self.original_of(batch, state, access) else {
             return false;
         };
-        has_other_records(batch, &original, access.decompress)
-            && self.may_follow_abort(producer.producer_id, state)
+        // An application that repeats an aborted transaction sends the same records again, with new timestamps. Acknowledging them
+        // would commit the abandoned batches that follow the original, which the application may never resend. Without those, a
+        // new timestamp is harmless, and proves nothing: some clients that have one batch in flight set it again for a retry.
+        let is_followed = state
+            .batches
+            .last()
+            .is_some_and(|last| last.last_offset > original.last_offset());
+        let is_produced_again = batch.header().base_timestamp != original.header().base_timestamp;
+        let is_no_retry = is_followed && is_produced_again
+            || has_other_records(batch, &original, access.decompress);
+        is_no_retry && self.may_follow_abort(producer.producer_id, state)
     }
 
     /// The batch of the open transaction that has the same sequence numbers.
@@ -97,7 +106,7 @@ impl Partition {
     }
 }
 
-/// Ignores timestamps, which some clients set again for a retry. It is false if a batch cannot be decompressed.
+/// Ignores timestamps. It is false if a batch cannot be decompressed.
 fn has_other_records(batch: &RecordBatch, other: &RecordBatch, decompress: Decompress<'_>) -> bool {
     if batch.bytes()[HEADER_LEN..] == other.bytes()[HEADER_LEN..] {
         return false;

@@ -82,6 +82,27 @@ fn after_an_abort_a_duplicate_must_have_the_same_records() {
     }
 }
 
+/// A batch with one record, which the application has produced `delay` ms after the beginning.
+fn single(producer: ProducerId, sequence: i32, delay: i64) -> ProduceRequest {
+    let mut batch = transactional(producer.0, 0);
+    batch.producer = Some(batch_producer(producer.0, 0, sequence));
+    let time = Timestamp::from_millis(BEGIN.as_millis() + delay);
+    batch.records = vec![NewRecord::new(time, None, Some("same".into()))];
+    produce("t", 0, &batch.write().unwrap()).with_transactional_id(Some(name(ID)))
+}
+
+#[test]
+fn after_an_abort_a_duplicate_that_has_a_successor_must_have_the_same_timestamp() {
+    for (is_committed, error) in [(false, Some(UnknownProducerId)), (true, None)] {
+        let (mut broker, producer) = after_empty_transaction(is_committed);
+        broker.succeed(9, &single(producer, 0, 0));
+        broker.succeed(9, &single(producer, 0, 7));
+        broker.succeed(9, &single(producer, 1, 0));
+        broker.succeed(9, &single(producer, 0, 0));
+        broker.expect(9, &single(producer, 0, 7), error);
+    }
+}
+
 #[test]
 fn after_a_commit_the_sequence_numbers_suffice_as_in_kafka() {
     let (mut broker, producer) = after_empty_transaction(true);
