@@ -1,4 +1,7 @@
 //! Random histories of a data directory, checked against a reference model of the appended data.
+//!
+//! The storage checks of `fencepost simulate` are no substitute: they miss the bugs `NotWrittenAgain` and `AbortedNotFlushed` of
+//! [`Fault`].
 
 use bytes::Bytes;
 use fencepost::batch::{BatchProducer, EndTxnMarker, NewBatch, NewRecord, RecordBatch};
