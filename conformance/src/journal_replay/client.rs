@@ -47,6 +47,8 @@ pub(super) struct Client {
     producer_ids: BTreeMap<model::ProducerId, i64>,
     /// One member stands for all of the model's, which are fenced by generation.
     member_id: StrBytes,
+    /// The timestamp of each record, by its key. A retry must keep it, or the broker may take it for a new batch.
+    create_times: BTreeMap<Bytes, Timestamp>,
 }
 
 /// The fields of a response that the model has too.
@@ -187,7 +189,8 @@ impl Client {
                 let key = format!("{:?}", (m.identity, m.sequence, m.ghost, m.payload));
                 let key = Bytes::from(key);
                 let value = Bytes::from(vec![m.payload.0]);
-                let record = NewRecord::new(now, Some(key), Some(value));
+                let created = *self.create_times.entry(key.clone()).or_insert(now);
+                let record = NewRecord::new(created, Some(key), Some(value));
                 let request = wire::produce(&name(id), &batch, vec![record]).map_err(text)?;
                 let version = wire::produce_version(batch.version);
                 Call::new(random, version..=version, &request, |it| {

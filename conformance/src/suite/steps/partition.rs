@@ -1,5 +1,6 @@
 //! Requests to a partition's leader: Produce and WriteTxnMarkers.
 
+use std::sync::LazyLock;
 use std::time::SystemTime;
 
 use fencepost_spec::error_code::ErrorCode as ModelError;
@@ -122,9 +123,10 @@ impl Write {
         let id = self.batch.transactional.then(|| s.producers.id());
         // Version 13 differs only in its topic IDs.
         let version = self.version.min(12);
-        // A record that retention has deleted would look like a lost commit.
+        // A record that retention has deleted would look like a lost commit. A retry must have its original's timestamp.
+        static CREATE_TIME: LazyLock<SystemTime> = LazyLock::new(SystemTime::now);
         let records = match s.history.is_judged() {
-            true => self.batch.encode_at(SystemTime::now()),
+            true => self.batch.encode_at(*CREATE_TIME),
             false => self.batch.encode(),
         };
         s.check(

@@ -41,6 +41,8 @@ pub(super) struct Batch {
     pub sequence: i32,
     pub values: Range<u64>,
     pub codec: Compression,
+    /// A retry keeps it, as in real clients that have several batches in flight.
+    pub created: SystemTime,
 }
 
 impl Batch {
@@ -62,7 +64,7 @@ impl Batch {
             transactional,
             records: self.values.clone().map(record).collect(),
         };
-        let plain = batch.encode_at(SystemTime::now());
+        let plain = batch.encode_at(self.created);
         let mut records = Vec::new();
         let mut encoder = KafkaCodecs::for_log().encoder(self.codec, &mut records)?;
         encoder.write_all(&plain[HEADER..])?;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use fencepost::batch::Compression;
 use fencepost_simulation::history::Kind;
@@ -304,6 +304,7 @@ impl<'a> Producer<'a> {
             sequence,
             values,
             codec,
+            created: SystemTime::now(),
         }
     }
 

@@ -206,7 +206,10 @@ impl Replica {
             copy: 0,
         };
         let copy = free_copy(self.core()?, token)?;
-        let created = self.timeline.as_ref().map_or(now(), Timeline::create_time);
+        let created = match &mut self.timeline {
+            Some(timeline) => timeline.create_time(request),
+            None => now(),
+        };
         let key = self.has_one_key.then_some(batch::KEY);
         let produce = map::produce_at(request, copy, created, key)?;
         let input = Event::Produce(batch::validated(produce, self.now())?);

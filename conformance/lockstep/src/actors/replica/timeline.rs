@@ -6,6 +6,8 @@ use crate::map::Clock;
 use fencepost::batch::RecordBatch;
 use fencepost::partition::{Event, Partition};
 use fencepost::types::{ProducerId, Timestamp};
+use fencepost_spec::message::Produce;
+use fencepost_spec::types::{Identity, Sequence};
 use std::collections::BTreeMap;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -13,6 +15,8 @@ pub(super) struct Timeline {
     pub(super) clock: RunningClock,
     /// When each producer's verification state was created.
     verifying: BTreeMap<ProducerId, Timestamp>,
+    /// The timestamp of each transactional batch, which its retries keep.
+    create_times: BTreeMap<(Identity, Sequence), Timestamp>,
 }
 
 impl Timeline {
@@ -20,12 +24,19 @@ impl Timeline {
         Self {
             clock: RunningClock::start(),
             verifying: BTreeMap::new(),
+            create_times: BTreeMap::new(),
         }
     }
 
     /// The timestamp of a record that arrives now. It precedes the append time.
-    pub(super) fn create_time(&self) -> Timestamp {
-        self.clock.now().plus_millis(-1 - self.clock.jitter(500))
+    pub(super) fn create_time(&mut self, request: &Produce) -> Timestamp {
+        let fresh = self.clock.now().plus_millis(-1 - self.clock.jitter(500));
+        if !request.transactional {
+            return fresh;
+        }
+        // The partition may reject a duplicate that has another timestamp than the original.
+        let batch = (request.identity, request.sequence);
+        *self.create_times.entry(batch).or_insert(fresh)
     }
 
     /// Notes the verification state that the partition's last step has created or dropped.
