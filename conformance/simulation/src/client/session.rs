@@ -8,7 +8,7 @@ use fencepost::client::{
     Request, Response, State, TransactionManager,
 };
 use fencepost::error_code::ErrorCode;
-use fencepost::types::{TopicPartition, TransactionResult};
+use fencepost::types::{Timestamp, TopicPartition, TransactionResult};
 use fencepost_broker::protocol::{client, producer as wire};
 use kafka_protocol::messages::ProduceRequest;
 
@@ -42,6 +42,8 @@ pub(super) struct Session {
     manager: TransactionManager,
     in_flight: VecDeque<InFlight>,
     records: BTreeMap<BatchId, Vec<(Value, usize)>>,
+    /// The timestamp of each batch that has been sent. A retry keeps it, as in real clients that have several batches in flight.
+    create_times: BTreeMap<BatchId, Timestamp>,
     next_batch: u64,
     /// The offsets at which the broker acknowledged records.
     pub(super) offsets: BTreeMap<Value, i64>,
@@ -69,6 +71,7 @@ impl Session {
             }),
             in_flight: VecDeque::new(),
             records: BTreeMap::new(),
+            create_times: BTreeMap::new(),
             next_batch: 0,
             offsets: BTreeMap::new(),
             may_be_committed: false,
@@ -200,6 +203,7 @@ impl Session {
                 // A failed batch fails the transaction, which the next call reports.
                 Effect::BatchFinished { batch, .. } => {
                     self.records.remove(&batch);
+                    self.create_times.remove(&batch);
                 }
                 Effect::Send {
                     request, backoff, ..
@@ -299,7 +303,11 @@ impl Session {
     async fn produce(&mut self, batch: &ProduceBatch) -> PendingRequest<ProduceRequest> {
         let records = self.records.get(&batch.batch);
         let records = records.map_or(&[][..], Vec::as_slice);
-        let records = written(records, self.context.time_of_day());
+        let now = self.context.time_of_day();
+        let records = written(
+            records,
+            *self.create_times.entry(batch.batch).or_insert(now),
+        );
         let mut request = match wire::produce(&self.transactional_id, batch, records) {
             Ok(request) => request,
             Err(error) => panic!("a client cannot encode a batch: {error}"),
