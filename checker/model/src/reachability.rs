@@ -7,8 +7,8 @@ use crate::plan::condition::{Plan, Scope, Search, Stage};
 use crate::select::Run;
 use crate::traces::{Replay, Trace, replay, text};
 use crate::{address, idle, run, warnings};
-use fencepost_runs::{Path, QueryResult, any_model, protocol};
-use fencepost_search::{Options, Reason, TooManyProperties};
+use fencepost_runs::{Path, any_model};
+use fencepost_search::{Options, Reason};
 use fencepost_spec::properties::WITH_LASSOS;
 use fencepost_spec::query::{Condition, Query, QueryModel, key_steps};
 use fencepost_spec::scenario::Seed;
@@ -225,11 +225,7 @@ fn cheapest(
                 Some((entry, _)) if search.stage == Stage::Cycles => {
                     nearest_cycle(System::build(entry, target), search, &options)
                 }
-                Some((entry, _)) => {
-                    let model = System::build(entry, target);
-                    shortest(model, protocol::find, search, &options)
-                }
-                None => shortest(target.model(), any_model::find, search, &options),
+                _ => shortest(search, &options),
             }?;
             match (found, stopped) {
                 (Some(found), _) if cost.is_none_or(|cost| found.cost() < cost) => {
@@ -256,17 +252,9 @@ fn compile<M: Model>(model: M, search: &Search) -> Result<QueryModel<M>, Failure
         .ok_or_else(|| Failure::Internal("a planned condition does not apply".to_owned()))
 }
 
-/// One of the compiled searches for a condition.
-type Find<M, S, A> = fn(&QueryModel<M>, &Options) -> Result<QueryResult<S, A>, TooManyProperties>;
-
-fn shortest<M: Model>(
-    model: M,
-    find: Find<M, M::State, M::Action>,
-    search: &Search,
-    options: &Options,
-) -> Searched {
-    let query = compile(model, search)?;
-    let result = find(&query, options)?;
+fn shortest(search: &Search, options: &Options) -> Searched {
+    let query = compile(search.target.model(), search)?;
+    let result = any_model::find(&query, options)?;
     let found = result
         .way
         .map(|path| annotated(query.world(), search, &path));

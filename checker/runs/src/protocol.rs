@@ -1,13 +1,12 @@
 //! The searches of the protocol model that the commands run. None is generic, so all are compiled here, with full optimization.
 
 use crate::layer::property_checks;
-use crate::{FaultCoverage, QueryResult, instrumented};
+use crate::{FaultCoverage, instrumented};
 use fencepost_search::{
     Checks, Estimate, LivenessOutcome, Options, Outcome, Simulation, Storage, StorageError,
     TooManyProperties,
 };
 use fencepost_spec::coverage::Cell;
-use fencepost_spec::query::QueryModel;
 use fencepost_spec::scenario::pairs::Faults;
 use fencepost_spec::system::{Action, State, System};
 use std::collections::BTreeMap;
@@ -52,14 +51,6 @@ pub fn cycles(model: &System, options: &Options) -> LivenessOutcome<State, Actio
 #[inline(never)]
 pub fn cells(model: &System, options: &Options) -> (Found, BTreeMap<Cell, u64>) {
     crate::cells::count(model, options)
-}
-
-#[inline(never)]
-pub fn find(
-    query: &QueryModel<System>,
-    options: &Options,
-) -> Result<QueryResult<State, Action>, TooManyProperties> {
-    crate::find_in(query, options)
 }
 
 #[inline(never)]

@@ -10,10 +10,6 @@ use fencepost_model::{commands, progress, reports, wrap};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-/// A search makes millions of small allocations, which take half as long as with the system allocator.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
 /// A bounded model checker for Kafka transactions. `fencepost` adds the broker and the tools for real clusters.
 #[derive(Debug, Parser)]
 #[command(name = "fencepost-model", version, arg_required_else_help = true)]

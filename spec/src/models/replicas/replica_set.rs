@@ -33,7 +33,7 @@ pub(super) trait Log: Clone {
 }
 
 /// A replica that does not lead.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Debug, PartialEq, Eq, Hash)]
 pub struct Follower<L> {
     /// Its number in traces.
     pub number: u8,
@@ -41,6 +41,22 @@ pub struct Follower<L> {
     pub in_isr: bool,
     /// Its copy of the partition.
     pub log: L,
+}
+
+impl<L: Clone> Clone for Follower<L> {
+    fn clone(&self) -> Self {
+        Self {
+            log: self.log.clone(),
+            ..*self
+        }
+    }
+
+    /// Reuses the log's allocations, unlike a derived `Clone`.
+    fn clone_from(&mut self, source: &Self) {
+        self.number = source.number;
+        self.in_isr = source.in_isr;
+        self.log.clone_from(&source.log);
+    }
 }
 
 /// The followers of a partition. The caller owns the leader's log.

@@ -3,6 +3,7 @@
 use super::replica_set::Log;
 use super::rules::Rules;
 use crate::actors::coordinator::TransactionMetadata;
+use crate::protocol::clone_in_place::clone_in_place;
 use crate::protocol::types::{Offset, TransactionalId};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -14,11 +15,17 @@ struct Record {
 }
 
 /// The records of one replica.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Debug, PartialEq, Eq, Hash)]
 pub struct TxnLog {
     records: Vec<Record>,
     end: Offset,
 }
+
+clone_in_place!(TxnLog {
+    values: [end],
+    lists: [],
+    others: [records],
+});
 
 impl TxnLog {
     pub(super) const EMPTY: Self = Self {

@@ -51,9 +51,13 @@ impl Placement {
 
     /// Every partition that a shard ever has.
     pub(super) fn of(self, shard: usize) -> impl Iterator<Item = Assignment> {
-        let first = (0..self.shards.len() as u8)
-            .filter_map(move |it| self.at(Position::Created, PartitionIndex(it)));
-        first
+        let created = self.shards.iter().enumerate();
+        let created = created.map(|(partition, &shard)| Assignment {
+            partition: PartitionIndex(partition as u8),
+            created: Position::Created,
+            shard,
+        });
+        created
             .chain(self.at(Position::Recreated, PartitionIndex(0)))
             .filter(move |it| it.shard == shard)
     }

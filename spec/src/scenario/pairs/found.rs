@@ -163,8 +163,9 @@ fn convert<I: Copy, J>(table: &Table<I>, id: fn(I) -> Option<J>) -> Table<J> {
         meet: found.meet,
         breaks: found.breaks.iter().copied().filter_map(id).collect(),
     };
-    table
-        .iter()
-        .map(|(run, found)| (*run, convert(found)))
-        .collect()
+    let mut converted = Table::new();
+    for (run, found) in table {
+        converted.insert(*run, convert(found));
+    }
+    converted
 }
