@@ -1,4 +1,4 @@
-//! Searches of named fault pairs, and the group offsets model's mutants.
+//! Searches of named fault combinations, and the group offsets model's mutants.
 
 use crate::support::{fencepost, json};
 
@@ -19,6 +19,25 @@ fn a_fault_pair_is_searched_in_every_workload_with_a_trace_of_both_faults() {
         let has = |word: &str| way.iter().any(|step| step.contains(word));
         assert!(has(" timeout ") && has(" fail_append "), "{way:?}");
     }
+}
+
+#[test]
+fn three_faults_may_violate_other_properties_than_their_pairs_only_by_a_known_defect() {
+    let scenario = "group.timer.offset-expiry.unreplicated-tail";
+    let arguments = ["check", scenario, "--rules", "tv2", "--json"];
+    let output = fencepost(&arguments);
+    let run = &json(&output)["runs"][0];
+    let expected = run["expected_violations"].as_array().expect("a list");
+    let violations = run["violations"].as_array().expect("a list");
+    let violation = |id: &str| violations.iter().find(|it| it["property"] == id);
+    assert!(expected.contains(&"S2".into()) && violation("S2").is_none());
+    assert!(!expected.contains(&"S3".into()));
+    let defect = &violation("S3").expect("S3 is violated")["defect"];
+    assert_eq!(defect["name"], "Unreplicated load");
+    assert_eq!(output.status.code(), Some(0), "{run}");
+
+    let mutated = fencepost(&[&arguments[..], &["--mutant", "M02"]].concat());
+    assert_eq!(mutated.status.code(), Some(1));
 }
 
 #[test]

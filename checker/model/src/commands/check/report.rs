@@ -190,6 +190,12 @@ impl Report {
     }
 }
 
+/// Whether it combines more than two faults. No search of those is recorded, so their known violations are those of their pairs.
+fn has_estimated_result(target: Target) -> bool {
+    let combination = target.scenario.entry().and_then(|it| it.strike());
+    combination.is_some_and(|it| it.faults.members().count() > 2)
+}
+
 impl RunReport {
     pub(super) fn of(
         args: &Check,
@@ -243,8 +249,10 @@ impl RunReport {
         let mut violations = violations.collect::<Result<Vec<_>, _>>()?;
         for violation in &mut violations {
             violation.requested = selection.position(target, violation.found.property);
+            // A third fault can let a known defect violate a property that it violates with no pair.
+            let is_estimated = has_estimated_result(target) && target.modification().is_none();
             if let Some(defect) = violation.defect
-                && selection.has_defect_in(target)
+                && (selection.has_defect_in(target) || is_estimated)
             {
                 violation.accept_as(defect);
             }
@@ -253,7 +261,11 @@ impl RunReport {
         let unexpected: Vec<_> = unexpected.map(|it| it.property).collect();
         // Random walks are never complete.
         let sampled = seed.is_some();
-        let missing = Vec::from_iter(missing.into_iter().map(Id::name));
+        let mut missing = Vec::from_iter(missing.into_iter().map(Id::name));
+        // A pair's scenario can have clients or transactions that the larger combination lacks.
+        if has_estimated_result(target) {
+            missing.clear();
+        }
         let met = target.entry().zip(observed.met.as_ref());
         let met =
             met.and_then(|(run, met)| Interaction::of(run, target.modification().is_some(), met));
