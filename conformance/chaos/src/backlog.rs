@@ -1,7 +1,5 @@
 //! Whether the effects that a sink lacks after a crash may still be waiting in its own storage, behind a lease or a lock.
 
-use std::time::Instant;
-
 use crate::context::Context;
 use crate::error::Result;
 use crate::fault::Step;
@@ -41,13 +39,15 @@ fn works_without_input(session: &mut Session<'_>) -> Result<bool> {
     // A rejected commit leaves the process stopped, which `outcome` ends too.
     let _ = inject::kill(session, commit)?;
     let crashed = session.outcome()?;
+    let successor = session.instances.newest() + 1;
     session.restart("is killed")?;
-    let (start, mut withheld) = (Instant::now(), Vec::new());
-    let inputs = &session.context.experiment.inputs;
-    while let Some(response) = session.forward_until(
-        |_, it| it.delivers(inputs),
-        |it| start.elapsed() > it.timeouts.linger,
-    )? {
+    // On a busy machine, starting the application can take longer than the time that it then gets to work.
+    let has_had_time = |it: &Session<'_>| match it.trace.first_fetch.get(&successor) {
+        Some(first_fetch) => first_fetch.elapsed() > it.timeouts.linger,
+        None => it.is_stalled(),
+    };
+    let (inputs, mut withheld) = (&session.context.experiment.inputs, Vec::new());
+    while let Some(response) = session.forward_until(|_, it| it.delivers(inputs), has_had_time)? {
         withheld.push(response);
     }
     let restarted = session.outcome()?;
