@@ -32,13 +32,15 @@ fn works_without_input(session: &mut Session<'_>) -> Result<bool> {
         |_, it| it.step() == Some(Step::OffsetCommit),
         |it| it.is_stalled() || it.is_ready() && it.upstream.waves_left() <= it.reserved_waves,
     )?;
-    session.instances.stop_at_commit(false)?;
     let Some(commit) = commit else {
+        session.instances.stop_at_commit(false)?;
         return Ok(false);
     };
-    // A rejected commit leaves the process stopped, which `outcome` ends too.
+    // The process stays stopped until it is dead. Otherwise a worker could lease the new records while the broker applies the commit.
+    // If the broker rejects the commit, `outcome` kills the process.
     let _ = inject::kill(session, commit)?;
     let crashed = session.outcome()?;
+    session.instances.stop_at_commit(false)?;
     let successor = session.instances.newest() + 1;
     session.restart("is killed")?;
     // On a busy machine, starting the application can take longer than the time that it then gets to work.
