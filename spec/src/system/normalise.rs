@@ -3,9 +3,9 @@
 
 use super::FaultEffects;
 use super::{Actors, System};
-use crate::actors::Outbox;
 use crate::actors::coordinator::{Coordinator, Stage};
 use crate::actors::partition::{Record, RecordKind, decided};
+use crate::actors::{Outbox, Step};
 use crate::protocol::action::Action;
 use crate::protocol::base_action::BaseAction;
 use crate::protocol::error_code::ErrorCode;
@@ -49,7 +49,12 @@ impl System {
             }
         };
         let mut outbox = Outbox::default();
-        self.run(&Action::Step(action), state, effects, &mut outbox);
+        let step = self.run(&Action::Step(action), state, effects, &mut outbox);
+        // A marker that stayed queued would be tried for ever.
+        assert!(
+            step == Step::Handled || !matches!(action, BaseAction::SendMarker(..)),
+            "with `answers: at once`, the coordinator must send every queued marker"
+        );
         state.send(&outbox.out.messages);
         true
     }

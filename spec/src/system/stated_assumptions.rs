@@ -1,4 +1,4 @@
-//! The assumptions and reductions of a run as sentences, which every report lists.
+//! The assumptions and reductions of a run, as sentences.
 
 use super::System;
 use crate::actors::producer::Workload;
