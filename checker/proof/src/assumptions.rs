@@ -124,6 +124,16 @@ pub(crate) fn ordering(rules: &ProtocolRules) -> &'static [&'static str] {
     &["request-order", "abandoned-writes"]
 }
 
+/// The assumptions about time that `action` may violate, because the model has no clock. A transition that violates one is skipped.
+pub(crate) fn timing(action: &BaseAction) -> &'static [&'static str] {
+    match action {
+        // The model's cleaner can remove a marker while a verification that the marker fenced is in flight.
+        // Kafka's waits for `delete.retention.ms`.
+        BaseAction::Compact(_) => &["producer-state"],
+        _ => &[],
+    }
+}
+
 /// The scenarios with over 100,000 states each, which a nightly test searches instead of `fencepost prove`.
 pub const LARGE_UNDER_TV1: [&str; 6] = [
     "markers",
@@ -182,7 +192,7 @@ pub fn scenarios(version: Version) -> impl Iterator<Item = &'static Entry> {
         .filter(move |it| !LARGE_UNDER_TV1.contains(&it.name) || set == RuleSet::Tv2)
 }
 
-/// Whether the theorems assume that `action` never happens in `state`. The abstract protocol itself decides the [`ordering`].
+/// Whether the theorems assume that `action` never happens in `state`. The abstract protocol itself decides [`ordering`] and [`timing`].
 pub(crate) fn excludes(state: &Actors, action: &BaseAction) -> bool {
     let is_tv1 = state.version == TransactionVersion::Tv1;
     match action {

@@ -151,7 +151,7 @@ fn breadth_first(
             let followed = simulation.follow((&state, image), (&next, known));
             if followed
                 .as_ref()
-                .is_err_and(|it| simulation.is_out_of_order(it))
+                .is_err_and(|it| simulation.is_assumed_away(action, it))
             {
                 counts.excluded += 1;
                 continue;

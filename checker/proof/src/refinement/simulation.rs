@@ -10,7 +10,7 @@ use crate::assumptions;
 use crate::logic::{Fact, Structure};
 use crate::protocol::Protocol;
 use fencepost_search::Fingerprint;
-use fencepost_spec::system::Actors;
+use fencepost_spec::system::{Actors, BaseAction};
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 /// The index of an abstract state.
@@ -59,10 +59,14 @@ impl<'a> Simulation<'a> {
         self.images.iter().map(|(_, state)| state)
     }
 
-    /// Whether the abstract protocol cannot follow only because a late request acts on a later transaction.
-    pub(super) fn is_out_of_order(&self, mismatch: &Mismatch) -> bool {
+    /// Whether the abstract protocol cannot follow only because `action` violates an assumption that the model does not enforce.
+    pub(super) fn is_assumed_away(&self, action: &BaseAction, mismatch: &Mismatch) -> bool {
+        let Mismatch::Guard { guard, .. } = mismatch else {
+            return false;
+        };
         let ordering = assumptions::ordering(&self.mapping.world.rules);
-        matches!(mismatch, Mismatch::Guard { guard, .. } if self.protocol.assumes(ordering, guard))
+        self.protocol.assumes(ordering, guard)
+            || self.protocol.assumes(assumptions::timing(action), guard)
     }
 
     /// Follows a transition from a state with image `from`, and returns the image of `after`. The caller passes it as

@@ -195,6 +195,18 @@ fn an_operators_markers_are_counted_as_excluded() {
     );
 }
 
+/// Both copies of a batch are verified, and the second response arrives after the cleaner has removed the abort marker.
+#[test]
+fn compaction_that_overtakes_a_verification_is_counted_as_excluded() {
+    let name = "two.resent-batch.compaction";
+    let world = assumptions::world(scenario::named(name).expect(name), Tv2, None);
+    let result = check(&correct(Tv2), &world);
+    assert!(
+        result.failure.is_none() && result.excluded > 0,
+        "{result:#?}"
+    );
+}
+
 #[test]
 fn a_search_that_reaches_its_limit_is_incomplete() {
     let (protocol, world) = (correct(Tv2), world("smoke", Tv2, None));
@@ -229,7 +241,7 @@ fn walk(
         let followed = simulation.follow((&state, image), (&next, None));
         if followed
             .as_ref()
-            .is_err_and(|it| simulation.is_out_of_order(it))
+            .is_err_and(|it| simulation.is_assumed_away(&action, it))
         {
             break;
         }
