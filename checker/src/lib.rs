@@ -11,7 +11,7 @@ mod failure;
 mod open_files;
 
 pub use args::Arguments;
-// Mutation testing runs the parts of `conform` and `simulate` one by one.
+// Earlier releases exported these.
 #[doc(hidden)]
 pub use commands::{
     conform_plan::{Comparison, Outcome},

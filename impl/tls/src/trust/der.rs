@@ -58,7 +58,7 @@ pub(super) fn each<'a, T>(
 
 /// A non-negative INTEGER that fits Java's `int`.
 pub(super) fn count(content: &[u8]) -> Option<usize> {
-    let is_shortest = !matches!(content, [0, ..0x80, ..]);
+    let is_shortest = !matches!(content, [0, 0..0x80, ..]);
     let is_valid = is_shortest && content.len() <= 4 && *content.first()? < 0x80;
     is_valid.then(|| {
         let bytes = content.iter();
@@ -70,13 +70,13 @@ pub(super) fn count(content: &[u8]) -> Option<usize> {
 pub(super) fn flags(bytes: &[u8]) -> Option<u8> {
     match only(BIT_STRING, bytes)? {
         [0] => Some(0),
-        [unused @ ..8, flags] => Some(flags >> unused << unused),
-        [..8, flags, ..] => Some(*flags),
+        [unused @ 0..8, flags] => Some(flags >> unused << unused),
+        [0..8, flags, ..] => Some(*flags),
         _ => None,
     }
 }
 
 fn is_oid(content: &[u8]) -> bool {
     let mut arcs = content.split_inclusive(|byte| *byte < 0x80);
-    matches!(content, [.., ..0x80]) && arcs.all(|arc| arc[0] != 0x80)
+    matches!(content, [.., 0..0x80]) && arcs.all(|arc| arc[0] != 0x80)
 }
