@@ -4,7 +4,6 @@
 //! The lists described in [`table`] hold the bugs as source edits. The copy is built in the same profile as this program. Arguments
 //! are passed to `cargo test`.
 
-mod copy;
 mod edit;
 mod switch;
 mod table;
@@ -12,7 +11,7 @@ mod table;
 use std::env;
 use std::process::ExitCode;
 
-use copy::{PatchedCopy, Result};
+use fencepost_faults::{PatchedCopy, Result};
 
 const PACKAGES: [&str; 2] = ["fencepost-faults-found", "fencepost-faults-simulated"];
 const TESTS: [&str; 6] = [
@@ -70,12 +69,12 @@ fn patched(file: &str, mut text: String, faults: &[table::Fault]) -> Result<Stri
 /// Returns whether every fault was detected.
 fn run() -> Result<bool> {
     let faults = table::all()?;
-    let copy = PatchedCopy::open()?;
-    copy.write(&switch::module(&faults), |file, text| {
+    let copy = PatchedCopy::open("faults")?;
+    copy.write("fault", &switch::module(&faults), |file, text| {
         patched(file, text, &faults)
     })?;
     let target = env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
-    let mut cargo = copy.cargo_test(&copy.root.join(target));
+    let mut cargo = copy.cargo("test", &copy.root.join(target));
     cargo.args((!cfg!(debug_assertions)).then_some("--release"));
     cargo.args(PACKAGES.iter().flat_map(|package| ["--package", package]));
     // Without a selection, Cargo would run the checker's tests too.
@@ -92,7 +91,7 @@ mod tests {
     #[test]
     fn every_patch_finds_its_lines() -> Result<()> {
         let faults = table::all()?;
-        let root = PatchedCopy::open()?.root;
+        let root = PatchedCopy::open("faults")?.root;
         let edits = faults.iter().flat_map(|fault| &fault.edits);
         let files = edits.map(|edit| format!("impl/{}", edit.file));
         for file in files.chain(["Cargo.toml".to_owned()]) {

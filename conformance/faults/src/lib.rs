@@ -7,22 +7,22 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// A failure that ends the program.
-pub(crate) type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
+pub type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
 /// The files that Git tracks or could track, and a directory for their copy.
 #[derive(Debug)]
-pub(crate) struct PatchedCopy {
+pub struct PatchedCopy {
     /// The root of the repository.
-    pub(crate) root: PathBuf,
+    pub root: PathBuf,
     /// The paths relative to it.
-    files: Vec<String>,
-    /// Contains the copy, `tree`, and the list of its files.
-    directory: PathBuf,
+    pub files: Vec<String>,
+    /// The directory of the copy, `tree`, and of the caller's own files.
+    pub directory: PathBuf,
 }
 
 impl PatchedCopy {
-    /// For a copy in `target/faults`. Writes nothing.
-    pub(crate) fn open() -> Result<Self> {
+    /// For a copy in `target/NAME`. Writes nothing.
+    pub fn open(name: &str) -> Result<Self> {
         let root = Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("../..")
             .canonicalize()?;
@@ -40,15 +40,16 @@ impl PatchedCopy {
             .filter(|file| root.join(file).is_file() && !file.starts_with(".cargo/"));
         Ok(Self {
             files: files.map(str::to_owned).collect(),
-            directory: root.join("target/faults"),
+            directory: root.join("target").join(name),
             root,
         })
     }
 
     /// Writes the copy. `patch` gets the path and text of each source file and manifest, and returns its new text. The switches
-    /// become the module `fencepost::fault`, on which all patched crates depend.
-    pub(crate) fn write(
+    /// become the module `fencepost::MODULE`, on which all patched crates depend.
+    pub fn write(
         &self,
+        module: &str,
         switches: &str,
         patch: impl Fn(&str, String) -> Result<String>,
     ) -> Result<()> {
@@ -58,14 +59,16 @@ impl PatchedCopy {
                 bytes = patch(file, String::from_utf8(bytes)?)?.into();
             }
             if file == "impl/src/lib.rs" {
-                bytes.extend(b"extern crate self as fencepost;\npub mod fault;\n");
+                bytes.extend(
+                    format!("extern crate self as fencepost;\npub mod {module};\n").bytes(),
+                );
             }
             self.put(file, &bytes)?;
             // Tests run scripts.
             let permissions = fs::metadata(self.root.join(file))?.permissions();
             fs::set_permissions(self.directory.join("tree").join(file), permissions)?;
         }
-        self.put("impl/src/fault.rs", switches.as_bytes())?;
+        self.put(&format!("impl/src/{module}.rs"), switches.as_bytes())?;
         // A stale `a.rs` would conflict with a new `a/mod.rs`.
         let list = self.directory.join("files.txt");
         let current = BTreeSet::from_iter(self.files.iter().map(String::as_str));
@@ -87,8 +90,9 @@ impl PatchedCopy {
         Ok(())
     }
 
-    /// `cargo test` in the copy. The caller selects its own packages and targets.
-    pub(crate) fn cargo_test(&self, target_directory: &Path) -> Command {
+    /// A Cargo command in the copy. The caller selects its own packages and targets.
+    #[must_use]
+    pub fn cargo(&self, subcommand: &str, target_directory: &Path) -> Command {
         let mut cargo = Command::new(env!("CARGO"));
         // ring's build script watches these variables of the calling package, so Cargo would rebuild it and all its dependants.
         for (name, _) in std::env::vars_os() {
@@ -99,7 +103,7 @@ impl PatchedCopy {
         }
         // With the checker selected, dependencies have the same features as in the binary.
         cargo
-            .args(["test", "--package", "fencepost-checker"])
+            .args([subcommand, "--package", "fencepost-checker"])
             .current_dir(self.directory.join("tree"))
             .env("CARGO_TARGET_DIR", target_directory);
         cargo
