@@ -21,6 +21,8 @@ pub(super) struct Application {
     pub max_pause_ms: u64,
     /// Only the Python programs can.
     pub flushes_before_abort: bool,
+    /// A call that takes longer hangs, and the producer is replaced.
+    pub call_deadline: Duration,
     commits: AtomicU64,
     /// It is idle while it has this many commits.
     limit: AtomicU64,
@@ -34,6 +36,7 @@ impl Application {
             name: format!("trial-{number}"),
             max_pause_ms: 60,
             flushes_before_abort: false,
+            call_deadline: CALL_DEADLINE,
             commits: AtomicU64::new(0),
             limit: AtomicU64::new(u64::MAX),
             is_stopped: AtomicBool::new(false),
@@ -66,7 +69,7 @@ impl Application {
             }
             let Some(current) = &mut producer else {
                 match self.client.producer(bootstrap, &self.name) {
-                    Ok(started) => producer.insert(started).deadline = CALL_DEADLINE,
+                    Ok(started) => producer.insert(started).deadline = self.call_deadline,
                     Err(error) => println!("{} does not start: {error:?}", self.client.name),
                 }
                 continue;

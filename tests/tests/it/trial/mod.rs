@@ -95,8 +95,15 @@ fn librdkafka_loses_nothing_in_200_leader_kills() {
 fn aiokafka_and_franz_go_survive_60_leadership_transfers() {
     let _cores = cpu::reserve(2);
     let clients = installed(&["aiokafka", "franz-go"]).repeat(3);
-    let settings = [SLOW_ELECTIONS, "transaction.version=1"];
-    let outcomes = run(&clients, ThreeNodes, &settings, &vec![Transfer; scaled(60)]);
+    let mut applications = applications(&clients);
+    // franz-go refreshes its metadata at most every 5 s. A call can wait for two refreshes, which is the usual deadline.
+    for application in &mut applications {
+        application.call_deadline = Duration::from_secs(20);
+    }
+    let mut cluster = ThreeNodes.start(&[SLOW_ELECTIONS, "transaction.version=1"]);
+    let bootstrap = cluster.bootstrap();
+    let faults = vec![Transfer; scaled(60)];
+    let outcomes = drive(&mut cluster, &bootstrap, &applications, &faults);
     report("transfers", &outcomes);
     assert_unharmed(&outcomes);
 }
