@@ -520,11 +520,12 @@ impl Background {
 
     fn remove_leftovers(&mut self, now: Timestamp) -> io::Result<()> {
         // No further entry can be applied before this, so it cannot wait for an export.
-        if let Some(topic) = self.returning {
+        if let Some(topic) = self.returning.take() {
+            // If the removal fails, `follow` asks for it again while old files remain. On a full disk, `free_space` may remove them
+            // first, and a remembered request would then remove the new topic's files.
+            self.must_store = false;
             self.forced_removals.fetch_add(1, Ordering::Relaxed);
             self.leftovers.remove_topic_now(&self.logs, topic)?;
-            self.returning = None;
-            self.must_store = false;
         }
         let due = |at| self.defaults.of(&self.metadata, at).file_removal_time(now);
         self.leftovers.delay(&self.logs, due);
