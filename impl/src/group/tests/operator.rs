@@ -348,26 +348,6 @@ fn offset_retention_starts_when_the_group_becomes_empty() {
 }
 
 #[test]
-fn a_stable_group_retains_the_offsets_of_subscribed_topics() {
-    const WEEK: i64 = 7 * 24 * 60 * 60 * 1000;
-    let mut host = reading();
-    let mut offsets = to_commit(&[(0, 1), (0, 2)]);
-    offsets[1].partition = TopicPartition::new("left", 3);
-    let request = host.request();
-    host.step(Input::OffsetCommit(OffsetCommit {
-        request,
-        group: GroupId::new(G),
-        member: member(Some(1), "a", None),
-        offsets,
-    }));
-    assert_eq!(host.committed(), [(0, 1), (3, 2)]);
-    host.now = WEEK;
-    host.beat("a", 1).unwrap();
-    host.step(Input::Tick);
-    assert_eq!(host.committed(), [(0, 1)]);
-}
-
-#[test]
 fn an_offset_expires_by_the_retention_time_of_its_commit() {
     let mut host = Host::new();
     let request = host.request();

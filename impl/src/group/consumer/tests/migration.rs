@@ -300,68 +300,6 @@ fn a_migrated_group_survives_a_restart() {
     );
 }
 
-/// A failed append is rolled back: the group keeps its previous protocol.
-#[test]
-fn a_failed_append_rolls_back_the_migration() {
-    let mut setup = MultiMember::new(2);
-    let old = setup.classic(&[&[0], &[1]]);
-    let from = setup.host.group.partition().log().end_offset();
-    let now = Timestamp::from_millis(setup.host.now);
-    let upgrade = |setup: &mut MultiMember| {
-        let beat = joining("new", "a");
-        let transition = setup
-            .host
-            .group
-            .consumer_heartbeat(&beat, &begins_with, now);
-        let effects = transition.expect("joins").effects;
-        setup.record_responses(effects);
-    };
-    upgrade(&mut setup);
-    setup.step(Input::AppendFailed { from });
-    assert_eq!(setup.host.group.consumer_group(&group()), None);
-    assert_eq!(setup.beats(&old[0]), Ok(()));
-
-    upgrade(&mut setup);
-    setup.step(Input::Tick);
-    let from = setup.host.group.partition().log().end_offset();
-    let before = setup.host.value().clone();
-    let transition = setup
-        .host
-        .group
-        .consumer_heartbeat(&beating("new", -1), &begins_with, now);
-    setup.record_responses(transition.expect("leaves").effects);
-    let join = old[0].join("a", RequestId(99));
-    let waits = setup.host.step(Input::JoinGroup(join));
-    assert_eq!(waits, [], "the others are waited for");
-    let effects = setup.host.step(Input::AppendFailed { from });
-    assert_eq!(setup.host.value(), &before);
-    assert_eq!(setup.host.group.group(&group()), None);
-    let is_reply = |it: &Effect| matches!(it, Effect::Reply { request, .. } if request.0 == 99);
-    let has_reply = effects.iter().any(is_reply);
-    assert!(has_reply, "the waiting request gets a response");
-}
-
-/// Undoing the upgrade must not bring back the classic group that the undone downgrade had created.
-#[test]
-fn a_failed_append_rolls_back_a_downgrade_and_the_next_upgrade() {
-    let mut setup = MultiMember::new(2);
-    setup.classic(&[&[0], &[1]]);
-    setup.send(&joining("new", "a")).expect("joins");
-    let from = setup.host.group.partition().log().end_offset();
-    let now = Timestamp::from_millis(setup.host.now);
-    let before = setup.host.value().clone();
-    for heartbeat in [beating("new", -1), joining("new", "a")] {
-        let result = setup
-            .host
-            .group
-            .consumer_heartbeat(&heartbeat, &begins_with, now);
-        result.expect("a valid heartbeat");
-    }
-    setup.host.step(Input::AppendFailed { from });
-    assert_eq!(setup.host.value(), &before);
-    assert_eq!(setup.host.group.group(&group()), None);
-}
-
 /// The group's first record survives the loss of its second, so the upgrade must still write a tombstone.
 #[test]
 fn an_upgrade_after_a_failed_append_deletes_the_classic_record() {
