@@ -63,16 +63,10 @@ impl Background {
         now: Timestamp,
         mut between: impl FnMut(&mut Self) -> bool,
     ) -> io::Result<()> {
-        self.compact_below(now, &|stable| stable, &mut between)
+        self.compact_due_logs(now, &mut between)
     }
 
-    /// Compacts up to the offset that `below` derives from the last stable offset.
-    pub(crate) fn compact_below(
-        &mut self,
-        now: Timestamp,
-        below: &dyn Fn(Offset) -> Offset,
-        between: &mut Between<'_>,
-    ) -> io::Result<()> {
+    fn compact_due_logs(&mut self, now: Timestamp, between: &mut Between<'_>) -> io::Result<()> {
         // A stalled backup would otherwise let a compacted log grow until the disk is full.
         self.interrupt_backups_if(|storage, at, kept| {
             let has_rolled = storage
@@ -103,7 +97,7 @@ impl Background {
             }
             if round.passes.is_empty() {
                 for (at, key_bytes) in self.next_logs(&mut round.waiting, now) {
-                    match self.begin_pass(at, key_bytes, now, below) {
+                    match self.begin_pass(at, key_bytes, now) {
                         Ok(pass) => round.passes.extend(pass),
                         Err(error) => errors.extend(self.abandon(at, error)),
                     }
@@ -206,7 +200,6 @@ impl Background {
         at: PartitionId,
         key_bytes: usize,
         now: Timestamp,
-        below: &dyn Fn(Offset) -> Offset,
     ) -> io::Result<Option<Pass>> {
         let Some(log) = self.logs.get(at) else {
             return Ok(None);
@@ -216,7 +209,7 @@ impl Background {
             .defaults
             .of(&self.metadata, at)
             .compaction(now, key_bytes);
-        let below = below(files.stable_offset(&stored)?);
+        let below = files.stable_offset(&stored)?;
         let compaction = Compaction::begin(&files, &stored, below, limits)?;
         Ok(compaction.map(|compaction| Pass {
             at,

@@ -33,6 +33,10 @@ impl Log {
                 Entry::Metadata(Metadata::Truncated { at, to }) if *at == partition => {
                     log.batches.retain(|it| it.base_offset() < *to)
                 }
+                Entry::Metadata(Metadata::TopicDeleted { id }) if *id == partition.topic => {
+                    log.start = Offset::ZERO;
+                    log.batches.clear();
+                }
                 _ => {}
             }
         }
