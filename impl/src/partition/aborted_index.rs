@@ -3,8 +3,10 @@
 //! The file has Kafka's format. Each entry is a version (`i16`, 0), then the producer ID, first offset, marker's offset and last
 //! stable offset, each a big-endian `i64`.
 
+use std::collections::BTreeMap;
+
 use bytes::{Buf, BufMut, Bytes};
-use im::OrdMap;
+use im::{OrdMap, OrdSet};
 use thiserror::Error;
 
 use super::producer_state::{CompletedTxn, ProducerStates};
@@ -47,6 +49,12 @@ impl AbortedTxn {
             }
         }
     }
+
+    /// The least power of two that exceeds the distance from its first offset to its marker.
+    fn length_class(&self) -> u64 {
+        let length = self.last_offset.get().abs_diff(self.first_offset.get());
+        (length + 1).next_power_of_two()
+    }
 }
 
 /// An error in a transaction index file.
@@ -70,12 +78,17 @@ pub enum IndexError {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct AbortedIndex {
     entries: OrdMap<Offset, AbortedTxn>,
+    /// The marker offsets of each [length class](AbortedTxn::length_class) that has an entry.
+    by_length: BTreeMap<u64, OrdSet<Offset>>,
 }
 
 impl AbortedIndex {
     /// Adds a transaction whose marker comes after all others.
     pub fn append(&mut self, entry: AbortedTxn) {
+        self.remove(entry.last_offset);
         self.entries.insert(entry.last_offset, entry);
+        let markers = self.by_length.entry(entry.length_class()).or_default();
+        markers.insert(entry.last_offset);
     }
 
     /// Drops the transactions whose marker is at `to` or later.
@@ -83,7 +96,7 @@ impl AbortedIndex {
         while let Some(marker) = self.entries.get_max().map(|(marker, _)| *marker)
             && marker >= to
         {
-            self.entries.remove(&marker);
+            self.remove(marker);
         }
     }
 
@@ -92,13 +105,21 @@ impl AbortedIndex {
         while let Some(marker) = self.entries.get_min().map(|(marker, _)| *marker)
             && marker < log_start
         {
-            self.entries.remove(&marker);
+            self.remove(marker);
         }
     }
 
     /// Drops the transaction with this marker.
     pub(super) fn remove(&mut self, marker: Offset) {
-        self.entries.remove(&marker);
+        let Some(entry) = self.entries.remove(&marker) else {
+            return;
+        };
+        let class = entry.length_class();
+        let markers = self.by_length.entry(class).or_default();
+        markers.remove(&marker);
+        if markers.is_empty() {
+            self.by_length.remove(&class);
+        }
     }
 
     /// Every entry, by marker offset.
@@ -109,26 +130,36 @@ impl AbortedIndex {
     /// The aborted transactions that may have records in `from..upper`, by marker offset.
     #[must_use]
     pub fn collect(&self, from: Offset, upper: Offset) -> Vec<AbortedTxn> {
-        let mut found = Vec::new();
-        for (_, entry) in self.entries.range(from..) {
-            if entry.first_offset < upper {
-                found.push(*entry);
-            }
-            if entry.last_stable_offset >= upper {
-                break;
-            }
-        }
+        let candidates = self.candidates(from, upper).copied();
+        let mut found = Vec::from_iter(candidates.filter(|entry| entry.first_offset < upper));
+        found.sort_unstable_by_key(|entry| entry.last_offset);
         found
+    }
+
+    /// The entries that a fetch examines: those that end in its range, and those that end too soon after it for their length.
+    ///
+    /// Kafka instead scans until an entry's last stable offset passes the range. While one long transaction holds that offset back,
+    /// every fetch then scans to that transaction's end. Here, the needless candidates of a length class all contain one offset, so
+    /// there are no more of them than of transactions that were open at once.
+    fn candidates(&self, from: Offset, upper: Offset) -> impl Iterator<Item = &AbortedTxn> {
+        let end = upper.max(from);
+        let within = self.entries.range(from..end).map(|(_, entry)| entry);
+        let beyond = self.by_length.iter().flat_map(move |(class, markers)| {
+            let limit = Offset::new(end.get().saturating_add_unsigned(*class));
+            markers.range(end..=limit)
+        });
+        within.chain(beyond.map(|marker| &self.entries[marker]))
     }
 
     /// The transactions whose marker lies in `from..below`: what belongs into the index of the segment that holds that
     /// range.
     #[must_use]
     pub fn of_segment(&self, from: Offset, below: Offset) -> Self {
-        let entries = self.entries.range(from..below);
-        Self {
-            entries: entries.map(|(marker, entry)| (*marker, *entry)).collect(),
+        let mut index = Self::default();
+        for (_, entry) in self.entries.range(from..below) {
+            index.append(*entry);
         }
+        index
     }
 
     /// The entries as Kafka stores them, 34 bytes each, big-endian.
@@ -232,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn collect_returns_overlapping_transactions_and_stops_at_the_last_stable_offset() {
+    fn collect_returns_overlapping_transactions() {
         let all = [entry(1, 0, 4, 2), entry(2, 2, 6, 7), entry(3, 8, 9, 10)];
         let index = index(&all);
         let collect = |from, upper| index.collect(Offset::new(from), Offset::new(upper));
@@ -250,6 +281,56 @@ mod tests {
         assert_eq!(index.iter().count(), 1);
         index.truncate(Offset::new(4));
         assert_eq!(index.iter().count(), 0);
+    }
+
+    /// The entries examined in reading this many short transactions, 100 offsets at a time, while a long one spans them.
+    fn work_under_a_long_transaction(count: i64) -> usize {
+        let end = 2 * count + 1;
+        let short = (0..count).map(|number| entry(2, 2 * number + 1, 2 * number + 2, 0));
+        let index = index(&Vec::from_iter(short.chain([entry(1, 0, end, end + 1)])));
+        let work = |from| index.candidates(Offset::new(from), Offset::new(from + 100));
+        (0..end).step_by(100).map(|from| work(from).count()).sum()
+    }
+
+    #[test]
+    fn reading_aborts_under_a_long_transaction_takes_linear_work() {
+        for count in [2_000, 20_000] {
+            let work = work_under_a_long_transaction(count);
+            assert!(work <= 2 * count as usize, "{work} entries for {count}");
+        }
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(64))]
+        /// The indexes are large enough for trees of several nodes.
+        #[test]
+        fn collect_agrees_with_a_scan_of_all_entries(
+            shapes in proptest::collection::vec((1_i64..4, 0_u32..11, any::<u16>(), 0..10), 0..400),
+            ranges in proptest::collection::vec((0_i64..900, -2_i64..40), 50),
+            kept in (0_i64..100, 500_i64..900),
+        ) {
+            let (mut index, mut all, mut marker) = (AbortedIndex::default(), Vec::new(), 0);
+            for (gap, bits, length, fate) in shapes {
+                marker += gap;
+                let first = (marker - i64::from(length) % (1 << bits)).max(0);
+                let added = entry(marker, first, marker, 0);
+                index.append(added);
+                match fate {
+                    0 => index.remove(added.last_offset),
+                    _ => all.push(added),
+                }
+            }
+            index.forget(Offset::new(kept.0));
+            index.truncate(Offset::new(kept.1));
+            all.retain(|entry| (kept.0..kept.1).contains(&entry.last_offset.get()));
+            prop_assert_eq!(&index, &self::index(&all));
+            for (from, length) in ranges {
+                let (from, upper) = (Offset::new(from), Offset::new((from + length).max(0)));
+                let mut expected = all.clone();
+                expected.retain(|entry| entry.last_offset >= from && entry.first_offset < upper);
+                prop_assert_eq!(index.collect(from, upper), expected);
+            }
+        }
     }
 
     proptest! {
