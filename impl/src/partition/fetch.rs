@@ -3,6 +3,7 @@
 //! The order matters: the bound is read once and first, so everything below it stays decided and replicated while the rest
 //! is read (KAFKA-9807, KAFKA-5376).
 
+use super::aborted_order::in_order_of_appearance;
 use super::{AbortedTxn, Partition};
 use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;
@@ -22,7 +23,7 @@ pub struct FetchData {
 pub struct Fetched {
     /// The data.
     pub data: FetchData,
-    /// For read_committed only: the aborted transactions that the data may hold records of.
+    /// For read_committed only: the aborted transactions that the data may hold records of, in the order in which they appear in it.
     pub aborted_transactions: Option<Vec<AbortedTxn>>,
     /// The high watermark.
     pub high_watermark: Offset,
@@ -112,7 +113,10 @@ impl Partition {
     ) -> Fetched {
         let aborted_transactions = match isolation {
             IsolationLevel::ReadUncommitted => None,
-            IsolationLevel::ReadCommitted => Some(self.fetch_aborted(from, data.upper)),
+            IsolationLevel::ReadCommitted => {
+                let aborted = self.fetch_aborted(from, data.upper);
+                Some(in_order_of_appearance(aborted, &data.batches))
+            }
         };
         Fetched {
             data,

@@ -5,6 +5,7 @@
 //! trusts its leader; both, and recovery, update the producer state through [`ProducerStates::apply`].
 
 mod aborted_index;
+mod aborted_order;
 mod append;
 mod checked_records;
 mod checkpoint;

@@ -1,6 +1,7 @@
 //! Every rule of a partition, by name; then the rules against a log read naively.
 
 mod checked_records;
+mod consumers;
 mod corruption;
 mod markers;
 mod produce;
