@@ -308,6 +308,10 @@ rules! {
         internal_errors_are_retried: bool = false, "KAFKA-9749";
         /// No append to the transaction log fails with MESSAGE_TOO_LARGE.
         log_has_no_size_limit: bool = false, "KIP-98";
+        /// A partition leader asks the coordinator before an operator's marker ends a transaction. It rejects the marker if the coordinator has that transaction open, or has decided otherwise.
+        operator_marker_asks_coordinator: bool = false, "KIP-664";
+        /// An operator's marker may raise neither the producer epoch nor the coordinator epoch in a partition. No marker of the current coordinator is then rejected as outdated.
+        operator_marker_keeps_epochs: bool = false, "KIP-664";
         /// A group coordinator confirms its leadership before it responds to OffsetFetch.
         group_confirms_leadership: bool = false, "KIP-447";
         /// A transaction coordinator confirms its leadership before it handles a request, so a deposed one handles none.

@@ -232,6 +232,18 @@ pub const DIFFERENCES: &[Difference] = &[
         findings: &["mixed_versions"],
     },
     Difference {
+        rule: "repair.operator_marker_asks_coordinator=on",
+        reason: "our broker rejects an operator's marker that would split a transaction",
+        scope: Node,
+        findings: &["operator_abort"],
+    },
+    Difference {
+        rule: "repair.operator_marker_keeps_epochs=on",
+        reason: "our broker rejects an operator's marker that would fence the producer or its coordinator",
+        scope: Node,
+        findings: &[],
+    },
+    Difference {
         rule: "repair.log_has_no_size_limit=on",
         reason: "our transaction log accepts a record of any size",
         scope: Node,
@@ -315,10 +327,6 @@ pub fn apply_to_actors(rules: &mut ProtocolRules) {
 /// The cause of a violation that our broker has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Limit {
-    /// As on Kafka (KIP-664).
-    OperatorAbort,
-    /// As on Kafka. A correct cluster causes no such rejection, but an operator's marker can.
-    AbandonedMarker,
     /// Only TxnOffsetCommit v6 has topic IDs.
     RecreatedTopic,
     /// The operator has traded durability for speed.
@@ -330,17 +338,7 @@ pub enum Limit {
 }
 
 /// Each limit, the built-in scenario that shows it, and a sentence for reports.
-pub const LIMITS: [(Limit, &str, &str); 6] = [
-    (
-        Limit::OperatorAbort,
-        "operator",
-        "An operator aborts on one partition a transaction that the coordinator commits",
-    ),
-    (
-        Limit::AbandonedMarker,
-        "unexpected-error",
-        "A partition rejects a marker as outdated, as after an operator's marker with a higher epoch, and the coordinator abandons it",
-    ),
+pub const LIMITS: [(Limit, &str, &str); 4] = [
     (
         Limit::RecreatedTopic,
         "group-deleted-topic-by-name",

@@ -383,6 +383,10 @@ fn is_repaired(entry: &Entry, rules: RuleSet) -> bool {
     let is_removed = |line: &str| match line.trim_start_matches("rule: ") {
         // Confirming the leadership replaces both.
         "routing: shared" | "log.refused_completion_clears_pending=off" => true,
+        // An operator's marker can only do what the coordinator has decided, or end a hanging transaction.
+        "faults: operator-marker 0" => true,
+        // The errors that our coordinator does not retry cannot occur: a record that is too large, and a fenced marker.
+        "repair.errors_are_retried=on" => true,
         // The connection fence stops the late copy of any request but Produce, and no write that its client has given up.
         "assume.no_late_coordinator_request=on" => true,
         "assume.no_late_write=on" => {

@@ -9,7 +9,7 @@ use super::{Actors, FaultEffects, System};
 use crate::actors::coordinator::broker::Work;
 use crate::actors::group::fail_over::next_marker_is_unreplicated;
 use crate::actors::transaction_log::tail::has_tail;
-use crate::protocol::action::{Action, AppendError, LoadError, Pause, Variation};
+use crate::protocol::action::{Action, AppendError, LoadError, MarkerError, Pause, Variation};
 use crate::protocol::base_action::BaseAction::{self, *};
 use crate::protocol::fault::Fault;
 use crate::protocol::message::Message;
@@ -60,6 +60,7 @@ impl System {
             {
                 false
             }
+            Action::Step(base) if self.rejects_operator_marker(world, base) => false,
             Action::Step(base) if self.loses_delivery(world, base) => return Some(Admission::Lost),
             Action::Step(base) => self.assumptions_allow(world, base),
             Action::Varied(base, variation) => self.allows_variation(world, base, *variation),
@@ -85,6 +86,12 @@ impl System {
         match (base, variation) {
             (_, Variation::AppendFails(AppendError::MessageTooLarge))
                 if self.rules.repair.log_has_no_size_limit =>
+            {
+                false
+            }
+            // Only a marker from outside the coordinators can have raised the partition's epoch.
+            (_, Variation::MarkerFails(MarkerError::InvalidProducerEpoch))
+                if self.rules.repair.operator_marker_keeps_epochs =>
             {
                 false
             }

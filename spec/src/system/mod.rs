@@ -21,6 +21,7 @@ pub(crate) mod exemptions;
 mod late_messages;
 mod monitor;
 mod normalise;
+mod operator_markers;
 mod part;
 mod precedence;
 mod producer_ids;
