@@ -59,6 +59,8 @@ pub mod connection_fence;
 pub mod coordinator;
 pub mod error_code;
 pub mod group;
+#[doc(hidden)]
+pub mod operator_marker;
 pub mod partition;
 #[doc(hidden)]
 pub mod protocol_fixes;

@@ -60,6 +60,8 @@ impl LoopbackConfig {
         node.partition.verification = self.verification;
         node.producer_id_block = self.producer_id_block;
         node.auto_create_topics = false;
+        // The suite plays the coordinator, to test the partitions' checks of markers.
+        node.trusts_markers = true;
         node.tamper = self.tamper;
         node
     }

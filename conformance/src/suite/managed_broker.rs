@@ -96,6 +96,9 @@ const SERVED: [&str; 11] = [
     "transaction.abort.timed.out.transaction.cleanup.interval.ms=200",
 ];
 
+/// Lets the cases play the coordinator.
+const TRUST_MARKERS: &str = "trust-markers";
+
 /// The broker that cases pause.
 const HALTED: usize = 2;
 /// Within this time every thread of a paused process has stopped.
@@ -154,7 +157,8 @@ impl ManagedBroker {
         let level = transaction_version.to_string();
         let mut arguments = vec!["--transaction-version", &level];
         arguments.extend(SERVED);
-        let serve = Serve::start(program, &arguments)?;
+        let mut serve = Serve::start(program, &arguments)?;
+        serve.order(TRUST_MARKERS)?;
         Ok(Self {
             configuration: Configuration::OneNode,
             server: Server::Serve(Arc::new(Mutex::new(serve))),
@@ -272,7 +276,8 @@ impl ManagedBroker {
                     true => serve.stop()?,
                     false => serve.kill()?,
                 }
-                Ok(serve.restart()?)
+                serve.restart()?;
+                Ok(serve.order(TRUST_MARKERS)?)
             }
         }
     }

@@ -31,6 +31,7 @@ mod producer_ids;
 mod requests;
 mod responses;
 mod state_transitions;
+mod status;
 mod timeout;
 mod transaction_metadata;
 mod txn_log;
@@ -55,6 +56,8 @@ pub use requests::{
 pub use responses::Response as Answer;
 pub use responses::{InitializedProducer, Response, TransactionDescription, TransactionListing};
 pub use state_transitions::TransactionState;
+#[doc(hidden)]
+pub use status::TransactionStatus;
 pub use transaction_metadata::{Pending, Slot, Stage, TransactionMetadata, TransactionTimeout};
 pub use txn_log::LogRecord;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use fencepost_broker::test_support::{self, Client, requests};
 use fencepost_conformance::suite::wire::TransactionResult::{Abort, Commit};
 use fencepost_conformance::suite::wire::{
-    Batch, Connection, ErrorCode, GroupMember, IsolationLevel, Marker, Producer, TopicPartition,
+    Batch, Connection, ErrorCode, GroupMember, IsolationLevel, Producer, TopicPartition,
     TxnOffsetCommit,
 };
 use fencepost_model::args::RulesArg;
@@ -125,11 +125,6 @@ fn the_broker_has_each_limit() {
     };
     for (limit, ..) in LIMITS {
         match limit {
-            Limit::OperatorAbort => on_broker(None, operator_abort),
-            // To `txn hanging`, every transaction of this broker is past its deadline.
-            Limit::AbandonedMarker => {
-                on_broker(Some("--set=clock.offset.ms=-3600000"), abandoned_marker)
-            }
             Limit::RecreatedTopic => on_broker(None, recreated_topic),
             Limit::NoFsync => {
                 assert!(loses_a_write(Fsync::Never) && !loses_a_write(Options::default().fsync))
@@ -141,18 +136,6 @@ fn the_broker_has_each_limit() {
             Limit::AbandonedWrite => on_broker(None, abandoned_write),
         }
     }
-}
-
-fn abort_as_operator(cluster: Fixture, at: &TopicPartition, producer: Producer, epoch: i32) {
-    let marker = Marker {
-        producer,
-        result: Abort,
-        coordinator_epoch: epoch,
-        transaction_version: 0,
-        partition: at.clone(),
-    };
-    let error = cluster.connect().write_txn_markers(1, &marker);
-    assert_eq!(error.unwrap(), ErrorCode::NONE);
 }
 
 fn add(coordinator: &mut Connection, producer: Producer, at: &TopicPartition) {
@@ -167,28 +150,6 @@ fn abort_without_batch(coordinator: &mut Connection, producer: Producer, at: &To
     add(coordinator, producer, at);
     let ended = coordinator.end_txn(3, ID, producer, Abort);
     assert_eq!(ended.unwrap().error, ErrorCode::NONE);
-}
-
-fn operator_abort(cluster: Fixture, orders: TopicPartition) {
-    let stock = cluster.topic("stock", 1);
-    let producer = cluster.begin_on(ID, &[orders.clone(), stock.clone()]);
-    abort_as_operator(cluster, &orders, producer, 0);
-    cluster.commit(ID, producer);
-    let first_markers = [orders, stock].map(|at| cluster.markers(&at)[0]);
-    assert_eq!(first_markers, [false, true]);
-}
-
-fn abandoned_marker(cluster: Fixture, orders: TopicPartition) {
-    abort_as_operator(cluster, &orders, cluster.init(ID), 1000);
-    let producer = cluster.begin(ID, &orders);
-    let reported = |state: &str, reason: &str| {
-        let row = &cluster.expect(1, "hanging --abort --min-age 0")["hanging"][0];
-        assert_eq!(row["state"], state);
-        assert!(row["reason"].to_string().contains(reason), "{row}");
-    };
-    reported("Ongoing", "past its timeout");
-    cluster.commit(ID, producer);
-    reported("PrepareCommit", "marker is overdue");
 }
 
 fn recreated_topic(cluster: Fixture, orders: TopicPartition) {

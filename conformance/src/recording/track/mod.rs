@@ -249,7 +249,10 @@ impl Track {
             // The request's outcome is unknown.
             return self.forget(world, message);
         }
-        if is_of_settings(error) {
+        // Fencepost rejects an operator's marker that could split a transaction, before the partition sees it.
+        let is_declined = matches!(message, Message::WriteTxnMarkers(_))
+            && error == ErrorCode::InvalidTxnState.number();
+        if is_of_settings(error) || is_declined {
             self.never_arrived(message);
             return Ok(());
         }

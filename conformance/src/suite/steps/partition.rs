@@ -20,6 +20,9 @@ const FAR: (i32, u8) = (1_000_000, FAR_EPOCH);
 /// The name in the model of a coordinator epoch that no real coordinator reaches.
 pub(crate) const FAR_EPOCH: u8 = 200;
 
+/// Why a case that plays the coordinator cannot run on a broker that protects transactions from operators' markers.
+const NO_CLIENT_MARKERS: &str = "the broker does not let a client's marker act as a coordinator's";
+
 /// How a marker is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum MarkerForm {
@@ -201,7 +204,8 @@ pub(crate) fn marker(
         pair(who)
     );
     let is_from_real_coordinator = !s.faults.is_coordinator_fenced();
-    s.check(
+    let mut is_declined = false;
+    let checked = s.check(
         &request,
         &message,
         |error| error,
@@ -216,10 +220,15 @@ pub(crate) fn marker(
                 marker.coordinator_epoch = epochs.fold(0, i32::max);
                 error = leader.write_txn_markers(version, &marker)?;
             }
+            // Kafka never returns it for a marker.
+            is_declined = error == ErrorCode::INVALID_TXN_STATE;
             Ok(Observed::error(error))
         },
-    )?;
-    Ok(())
+    );
+    if is_declined {
+        return Err(s.skip_instead(NO_CLIENT_MARKERS));
+    }
+    checked.map(drop)
 }
 
 /// Fences every real coordinator at the active partition: from here on a decided transaction

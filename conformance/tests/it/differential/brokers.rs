@@ -3,6 +3,7 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
+use fencepost_broker::testing::Control;
 use fencepost_broker::{Broker, Settings};
 use fencepost_harness::free_address;
 use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer, StartError, classpath};
@@ -252,5 +253,9 @@ fn serve(directory: &TempDir, is_secured: bool) -> Broker {
             .expect("a valid setting");
     }
     settings.data_dir = Some(directory.path().into());
-    Broker::start(&settings).expect("Fencepost starts")
+    let broker = Broker::start(&settings).expect("Fencepost starts");
+    // A marker that only Kafka wrote would shift every later offset.
+    let trusted = Control::of(&broker).trust_markers();
+    trusted.expect("Fencepost runs");
+    broker
 }

@@ -13,6 +13,7 @@ use std::net::SocketAddr;
 use crate::neighbour::Neighbour;
 use crate::report::settled;
 use fencepost::types::TransactionVersion;
+use fencepost_broker::testing::Control;
 use fencepost_broker::{Broker, Settings};
 use fencepost_conformance::suite::loopback::{FaultCommand, Loopback, LoopbackConfig, Tamper};
 use fencepost_conformance::suite::{
@@ -87,6 +88,7 @@ fn passes_with_fixes(version: &str) {
     }
     drop(Broker::start(&settings).unwrap());
     let broker = Broker::start(&settings).unwrap();
+    Control::of(&broker).trust_markers().unwrap();
     let mut options = at(Level::Full);
     let cases = [
         "end/2?",
@@ -96,6 +98,19 @@ fn passes_with_fixes(version: &str) {
     options.globs = cases.map(str::to_owned).to_vec();
     options.walks.steps = 300;
     settled(run(broker.address(), &options, |_| {}).expect("a broker"));
+}
+
+/// With its default settings, the broker rejects the markers with which a case plays the coordinator.
+#[test]
+fn a_default_broker_skips_only_the_cases_that_play_the_coordinator() {
+    let mut settings = Settings::default();
+    settings.listen.set_port(0);
+    let broker = Broker::start(&settings).unwrap();
+    let mut options = at(Level::Fault);
+    options.globs = vec!["markers".to_owned()];
+    let report = settled(run(broker.address(), &options, |_| {}).expect("a broker"));
+    skips_only_for(&report, &["a client's marker"]);
+    assert!(report.skipped > 0 && report.passed > 0);
 }
 
 /// `--probe` predicts how many cases run on a single broker, with and without two-phase commit.

@@ -205,8 +205,8 @@ impl<'a> Client<'a> {
         })
     }
 
-    /// Writes the marker of `kafka-transactions.sh abort`.
-    pub(super) fn abort_as_operator(&self) {
+    /// Sends the marker of `kafka-transactions.sh abort`, and returns its error.
+    pub(super) fn abort_as_operator(&self) -> String {
         let (_, producers) = self
             .kafka
             .connect(self.leader)
@@ -228,7 +228,7 @@ impl<'a> Client<'a> {
             "  admin: WriteTxnMarkers Abort {} -> {error}",
             marker.producer
         );
-        ok(error.to_string());
+        error.to_string()
     }
 
     /// The coordinator's transaction state, or its error code.

@@ -160,7 +160,7 @@ fn operator_marker(mut p: Client<'_>) {
         p.begin();
     }
     let error = p.produce_during(VerificationRequests, || {
-        p.abort_as_operator();
+        ok(p.abort_as_operator());
         drop(markers);
         wait_until("the coordinator's marker", || p.state() != "PrepareAbort");
     });

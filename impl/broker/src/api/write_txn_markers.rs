@@ -1,4 +1,4 @@
-//! WriteTxnMarkers (KIP-98), which admin clients also send to abort a hanging transaction (KIP-664).
+//! WriteTxnMarkers (KIP-98), which admin clients send to abort a hanging transaction (KIP-664). Our coordinators do not use it.
 
 use fencepost::partition::WriteTxnMarker;
 use fencepost::types::{
@@ -14,6 +14,7 @@ use super::context::{Handled, RequestContext, encode};
 use super::convert::{by_topic, topic_partitions, transaction_result};
 use crate::protocol::markers::{AskedMarker, read_markers};
 use crate::security::authorization::acl::{Operation, Resource};
+use crate::state::operator_markers::OperatorMarker;
 use crate::state::pending::Outcome;
 use crate::state::queue::Work;
 use crate::state::replicas::Replicas;
@@ -33,7 +34,11 @@ pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled
         for at in topic_partitions(&topics) {
             match verdict.and_then(|()| validate(&marker, &at, replicas)) {
                 Ok(marker) => cx.submit(None, |request| {
-                    Work::marker(at, WriteTxnMarker { request, ..marker })
+                    Work::OperatorMarker(Box::new(OperatorMarker {
+                        at,
+                        marker: WriteTxnMarker { request, ..marker },
+                        evidence: None,
+                    }))
                 }),
                 Err(error) => cx.reject(error),
             }

@@ -25,6 +25,8 @@ pub enum Content {
     UpdateMetadataResponse,
     /// A request or response that follows a recovery, which the model does not have.
     Truncations,
+    /// A request or response about an operator's marker, which the model of shards does not have.
+    Status,
 }
 
 /// A packet with one message.
@@ -84,5 +86,6 @@ fn content(message: &ShardMessage) -> Content {
         ShardMessage::Truncations(..) | ShardMessage::TruncationsResponse(_) => {
             Content::Truncations
         }
+        ShardMessage::Status(..) | ShardMessage::StatusResponse(..) => Content::Status,
     }
 }

@@ -132,6 +132,7 @@ impl Hooks for Injector {
                 Work::Partition(at, event.map_input(self.tamper.partition_takes))
             }
             Work::Group(at, event) => Work::Group(at, event.map_input(self.tamper.group_takes)),
+            Work::OperatorMarker(_) => work,
         })
     }
 

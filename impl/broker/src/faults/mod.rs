@@ -36,6 +36,8 @@ pub(crate) enum Fault {
     /// Every group member's session times out. Transactions are not affected.
     ExpireSessions,
     AcceptAnyReplicationFactor,
+    /// A client's markers count as a coordinator's.
+    TrustMarkers,
     /// The markers for a topic, or for one partition of it, are not sent until `FaultCommand::LetGo`.
     DelayMarkers(String, Option<i32>),
     /// Changes nothing.
@@ -74,6 +76,7 @@ pub(crate) fn inject(fault: Fault, state: &mut State, injector: &mut Injector) {
         Fault::ExpireTransactions => timers::expire_transactions(&mut Router::new(state, injector)),
         Fault::ExpireSessions => expire_sessions(&mut Router::new(state, injector)),
         Fault::AcceptAnyReplicationFactor => state.config.any_replication_factor = true,
+        Fault::TrustMarkers => state.config.trusts_markers = true,
         Fault::DelayMarkers(topic, partition) => injector.held.markers_of.push((topic, partition)),
         Fault::Inspect(result) => {
             // A caller that has gone away needs no result.

@@ -27,11 +27,11 @@ use fencepost::error_code::ErrorCode;
 use tracing::{info, warn};
 
 use crate::protocol::rejection::response_error;
-use crate::state::State;
 use crate::state::pending::{Origin, Outcome};
 use crate::state::router::Router;
-use crate::state::shard_message::{Marker, ShardMessage};
+use crate::state::shard_message::{Marker, ShardMessage, Status};
 use crate::state::topology::LeaderId;
+use crate::state::{State, verification};
 use fencing::Fencer;
 use known_leaders::KnownLeaders;
 use publisher::Publisher;
@@ -78,6 +78,16 @@ impl ShardLeader {
                 ShardMessage::WriteMarkerResponse(token, code) => {
                     let error = ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError);
                     complete(router, token, Outcome::Rejected(response_error(error)));
+                }
+                ShardMessage::Status(token, query) => {
+                    transactions::report_status(router.state, from, token, &query)
+                }
+                ShardMessage::StatusResponse(token, Some(Status(status))) => {
+                    complete(router, token, Outcome::Status(status))
+                }
+                ShardMessage::StatusResponse(token, None) => {
+                    let error = response_error(verification::UNAVAILABLE);
+                    complete(router, token, Outcome::Rejected(error));
                 }
                 ShardMessage::UpdateMetadata(update) => {
                     // Queued inputs name their topics, which the update may replace.

@@ -10,9 +10,9 @@ use tracing::warn;
 
 use crate::state::pending::Waiter;
 use crate::state::queue::Work;
-use crate::state::shard_message::{Marker, ShardMessage, Verification};
+use crate::state::shard_message::{Marker, ShardMessage, Status, StatusQuery, Verification};
 use crate::state::topology::LeaderId;
-use crate::state::{State, verification};
+use crate::state::{State, operator_markers, verification};
 
 /// A verification fails at the first tick after it has waited this long for metadata.
 const MAX_WAIT: Duration = Duration::from_millis(100);
@@ -123,6 +123,14 @@ fn meets_earlier_transaction(state: &State, at: &TopicPartition, marker: &WriteT
                 producer.current_txn_first_offset.is_some()
                     && producer.epoch.get() < marker.producer_epoch.get() - bump
             })
+}
+
+/// Tells another shard whether the transaction that an operator's marker would end there is hanging.
+pub(super) fn report_status(state: &mut State, from: LeaderId, token: u64, query: &StatusQuery) {
+    let status = find(state, query.partition)
+        .and_then(|at| operator_markers::status(state, query.producer_id, &at).ok());
+    let response = ShardMessage::StatusResponse(token, status.map(Status));
+    state.outbox.send(from, response);
 }
 
 fn find(state: &State, id: PartitionId) -> Option<TopicPartition> {

@@ -113,7 +113,7 @@ impl Admission<'_> {
             }
             Work::Partition(at, partition::Event::WriteTxnMarker(it)) => self.marker(at, it),
             Work::Group(partition, event) => self.group_event(*partition, event),
-            Work::Coordinator(_) | Work::Partition(..) => Ok(()),
+            Work::Coordinator(_) | Work::Partition(..) | Work::OperatorMarker(_) => Ok(()),
         }
     }
 

@@ -104,6 +104,8 @@ pub struct NodeConfig {
     pub(crate) initial_credentials: ScramUsers,
     /// `accept.any.replication.factor`.
     pub(crate) any_replication_factor: bool,
+    /// For tests that play the coordinator: a client's marker is written unchecked, as on Kafka. No setting enables it.
+    pub trusts_markers: bool,
     /// The entries of `described` that were set explicitly.
     pub(crate) explicit: BTreeSet<&'static str>,
     /// The configs of `__consumer_offsets` in a new cluster.
@@ -156,6 +158,7 @@ impl NodeConfig {
             credentials: CredentialStore::default(),
             initial_credentials: ScramUsers::new(),
             any_replication_factor: false,
+            trusts_markers: false,
             explicit: BTreeSet::new(),
             offsets_topic: compacted(&[("compression.type", "producer")]),
             transactions_topic: compacted(&[

@@ -23,6 +23,7 @@ pub(crate) mod lookups;
 pub(crate) mod losses;
 pub(crate) mod metadata_writer;
 pub(crate) mod offset_search;
+pub(crate) mod operator_markers;
 pub(crate) mod pending;
 pub(crate) mod queue;
 pub(crate) mod recovery;

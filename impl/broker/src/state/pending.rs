@@ -3,15 +3,17 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use fencepost::coordinator::{self, MarkerTicket};
+use fencepost::coordinator::{self, MarkerTicket, TransactionStatus};
 use fencepost::error_code::ErrorCode;
 use fencepost::group;
+use fencepost::partition::ProducerState;
 use fencepost::types::{Offset, RequestId, Timestamp, TopicPartition};
 use fencepost_cluster::CommandError;
 use kafka_protocol::ResponseError;
 
 use super::connections::ConnectionId;
 use super::offset_search::FoundOffset;
+use super::operator_markers::OperatorMarker;
 use super::topology::LeaderId;
 use crate::protocol::Head;
 use crate::protocol::rejection::{ApiError, RequestError};
@@ -26,6 +28,8 @@ pub(crate) enum Outcome {
     MarkerWritten,
     /// The error code of each partition, from the coordinator on another shard.
     Verified(Vec<i16>),
+    /// Of the transaction that an operator's marker would end.
+    Status(TransactionStatus),
     /// Of a change to the Raft quorum.
     Command(Result<(), ApiError>),
     /// The body of the response.
@@ -61,6 +65,7 @@ impl Outcome {
             | Self::Offset(_)
             | Self::MarkerWritten
             | Self::Encoded(_)
+            | Self::Status(_)
             | Self::Verified(_) => 0,
         }
     }
@@ -153,6 +158,8 @@ pub(crate) enum Waiter {
     Verification(Vec<(TopicPartition, RequestId)>),
     /// The transaction coordinator, for one of its markers.
     Marker(MarkerTicket, TopicPartition),
+    /// A client's marker, which awaits the status of the transaction in this producer state.
+    OperatorMarker(Box<OperatorMarker>, ProducerState),
     /// Another shard's leader, for its verification of this many partitions.
     RemoteVerification {
         from: LeaderId,

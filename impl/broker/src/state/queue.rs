@@ -8,6 +8,7 @@ use fencepost::group;
 use fencepost::partition::{self, WriteTxnMarker};
 use fencepost::types::{RequestId, TopicPartition};
 
+use super::operator_markers::OperatorMarker;
 use super::topics::OFFSETS_TOPIC;
 
 /// An input and its destination.
@@ -17,6 +18,8 @@ pub(crate) enum Work {
     Partition(TopicPartition, partition::Event),
     /// For the group coordinator of this partition of `__consumer_offsets`.
     Group(i32, group::Event),
+    /// It becomes an input of its partition only if it splits no transaction.
+    OperatorMarker(Box<OperatorMarker>),
 }
 
 impl Work {
@@ -81,6 +84,11 @@ impl Queue {
         self.append_results.push_back(work.into());
     }
 
+    /// For an input that depends on the current state, which no other may change first.
+    pub(crate) fn push_first(&mut self, work: Work) {
+        self.append_results.push_front(work);
+    }
+
     pub(crate) fn pop(&mut self) -> Option<Work> {
         self.append_results
             .pop_front()
@@ -91,7 +99,7 @@ impl Queue {
     pub(crate) fn last_for_coordinator(&mut self) -> Option<&mut coordinator::Input> {
         match self.others.back_mut()? {
             Work::Coordinator(input) => Some(input),
-            Work::Partition(..) | Work::Group(..) => None,
+            Work::Partition(..) | Work::Group(..) | Work::OperatorMarker(_) => None,
         }
     }
 }

@@ -23,7 +23,7 @@ use super::queue::Work;
 use super::shard_message::{Marker, ShardMessage, Transaction};
 use super::timers::Due;
 use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
-use super::{State, fence, group_log, txn_events, verification};
+use super::{State, fence, group_log, operator_markers, txn_events, verification};
 use crate::protocol::ResponseFrame;
 use crate::protocol::compression::decompress;
 use crate::protocol::rejection::{RequestError, response_error};
@@ -151,6 +151,7 @@ impl<'a> Router<'a> {
                 Some(Work::Coordinator(input)) => self.step_coordinator(input, now),
                 Some(Work::Partition(at, event)) => self.step_partition(&at, event, now),
                 Some(Work::Group(partition, event)) => self.step_group(partition, event, now),
+                Some(Work::OperatorMarker(operation)) => operator_markers::step(self, operation),
                 None => {}
             }
         }
@@ -462,6 +463,9 @@ impl<'a> Router<'a> {
                     code => code,
                 };
                 self.marker_completed(ticket, at, MarkerOutcome::Answered(code))
+            }
+            Some(Waiter::OperatorMarker(operation, asked_about)) => {
+                operator_markers::resume(self, operation, asked_about, outcome)
             }
             Some(Waiter::RemoteVerification {
                 from,

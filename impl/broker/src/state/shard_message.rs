@@ -3,6 +3,7 @@
 //! A request carries its sender's token, which the response repeats.
 
 use bytes::Bytes;
+use fencepost::coordinator::TransactionStatus;
 use fencepost::partition::WriteTxnMarker;
 use fencepost::types::{
     CoordinatorEpoch, ProducerEpoch, ProducerId, ProducerIdAndEpoch, RequestId, TransactionResult,
@@ -27,6 +28,10 @@ pub(crate) enum ShardMessage {
     Truncations(u64, Truncations),
     /// The committed offsets of the sender's groups agree with those truncations.
     TruncationsResponse(u64),
+    /// A leader of an earlier release discards the packet, so the request times out.
+    Status(u64, StatusQuery),
+    /// `None` if the coordinator cannot tell yet.
+    StatusResponse(u64, Option<Status>),
 }
 
 impl ShardMessage {
@@ -34,14 +39,15 @@ impl ShardMessage {
     pub(crate) fn awaits_commit(&self) -> bool {
         match self {
             // It reveals only what a client has sent.
-            Self::Verify(..) => false,
+            Self::Verify(..) | Self::Status(..) => false,
             Self::VerifyResponse(..)
             | Self::WriteMarker(_)
             | Self::WriteMarkerResponse(..)
             | Self::UpdateMetadata(_)
             | Self::UpdateMetadataResponse(..)
             | Self::Truncations(..)
-            | Self::TruncationsResponse(_) => true,
+            | Self::TruncationsResponse(_)
+            | Self::StatusResponse(..) => true,
         }
     }
 }
@@ -60,6 +66,16 @@ pub(crate) struct Transaction {
     pub(crate) producer: ProducerIdAndEpoch,
     pub(crate) verify_only: bool,
 }
+
+/// Asks a coordinator whether a producer's transaction has this partition, before an operator's marker ends it there.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct StatusQuery {
+    pub(crate) producer_id: ProducerId,
+    pub(crate) partition: PartitionId,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Status(pub(crate) TransactionStatus);
 
 /// The marker's request ID is the sender's token.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -100,6 +116,8 @@ wire!(enum ShardMessage {
     5 => UpdateMetadataResponse(version, larger),
     8 => Truncations(token, truncations),
     9 => TruncationsResponse(token),
+    16 => Status(token, query),
+    17 => StatusResponse(token, status),
 });
 wire!(struct Verification { transaction, partitions });
 wire!(struct MetadataUpdate { version, is_complete, cluster, transaction_version, features_epoch, topics, records });
@@ -151,6 +169,43 @@ impl Wire for Marker {
             transaction_version: take_valid(from, TransactionVersion::from_level)?,
         };
         Ok(Self(partition, marker))
+    }
+}
+
+impl Wire for StatusQuery {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.producer_id.get().put(out);
+        self.partition.put(out);
+    }
+
+    fn take(from: &mut Bytes) -> Result<Self, FormatError> {
+        Ok(Self {
+            producer_id: take_valid(from, ProducerId::from_wire)?,
+            partition: PartitionId::take(from)?,
+        })
+    }
+}
+
+impl Wire for Status {
+    fn put(&self, out: &mut Vec<u8>) {
+        let number: i16 = match self.0 {
+            TransactionStatus::Unknown => 0,
+            TransactionStatus::Open => 1,
+            TransactionStatus::Committing => 2,
+            TransactionStatus::Aborting => 3,
+        };
+        number.put(out);
+    }
+
+    fn take(from: &mut Bytes) -> Result<Self, FormatError> {
+        let parse = |number: i16| match number {
+            0 => Some(TransactionStatus::Unknown),
+            1 => Some(TransactionStatus::Open),
+            2 => Some(TransactionStatus::Committing),
+            3 => Some(TransactionStatus::Aborting),
+            _ => None,
+        };
+        take_valid(from, parse).map(Self)
     }
 }
 
@@ -230,6 +285,17 @@ mod tests {
                 )],
             ),
             ShardMessage::TruncationsResponse(11),
+            ShardMessage::Status(
+                12,
+                StatusQuery {
+                    producer_id,
+                    partition,
+                },
+            ),
+            ShardMessage::StatusResponse(12, Some(Status(TransactionStatus::Unknown))),
+            ShardMessage::StatusResponse(12, Some(Status(TransactionStatus::Open))),
+            ShardMessage::StatusResponse(12, Some(Status(TransactionStatus::Committing))),
+            ShardMessage::StatusResponse(12, Some(Status(TransactionStatus::Aborting))),
         ]
     }
 

@@ -126,6 +126,11 @@ impl Control {
         self.inject(Fault::AcceptAnyReplicationFactor)
     }
 
+    /// Until the broker stops, it writes any marker that a client sends, as Kafka does. A test can then play the coordinator.
+    pub fn trust_markers(&self) -> Result<(), Error> {
+        self.inject(Fault::TrustMarkers)
+    }
+
     /// Injects any other fault. Simulated restarts and elections fail on a broker with a data directory.
     pub fn operate(&self, command: FaultCommand) -> Result<(), Error> {
         if command.bypasses_journal() && self.status()?.has_data_directory {

@@ -3,6 +3,7 @@
 mod faults;
 mod one_process;
 mod operations;
+mod operator_markers;
 mod outages;
 mod recovery;
 mod registration;

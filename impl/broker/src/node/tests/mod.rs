@@ -13,6 +13,7 @@ mod jobs;
 mod known;
 mod leadership;
 mod metadata_log;
+mod operator_markers;
 mod produce;
 mod storage;
 

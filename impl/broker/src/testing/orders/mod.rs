@@ -51,6 +51,7 @@ const USAGE: &[&str] = &[
     "unclean-election N",
     "check-corruption",
     "accept-any-replication-factor",
+    "trust-markers",
     "create-topic TOPIC N",
     "read-committed TOPIC PARTITION",
     "read-uncommitted TOPIC PARTITION",
@@ -114,6 +115,7 @@ impl Orders {
             ["coordinator", "back"] => control.set_coordinator_available(true),
             ["coordinator", "move"] => control.move_coordinator(),
             ["accept-any-replication-factor"] => control.accept_any_replication_factor(),
+            ["trust-markers"] => control.trust_markers(),
             ["create-topic", topic, partitions] => control.create_topic(topic, number(partitions)?),
             ["producer", id, "init"] => {
                 self.producers.insert(id.to_owned(), control.producer(id)?);
