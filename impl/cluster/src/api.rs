@@ -216,6 +216,7 @@ impl Status {
             is_reachable: true,
             silent_for: None,
             supports_shards: true,
+            supports_additions: true,
             is_low_on_space: false,
             transfer: None,
         };
@@ -249,6 +250,8 @@ pub struct ReplicaStatus {
     pub silent_for: Option<Duration>,
     /// Whether it is known to run a release that can apply the metadata records of shards.
     pub supports_shards: bool,
+    /// Whether it is known to run a release that can load the additions in the transaction log.
+    pub supports_additions: bool,
     /// Whether its disk is nearly full.
     pub is_low_on_space: bool,
     /// The snapshot that this node is sending to it.

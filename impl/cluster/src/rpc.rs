@@ -147,6 +147,10 @@ impl Rpc {
         id == self.host.identity.id || self.versions.borrow().towards(id) >= versions::SHARDS
     }
 
+    pub(crate) fn supports_additions(&self, id: ReplicaId) -> bool {
+        id == self.host.identity.id || self.versions.borrow().towards(id) >= versions::ADDITIONS
+    }
+
     pub(crate) fn supports_manifests(&self, id: ReplicaId) -> bool {
         self.versions.borrow().towards(id) >= versions::DISKS
     }

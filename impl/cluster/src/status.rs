@@ -164,6 +164,7 @@ impl Reporter {
             is_reachable: self.rpc.is_reachable(*id),
             silent_for: self.rpc.silent_for(*id),
             supports_shards: self.rpc.supports_shards(*id),
+            supports_additions: self.rpc.supports_additions(*id),
             is_low_on_space: self.rpc.health_of(*id).is_some_and(Health::is_low_on_space),
             transfer: transfers.get(id).map(|transfer| transfer.status.clone()),
         });

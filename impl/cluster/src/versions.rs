@@ -8,13 +8,15 @@
 //! | 1 | each message ends with the sender's [`Health`](crate::message::Health), and bytes after that are ignored |
 //! | 2 | messages between shards; the member can apply the metadata records of shards |
 //! | 3 | `Health` has the spare bytes; a snapshot begins with a manifest |
+//! | 4 | the member can load the additions in the transaction log |
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::identity::ReplicaId;
 
-pub(crate) const NEWEST: u8 = 3;
+pub(crate) const NEWEST: u8 = 4;
+pub(crate) const ADDITIONS: u8 = 4;
 pub(crate) const DISKS: u8 = 3;
 pub(crate) const SHARDS: u8 = 2;
 /// A release without negotiation logs each offer as an unknown message, so offers become rare.

@@ -216,6 +216,7 @@ impl Coordinator {
         } = addition;
         valid_transactional_id(id)?;
         let level = self.transaction_version;
+        let added = self.logs_additions.then_some(partitions);
         let led = self.owner_mut(id)?;
         let slot = known(led.get(id))?;
         let input = GuardInput { slot, claim };
@@ -229,7 +230,7 @@ impl Coordinator {
             AddRow::Reject(error) => Err(error),
             AddRow::Begin => {
                 let next = with_partitions(&stored, partitions, client, now);
-                led.begin(id, stored, next, Write { now, level, then }, effects)?;
+                led.begin_adding(id, stored, next, added, Write { now, level, then }, effects)?;
                 Ok(None)
             }
         }

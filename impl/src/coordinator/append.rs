@@ -67,6 +67,7 @@ impl LedPartition {
         let Some(to) = self.appending(id).map(|(_, to)| to) else {
             return respond(then, Err(ErrorCode::NotCoordinator), effects);
         };
+        self.additions.written(id);
         // The response does not wait for the markers: the decision is durable.
         respond(then, Ok(()), effects);
         match to.state {

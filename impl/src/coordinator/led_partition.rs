@@ -6,14 +6,16 @@ use std::sync::Arc;
 
 use im::{OrdMap, OrdSet};
 
+use super::additions::Additions;
 use super::decision::require;
 use super::effect::{AppendTicket, Effect, Effects, MarkerTicket, Then};
 use super::partition_set::PartitionSet;
 use super::transaction_metadata::{Pending, Slot, Stage, TransactionMetadata};
-use super::txn_log;
+use super::txn_log::{self, LogRecord};
 use crate::error_code::ErrorCode;
 use crate::types::{
-    CoordinatorEpoch, Timestamp, TransactionResult, TransactionVersion, TransactionalId,
+    CoordinatorEpoch, Timestamp, TopicPartition, TransactionResult, TransactionVersion,
+    TransactionalId,
 };
 
 /// A led partition.
@@ -32,6 +34,7 @@ pub struct LedPartition {
     to_retry: OrdSet<TransactionalId>,
     /// Markers of abandoned transactions that must still be retried.
     given_up: OrdMap<TransactionalId, PartitionSet>,
+    pub(super) additions: Additions,
 }
 
 impl LedPartition {
@@ -49,6 +52,7 @@ impl LedPartition {
             idle_since: OrdSet::new(),
             to_retry: OrdSet::new(),
             given_up: OrdMap::new(),
+            additions: Additions::default(),
         }
     }
 
@@ -188,6 +192,19 @@ impl LedPartition {
         write: Write,
         effects: &mut Effects,
     ) -> Result<(), ErrorCode> {
+        self.begin_adding(id, from, to, None, write, effects)
+    }
+
+    /// Starts a transition. If it only adds the partitions `added`, its record may omit the others.
+    pub(super) fn begin_adding(
+        &mut self,
+        id: &TransactionalId,
+        from: Arc<TransactionMetadata>,
+        to: TransactionMetadata,
+        added: Option<&[TopicPartition]>,
+        write: Write,
+        effects: &mut Effects,
+    ) -> Result<(), ErrorCode> {
         assert!(
             to.state.may_follow(from.state),
             "{:?} does not follow {:?}",
@@ -199,7 +216,23 @@ impl LedPartition {
         let newer = version_changed && to.client_transaction_version != TransactionVersion::V0;
         let holds = write.level != TransactionVersion::V0;
         require(holds || !newer, ErrorCode::UnsupportedVersion)?;
-        self.append(id, &to, write, effects);
+        let last_epoch = to.last_producer_epoch.filter(|_| self.logs_last_epoch);
+        let record = |metadata: &TransactionMetadata| {
+            txn_log::record_with_last_epoch(id, metadata, write.level, last_epoch)
+        };
+        let addition = added.and_then(|added| {
+            self.additions.addition(id, || {
+                record(&TransactionMetadata {
+                    partitions: added.iter().cloned().collect(),
+                    ..to.clone()
+                })
+            })
+        });
+        let records = match addition {
+            Some(addition) => vec![addition],
+            None => self.additions.full(id, to.state, record(&to)),
+        };
+        self.request_append(id, records, write, effects);
         self.pend(
             id,
             Pending {
@@ -211,7 +244,7 @@ impl LedPartition {
         Ok(())
     }
 
-    /// Requests the append of an ID's next record.
+    /// Requests the append of an ID's completion. The decision has deleted its additions.
     pub(super) fn append(
         &self,
         id: &TransactionalId,
@@ -220,6 +253,17 @@ impl LedPartition {
         effects: &mut Effects,
     ) {
         let last_epoch = to.last_producer_epoch.filter(|_| self.logs_last_epoch);
+        let record = txn_log::record_with_last_epoch(id, to, write.level, last_epoch);
+        self.request_append(id, vec![record], write, effects);
+    }
+
+    fn request_append(
+        &self,
+        id: &TransactionalId,
+        records: Vec<LogRecord>,
+        write: Write,
+        effects: &mut Effects,
+    ) {
         effects.push(Effect::Append {
             ticket: AppendTicket::Transition {
                 partition: self.partition,
@@ -228,12 +272,7 @@ impl LedPartition {
                 then: write.then,
             },
             timestamp: write.now,
-            records: vec![txn_log::record_with_last_epoch(
-                id,
-                to,
-                write.level,
-                last_epoch,
-            )],
+            records,
         });
     }
 

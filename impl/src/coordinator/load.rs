@@ -59,6 +59,7 @@ impl Coordinator {
             let loading = LoadingPartition {
                 coordinator_epoch,
                 transactions: OrdMap::new(),
+                additions: OrdMap::new(),
                 skipped_records: 0,
             };
             self.partitions
@@ -113,6 +114,7 @@ impl Coordinator {
             return;
         };
         let transactions = std::mem::take(&mut loading.transactions);
+        let mut additions = std::mem::take(&mut loading.additions);
         effects.push(Effect::Loaded {
             partition,
             coordinator_epoch,
@@ -121,7 +123,12 @@ impl Coordinator {
         });
         let logs_last_epoch = self.protocol_fixes.log_last_epoch;
         let mut led = LedPartition::new(partition, coordinator_epoch, logs_last_epoch);
-        for (id, metadata) in transactions {
+        for (id, mut metadata) in transactions {
+            if let Some(added) = additions.remove(&id) {
+                Arc::make_mut(&mut metadata).partitions =
+                    metadata.partitions.with(&added.partitions);
+                led.additions.loaded(id.clone(), added.keys);
+            }
             take_up(&mut led, &id, metadata, level, now, effects);
         }
         self.partitions.insert(partition, Ownership::Led(led));

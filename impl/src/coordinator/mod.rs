@@ -9,6 +9,7 @@
 
 mod add_offsets_to_txn;
 mod add_partitions_to_txn;
+mod additions;
 mod append;
 mod data_loss;
 mod decision;
@@ -103,6 +104,7 @@ pub struct Coordinator {
     transaction_version: TransactionVersion,
     protocol_fixes: ProtocolFixes,
     producer_ids: ProducerIds,
+    logs_additions: bool,
     partitions: BTreeMap<i32, Ownership>,
 }
 
@@ -122,6 +124,7 @@ impl Coordinator {
             transaction_version,
             protocol_fixes: ProtocolFixes::default(),
             producer_ids: ProducerIds::default(),
+            logs_additions: false,
             partitions: BTreeMap::new(),
         }
     }
@@ -150,6 +153,13 @@ impl Coordinator {
                 led.logs_last_epoch = fixes.log_last_epoch;
             }
         }
+    }
+
+    /// Lets a large transaction log only the partitions that join it. Every coordinator that may load the log must know such
+    /// records, which Kafka and earlier releases skip.
+    #[doc(hidden)]
+    pub fn set_logs_additions(&mut self, enabled: bool) {
+        self.logs_additions = enabled;
     }
 
     /// Applies one input and returns the effects to carry out, in order. `now` need not be monotonic.

@@ -9,8 +9,8 @@ use super::transaction_metadata::TransactionMetadata;
 use super::txn_log;
 use super::txn_log::LogRecord;
 use crate::records::RecordError;
-use crate::records::transaction_log::TransactionLogKey;
-use crate::types::{CoordinatorEpoch, TransactionalId};
+use crate::records::transaction_log::{AdditionKey, TransactionLogKey};
+use crate::types::{CoordinatorEpoch, TopicPartition, TransactionalId};
 
 /// A partition of the transaction log that this coordinator was elected for.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -35,23 +35,28 @@ impl Ownership {
 pub struct LoadingPartition {
     pub(super) coordinator_epoch: CoordinatorEpoch,
     pub(super) transactions: OrdMap<TransactionalId, Arc<TransactionMetadata>>,
+    /// What each ID has added since its last full record.
+    pub(super) additions: OrdMap<TransactionalId, Added>,
     pub(super) skipped_records: usize,
+}
+
+/// The additions of one transactional ID. They are merged once, at the end of the load.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Added {
+    pub(super) keys: i32,
+    pub(super) partitions: Vec<TopicPartition>,
 }
 
 impl LoadingPartition {
     /// The last record of a key wins; a null value removes it; a record of an unknown version is skipped.
     pub(super) fn replay(&mut self, record: &LogRecord) -> Result<(), RecordError> {
-        let read = TransactionLogKey::decode(&record.key).and_then(|key| {
-            let metadata = record.value.as_deref().map(txn_log::metadata).transpose()?;
-            Ok((key.transactional_id, metadata))
-        });
-        match read {
-            Ok((id, Some(metadata))) => {
-                self.transactions.insert(id, Arc::new(metadata));
-            }
-            Ok((id, None)) => {
-                self.transactions.remove(&id);
-            }
+        let replayed = match AdditionKey::decode(&record.key) {
+            Ok(key) => self.replay_addition(key, record),
+            Err(RecordError::UnknownVersion(_)) => self.replay_full(record),
+            Err(error) => Err(error),
+        };
+        match replayed {
+            Ok(()) => {}
             Err(RecordError::UnknownVersion(_)) => self.skipped_records += 1,
             Err(
                 error @ (RecordError::UnexpectedEnd
@@ -62,6 +67,37 @@ impl LoadingPartition {
                 | RecordError::TooLong),
             ) => return Err(error),
         }
+        Ok(())
+    }
+
+    fn replay_full(&mut self, record: &LogRecord) -> Result<(), RecordError> {
+        let id = TransactionLogKey::decode(&record.key)?.transactional_id;
+        let metadata = record.value.as_deref().map(txn_log::metadata).transpose()?;
+        self.additions.remove(&id);
+        match metadata {
+            Some(metadata) => self.transactions.insert(id, Arc::new(metadata)),
+            None => self.transactions.remove(&id),
+        };
+        Ok(())
+    }
+
+    fn replay_addition(&mut self, key: AdditionKey, record: &LogRecord) -> Result<(), RecordError> {
+        // A tombstone follows the full record that has replaced the addition.
+        let Some(value) = &record.value else {
+            return Ok(());
+        };
+        let mut metadata = txn_log::metadata(value)?;
+        // Compaction may have removed the full record before it, if a later one follows.
+        let Some(current) = self.transactions.get_mut(&key.transactional_id) else {
+            return Ok(());
+        };
+        let added = self.additions.entry(key.transactional_id).or_default();
+        added.keys = added.keys.max(key.number + 1);
+        added
+            .partitions
+            .extend(metadata.partitions.as_slice().iter().cloned());
+        metadata.partitions = current.partitions.clone();
+        *current = Arc::new(metadata);
         Ok(())
     }
 }

@@ -11,6 +11,8 @@ use crate::types::{
 use bytes::Bytes;
 
 const KEY: i16 = 0;
+/// Far from the numbers that Kafka will give to further keys.
+const ADDITION_KEY: i16 = 1000;
 
 const PREVIOUS_PRODUCER_ID: u32 = 0;
 const NEXT_PRODUCER_ID: u32 = 1;
@@ -51,6 +53,52 @@ impl TransactionLogKey {
         let transactional_id = TransactionalId::new(key.text(Form::Classic)?);
         key.finish()?;
         Ok(Self { transactional_id })
+    }
+}
+
+/// The key of partitions that have joined an open transaction since the ID's last record. Its value is a [`TransactionLogValue`]
+/// with only those partitions. Kafka has no such key, and skips the record.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AdditionKey {
+    /// The transactional ID.
+    pub transactional_id: TransactionalId,
+    /// It counts from 0 after each record of the ID.
+    pub number: i32,
+}
+
+impl AdditionKey {
+    /// The key's bytes.
+    ///
+    /// # Errors
+    /// [`RecordError::TooLong`] when the ID has more than 32767 bytes.
+    pub fn encode(&self) -> Result<Bytes, RecordError> {
+        let mut key = Writer::versioned(ADDITION_KEY);
+        key.text(Form::Classic, self.transactional_id.as_str())?;
+        key.i32(self.number);
+        Ok(key.finish())
+    }
+
+    /// Reads a key.
+    ///
+    /// # Errors
+    /// [`RecordError::UnknownVersion`] when the key is of another kind; other variants when it is corrupt.
+    pub fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
+        let mut key = Reader::new(bytes);
+        let version = key.i16()?;
+        if version != ADDITION_KEY {
+            return Err(RecordError::UnknownVersion(version));
+        }
+        let transactional_id = TransactionalId::new(key.text(Form::Classic)?);
+        let number = key.i32()?;
+        key.finish()?;
+        if !(0..i32::MAX).contains(&number) {
+            return Err(RecordError::InvalidField("addition number"));
+        }
+        Ok(Self {
+            transactional_id,
+            number,
+        })
     }
 }
 

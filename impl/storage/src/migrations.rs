@@ -13,7 +13,7 @@ use crate::format::Format;
 pub(crate) type Step = fn(&dyn Disk) -> io::Result<()>;
 
 /// The first step migrates from version 1 to version 2.
-pub(crate) const STEPS: &[Step] = &[to_version_2, to_version_3];
+pub(crate) const STEPS: &[Step] = &[to_version_2, to_version_3, to_version_4];
 
 /// Version 2 adds replica directories and the log of ACLs and credentials, which a version 1 release would expose as a topic.
 /// Existing files do not change.
@@ -24,6 +24,12 @@ fn to_version_2(disk: &dyn Disk) -> io::Result<()> {
 /// Version 3 appends the checksums of the transaction indexes to the checkpoint. Recovery computes the missing ones, because it
 /// must first verify each index against its segment.
 fn to_version_3(disk: &dyn Disk) -> io::Result<()> {
+    free_space_for_version(disk)
+}
+
+/// Version 4 may log the partitions that join a large transaction in records of their own. An earlier release would skip those, and
+/// write no marker to their partitions. Existing files do not change.
+fn to_version_4(disk: &dyn Disk) -> io::Result<()> {
     free_space_for_version(disk)
 }
 

@@ -247,7 +247,9 @@ fn reports_show_what_the_implementation_shares_and_what_was_not_compared() {
         "check",
         "unexpected-error",
         "--rules",
-        "fencepost",
+        "tv2",
+        "--rule",
+        "repair.internal_errors_are_retried=on",
         "--traces",
         folder,
     ]);
@@ -255,7 +257,7 @@ fn reports_show_what_the_implementation_shares_and_what_was_not_compared() {
         summary.contains("Still violated: no lost commit (S1)"),
         "{summary}"
     );
-    let trace = format!("{folder}/S1_unexpected_error_fencepost.trace");
+    let trace = format!("{folder}/S1_unexpected_error_tv2.trace");
     let replay = text(&["replay", &trace, "--on", "impl"]);
     assert!(
         replay.contains("violates no lost commit (S1) too"),

@@ -29,6 +29,8 @@ impl ErrorCode {
     pub const OUT_OF_ORDER_SEQUENCE_NUMBER: Self = Self(45);
     /// The partition already has the batch.
     pub const DUPLICATE_SEQUENCE_NUMBER: Self = Self(46);
+    /// The transaction's state does not allow the request.
+    pub const INVALID_TXN_STATE: Self = Self(48);
     /// An earlier operation on the transactional ID has not finished.
     pub const CONCURRENT_TRANSACTIONS: Self = Self(51);
     /// The partition has seen a newer coordinator epoch.

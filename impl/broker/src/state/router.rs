@@ -161,6 +161,8 @@ impl<'a> Router<'a> {
         self.state
             .coordinator
             .set_protocol_fixes(self.state.config.protocol_fixes);
+        let logs_additions = self.state.config.topology.members_load_additions();
+        self.state.coordinator.set_logs_additions(logs_additions);
         for effect in self.state.coordinator.step(input, now) {
             if let Some(effect) =
                 self.hooks
@@ -191,7 +193,7 @@ impl<'a> Router<'a> {
                         self.state.queue.push(input);
                     }
                 }
-                let appended = self.append_to_txn_log(ticket.partition(), timestamp, records);
+                let appended = self.append_to_txn_log(&ticket, timestamp, records);
                 let outcome =
                     appended.map_or_else(AppendOutcome::Failed, |()| AppendOutcome::Written);
                 self.state
@@ -228,14 +230,18 @@ impl<'a> Router<'a> {
 
     fn append_to_txn_log(
         &mut self,
-        partition: i32,
+        ticket: &AppendTicket,
         timestamp: Timestamp,
         records: Vec<LogRecord>,
     ) -> Result<(), ErrorCode> {
         let state = &mut *self.state;
         self.hooks.txn_log_append()?;
         records.iter().for_each(|it| state.watch.logged(it));
-        let max_bytes = state.config.coordinator.tombstone_batch_bytes;
+        let partition = ticket.partition();
+        let max_bytes = match ticket {
+            AppendTicket::Tombstones { .. } => state.config.coordinator.tombstone_batch_bytes,
+            AppendTicket::Transition { .. } => usize::MAX,
+        };
         if let Some(batch) = state
             .replicas
             .txn_log

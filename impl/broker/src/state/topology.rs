@@ -123,6 +123,12 @@ impl Default for Topology {
 }
 
 impl Topology {
+    /// Whether every member that could become this shard's leader can load the additions in the transaction log.
+    pub(crate) fn members_load_additions(&self) -> bool {
+        let mut members = self.cluster.iter().flat_map(|it| &it.status.replicas);
+        members.all(|member| member.supports_additions)
+    }
+
     pub(crate) fn member(identity: &Identity, shard_timeout: Duration) -> Self {
         let cluster = Cluster {
             name: identity.cluster.clone(),

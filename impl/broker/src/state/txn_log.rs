@@ -45,7 +45,7 @@ impl TxnLog {
         self.partitions.get_mut(usize::try_from(partition).ok()?)
     }
 
-    /// Appends records as one batch, if there are any. Only tombstones are batched, and they must fit in `max_bytes`.
+    /// Appends records as one batch, if there are any. The keys of several records must fit in `max_bytes`.
     pub(crate) fn append(
         &mut self,
         partition: i32,

@@ -86,7 +86,7 @@ fn a_marker_with_coordinator_epoch_minus_1_works_until_a_coordinator_writes_one(
 -> Result<(), Error> {
     let (broker, mut connection, mut producer) = start(1)?;
     // Live transactions stand in for hanging ones.
-    broker.trust_markers()?;
+    broker.control().trust_markers()?;
     for error in [None, Some(TransactionCoordinatorFenced)] {
         producer.begin()?;
         producer.send("t", 0, "hanging")?;

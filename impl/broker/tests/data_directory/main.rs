@@ -1,5 +1,6 @@
 //! Every release opens a stored sample of each data format without losing anything.
 
+mod additions;
 mod broker;
 mod found;
 mod metadata;
@@ -25,7 +26,7 @@ fn sample(version: u32) -> PathBuf {
 #[test]
 #[ignore = "rewrites the sample of the current format"]
 fn write_sample() {
-    let to = sample(3);
+    let to = sample(4);
     if to.exists() {
         fs::remove_dir_all(&to).unwrap();
     }
@@ -113,6 +114,11 @@ fn format_2_opens_without_data_loss() {
 #[test]
 fn format_3_opens_without_data_loss() {
     opens_whole(3, &since_format_2());
+}
+
+#[test]
+fn format_4_opens_without_data_loss() {
+    opens_whole(4, &since_format_2());
 }
 
 fn since_format_2() -> String {

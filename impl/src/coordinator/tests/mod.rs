@@ -4,6 +4,7 @@
 //! `conformance/refinement` compares every other input with the model, in every state.
 
 mod add_partitions_to_txn;
+mod additions;
 mod describe;
 mod durability;
 mod end_txn_tv1;

@@ -11,6 +11,7 @@ mod groups;
 mod jobs;
 #[path = "../../../tests/largest_requests/known.rs"]
 mod known;
+mod large_transactions;
 mod leadership;
 mod metadata_log;
 mod operator_markers;
