@@ -10,7 +10,9 @@ use fencepost::records::transaction_log::TransactionLogValue;
 use super::request::Body;
 use super::transaction_log::state_name;
 use super::view::{Conditions, Recovery, Shard, Verdict, View, ensure};
-use crate::reference::{Batch, Log, TRANSACTIONS_TOPIC, Topic, transactional_id};
+use crate::reference::{
+    Batch, Log, TRANSACTIONS_TOPIC, Topic, transaction_after, transactional_id,
+};
 
 const HANGING: &str = "hanging-transaction";
 const UNDECIDED: &str = "undecided-marker";
@@ -189,6 +191,8 @@ impl Coordinators {
             let Some(value) = &record.value else { continue };
             let value = TransactionLogValue::decode(value).expect("a value can be decoded");
             let (id, producer) = (transactional_id(record), value.producer_id.get());
+            let before = self.0.get(&producer).map(|logged| &logged.value);
+            let value = transaction_after(before, record).unwrap_or(value);
             if let Some(other) = self.0.get(&producer) {
                 ensure!(
                     other.id == id,

@@ -14,7 +14,7 @@ use super::request::{Body, Request};
 use super::view::{
     EARLY, LATE, SLACK, Shard, UNREQUESTED, UNWRITTEN, Verdict, View, WRONG_RESPONSE, ensure,
 };
-use crate::reference::{Appended, Batch, Log, Producer, transactional_id};
+use crate::reference::{Appended, Batch, Log, Producer, transaction_records, transactional_id};
 
 const WRONG_OUTCOME: &str = "wrong-outcome";
 /// No simulated client requests more.
@@ -302,7 +302,7 @@ impl Transactions {
             batch.max_timestamp(),
             view.conditions.expiry.transactional_id_ms,
         );
-        for record in batch.records() {
+        for record in transaction_records(batch) {
             let id = transactional_id(record);
             if let Some(value) = &record.value {
                 self.logged.insert(

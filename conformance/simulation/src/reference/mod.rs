@@ -9,7 +9,7 @@ mod timeline;
 
 use std::collections::BTreeMap;
 
-use fencepost::records::transaction_log::{TransactionLogKey, TransactionLogValue};
+use fencepost::records::transaction_log::{AdditionKey, TransactionLogKey, TransactionLogValue};
 use fencepost_cluster::Loss;
 use fencepost_storage::{
     Config, DYNAMIC_DEFAULT_PREFIX, Entry, METADATA_TOPIC_ID, Metadata, PartitionId, Position,
@@ -89,9 +89,40 @@ pub(crate) fn number(config: &Config, name: &str) -> Option<i64> {
 
 /// The key of a record of the transaction log.
 pub(crate) fn transactional_id(record: &Record) -> String {
-    let key = TransactionLogKey::decode(record.key.as_deref().unwrap_or_default());
-    let id = key.expect("a key can be decoded").transactional_id;
-    id.as_str().to_owned()
+    let key = record.key.as_deref().unwrap_or_default();
+    let id = match AdditionKey::decode(key) {
+        Ok(addition) => Ok(addition.transactional_id),
+        Err(_) => TransactionLogKey::decode(key).map(|key| key.transactional_id),
+    };
+    id.expect("a key can be decoded").as_str().to_owned()
+}
+
+/// Whether a record of the transaction log lists only the partitions that join a transaction.
+fn is_addition(record: &Record) -> bool {
+    AdditionKey::decode(record.key.as_deref().unwrap_or_default()).is_ok()
+}
+
+/// The records that change a transactional ID's state. The tombstone of an addition does not.
+pub(crate) fn transaction_records(batch: &Batch) -> impl Iterator<Item = &Record> {
+    let records = batch.records().iter();
+    records.filter(|record| record.value.is_some() || !is_addition(record))
+}
+
+/// The state of a transactional ID after one of those records. `None` if it is removed.
+pub(crate) fn transaction_after(
+    before: Option<&TransactionLogValue>,
+    record: &Record,
+) -> Option<TransactionLogValue> {
+    let value = TransactionLogValue::decode(record.value.as_deref()?);
+    let mut value = value.expect("a value can be decoded");
+    if is_addition(record) {
+        let earlier = before.and_then(|before| before.transaction_partitions.clone());
+        let partitions = value.transaction_partitions.get_or_insert_default();
+        partitions.extend(earlier.expect("an addition follows an open transaction's record"));
+        partitions.sort();
+        partitions.dedup();
+    }
+    Some(value)
 }
 
 /// What a partition has been since some journal position.
@@ -231,12 +262,11 @@ impl Reference {
     }
 
     fn log_transactions(&mut self, batch: &Batch, position: Position) {
-        for record in batch.records() {
-            let value = record.value.as_deref().map(TransactionLogValue::decode);
-            self.transaction_log
-                .entry(transactional_id(record))
-                .or_insert_with(|| Timeline::new(None))
-                .push(position, value.transpose().expect("a value can be decoded"));
+        for record in transaction_records(batch) {
+            let timeline = self.transaction_log.entry(transactional_id(record));
+            let timeline = timeline.or_insert_with(|| Timeline::new(None));
+            let value = transaction_after(timeline.latest().as_ref(), record);
+            timeline.push(position, value);
         }
     }
 
