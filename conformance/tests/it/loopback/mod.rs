@@ -106,8 +106,10 @@ fn a_default_broker_skips_only_the_cases_that_play_the_coordinator() {
     let mut settings = Settings::default();
     settings.listen.set_port(0);
     let broker = Broker::start(&settings).unwrap();
-    let mut options = at(Level::Fault);
-    options.globs = vec!["markers".to_owned()];
+    let options = Options {
+        globs: vec!["markers".to_owned()],
+        ..Options::default()
+    };
     let report = settled(run(broker.address(), &options, |_| {}).expect("a broker"));
     skips_only_for(&report, &["a client's marker"]);
     assert!(report.skipped > 0 && report.passed > 0);

@@ -27,7 +27,7 @@ fn abort_as_operator(client: Fixture, at: &TopicPartition, producer: Producer) -
 
 #[test]
 fn a_marker_ends_a_hanging_transaction_but_splits_no_live_one() {
-    let unverified = "--set=transaction.partition.verification.enable=false";
+    let unverified = "transaction.partition.verification.enable=false";
     let cluster = start(&[&[1], &[2]], &[unverified]);
     let client = client(&cluster, 1);
     for (number, id) in ids("shop").iter().enumerate() {
