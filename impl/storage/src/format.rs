@@ -1,7 +1,7 @@
 //! The file `format`: the data directory's format version, and the salt that identifies its journal.
 //!
 //! ```text
-//! fencepost data 3
+//! fencepost data 4
 //! salt 0123456789abcdef
 //! ```
 
