@@ -240,14 +240,15 @@ impl Bounds {
     pub fn of_connections(scenario: &connections::Scenario) -> Self {
         let shards = scenario.shards as u8;
         let producer = format!(
-            "P: {} with a record and an offset each, on {}, with {} in each pool",
+            "P: {} with {} and an offset each, on {}, with {} in each pool",
             count(scenario.transactions, "transaction"),
+            count(scenario.batches.len() as u8, "record"),
             count(shards, "shard"),
             count(scenario.pool_size, "connection"),
         );
         Self {
             brokers: 2,
-            partitions: 1,
+            partitions: scenario.batches.iter().max().map_or(0, |last| last + 1),
             ..Self::of_members(vec![producer], scenario.faults().collect())
         }
     }

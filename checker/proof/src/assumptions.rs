@@ -43,7 +43,7 @@ pub const ASSUMPTIONS: [&str; 26] = [
     "No EndTxn, and no TxnOffsetCommit of a committed transaction, acts on a later transaction with the same epoch. \
      No AddPartitionsToTxn begins a transaction after its EndTxn. Kafka 4.4.0 allows both (KAFKA-17754).",
     "No write of an aborted transaction is appended during a later transaction with the same epoch. \
-     A client that gives up a write must bump its epoch: the connection fence stops only some such writes.",
+     On Kafka 4.4.0, a client that gives up a write must bump its epoch.",
     "No marker arrives after the coordinator that sent it has completed its transaction. Kafka 4.4.0's resent markers can.",
     "A partition verifies a transaction's first write with the coordinator, and a marker voids a verification that is under way.",
     "A partition does not append a batch that it already has.",
@@ -75,7 +75,7 @@ pub const GROUNDS: [&str; ASSUMPTIONS.len()] = [
     "One call of `KafkaProducer.sendOffsetsToTransaction` per transaction ensures that, as does the connection fence under TV1.",
     "The setting turns on `repair.bump_needs_mapping`. Without it, only fencing is lost: the bump (KIP-360) acts as a new instance would.",
     "Fencepost's connection fence ensures that, as `check connections-retry` shows. The scenario `retry` lifts this.",
-    "The Java client and librdkafka bump it after a timeout (KIP-360), but not always for a write that an abort overtakes. The scenario `connections-unprotected` lifts this.",
+    "Fencepost's connection fence ensures that, as `check connections-unprotected` shows. The scenario `librdkafka-late-write` lifts this.",
     "Fencepost delivers markers and verifications in order. The scenario `markers` lifts this.",
     "That is the default (KIP-890). The scenario `hanging` lifts this.",
     "Sequence numbers ensure that (KIP-98) while the partition has the producer's state.",

@@ -9,7 +9,7 @@ use stateright::Model;
 
 impl Observable for Connections {
     #[rustfmt::skip]
-    const WORDS: &[&str] = &["send_request", "receive_request", "leave_connection", "abandon_write", "change_leader", "restart_leader"];
+    const WORDS: &[&str] = &["send_request", "receive_request", "leave_connection", "abandon_write", "change_leader", "restart_leader", "reject_request", "evict"];
 
     fn has_word(action: &Action, word: &str) -> bool {
         has_verb(action, word)
@@ -20,7 +20,11 @@ impl Observable for Connections {
             fact,
             Fact::Broken(Id::S1 | Id::S2 | Id::S6 | Id::S7)
                 | Fact::Happened(
-                    "resent-request" | "given-up-produce" | "election" | "broker-restart"
+                    "resent-request"
+                        | "given-up-produce"
+                        | "election"
+                        | "broker-restart"
+                        | "producer-eviction"
                 )
         )
     }

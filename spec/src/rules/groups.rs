@@ -278,7 +278,7 @@ rules! {
         retried_bump_keeps_outcome: bool = false, "KIP-360";
         /// Under TV1, as under TV2, an epoch bump that has aborted its sender's own transaction succeeds when it is retried.
         aborting_bump_can_be_retried: bool = false, "KIP-360";
-        /// A transactional batch is a duplicate only of a batch in the open transaction. After a TV1 abort, it must also have that batch's records.
+        /// A batch is a duplicate only of one with the same records. For a transactional batch, that one must be in the open transaction.
         reused_sequence_is_rejected: bool = false, "KAFKA-14397";
         /// If a partition rejects a marker as outdated, the coordinator still retries the markers of the other partitions.
         fenced_marker_stops_only_itself: bool = false, "KIP-98";
@@ -288,8 +288,10 @@ rules! {
         recovery_ignores_unreplicated_snapshot: bool = false, "KAFKA-6683";
         /// keepPreparedTxn needs TV2. Under TV1 it is rejected, and so is a TV1 EndTxn of a transaction that was kept.
         keep_prepared_needs_tv2: bool = false, "KIP-939";
-        /// No copy of a retried TV1 request acts on a later transaction. This excludes Produce, and a producer that has given up a write.
+        /// No late InitProducerId, TV1 coordinator request or TV1 offset commit acts on a later transaction, nor does a write of an aborted one.
         connection_fence: bool = false, "KAFKA-17754";
+        /// A partition without state for a producer appends none of its batches before an earlier one that is still in flight.
+        first_batch_goes_first: bool = false, "KAFKA-14359";
         /// A TV1 producer also bumps its epoch if a batch fails after the application has begun to end the transaction.
         late_failure_bumps: bool = false, "KIP-360";
         /// librdkafka's abort waits until the coordinator has added the partitions that the producer has asked for.

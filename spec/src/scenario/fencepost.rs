@@ -141,7 +141,7 @@ pub const FENCED_MARKER: Difference = Difference {
 
 const CONNECTION_FENCE: Difference = Difference {
     rule: "repair.connection_fence=on",
-    reason: "our broker rejects a TV1 request whose retry it has served on another connection",
+    reason: "our broker rejects a request that its producer has retried or aborted on another connection",
     scope: Node,
     findings: &[],
 };
@@ -213,6 +213,12 @@ pub const DIFFERENCES: &[Difference] = &[
         findings: &["stale_verification", "stale_rejection", "failed_completion"],
     },
     CONNECTION_FENCE,
+    Difference {
+        rule: "repair.first_batch_goes_first=on",
+        reason: "Kafka lets a new producer's second batch overtake a rejected first one, and our broker does not",
+        scope: Node,
+        findings: &[],
+    },
     Difference {
         rule: "assume.no_late_marker=on",
         reason: "our node writes its own markers at once, and a shard discards one that others have overtaken",
@@ -323,14 +329,10 @@ pub enum Limit {
     RecreatedTopic,
     /// The operator has traded durability for speed.
     NoFsync,
-    /// As on Kafka (KAFKA-12671).
-    NoVerification,
-    /// The connection fence cannot tell it from a healthy write.
-    AbandonedWrite,
 }
 
 /// Each limit, the built-in scenario that shows it, and a sentence for reports.
-pub const LIMITS: [(Limit, &str, &str); 6] = [
+pub const LIMITS: [(Limit, &str, &str); 4] = [
     (
         Limit::OperatorAbort,
         "operator",
@@ -350,16 +352,6 @@ pub const LIMITS: [(Limit, &str, &str); 6] = [
         Limit::NoFsync,
         "fsync-never-power-cut",
         "With fsync=never, a power loss discards acknowledged writes",
-    ),
-    (
-        Limit::NoVerification,
-        "hanging",
-        "With transaction.partition.verification.enable=false, a late TV1 batch opens a hanging transaction",
-    ),
-    (
-        Limit::AbandonedWrite,
-        "connections-unprotected",
-        "A TV1 client abandons a write on a separate connection and keeps its epoch, so the write joins its next transaction",
     ),
 ];
 

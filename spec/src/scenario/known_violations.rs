@@ -383,11 +383,9 @@ fn is_repaired(entry: &Entry, rules: RuleSet) -> bool {
     let is_removed = |line: &str| match line.trim_start_matches("rule: ") {
         // Confirming the leadership replaces both.
         "routing: shared" | "log.refused_completion_clears_pending=off" => true,
-        // The connection fence stops the late copy of any request but Produce, and no write that its client has given up.
+        // The connection fence stops every late request but the copy of a committed batch.
         "assume.no_late_coordinator_request=on" => true,
-        "assume.no_late_write=on" => {
-            !budgets.has(Fault::GiveUp) && !budgets.has(Fault::ResendBatch)
-        }
+        "assume.no_late_write=on" => !budgets.has(Fault::ResendBatch),
         line => fencepost::default_rules().any(|rule| rule == line),
     };
     let remedy = entry.remedy(rules);

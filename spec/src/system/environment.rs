@@ -122,7 +122,9 @@ impl System {
             } if self.rules.repair.coordinator_confirms_leadership && is_deposed(world, broker) => {
                 true
             }
-            Deliver { ref message, .. } => self.adds_deleted_topic(world, message),
+            Deliver { ref message, .. } => {
+                self.adds_deleted_topic(world, message) || self.awaits_first_batch(world, message)
+            }
             Timeout(broker, _) | ExpireId(broker, _) => self.is_scheduler_busy(effects, broker),
             Load(broker) => {
                 let is_this_load = |work: &Work| matches!(work, Work::Install(log) if log.epoch == world.log.epoch);
@@ -141,6 +143,27 @@ impl System {
             LoseMarkerAnswer(marker) => self.is_lost(world, &Message::WriteTxnMarkers(marker)),
             _ => false,
         }
+    }
+
+    /// Whether `repair.first_batch_goes_first` holds a batch back. [`crate::models::connections`] shows how a broker achieves that with
+    /// a retriable error.
+    fn awaits_first_batch(&self, world: &Actors, message: &Message) -> bool {
+        let (true, Message::Produce(batch)) = (self.rules.repair.first_batch_goes_first, message)
+        else {
+            return false;
+        };
+        let Some(producer) = world
+            .producers
+            .get(usize::from(batch.correlation.producer.0))
+        else {
+            return false;
+        };
+        let partition = &world.partitions[usize::from(batch.partition.0)];
+        partition.producer(batch.identity.producer_id).is_none()
+            && producer.in_flight.iter().any(|earlier| {
+                (earlier.partition, earlier.identity) == (batch.partition, batch.identity)
+                    && earlier.sequence < batch.sequence
+            })
     }
 
     fn awaits_high_watermark(&self, world: &Actors) -> bool {

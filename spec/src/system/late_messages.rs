@@ -1,11 +1,11 @@
 //! Messages that arrive after their transaction has ended. TV1 cannot recognize them, which causes most of its known violations.
 
 use super::{Actors, System};
-use crate::actors::partition::ParkedRequest;
-use crate::actors::producer::Outcome;
-use crate::protocol::message::{Message, TxnOffsetCommit};
-use crate::protocol::types::Ghost;
+use crate::actors::partition::{ParkedRequest, Partition, RecordKind};
+use crate::actors::producer::{Outcome, Producer};
+use crate::protocol::message::{Correlation, Message, TxnOffsetCommit};
 use crate::protocol::types::TransactionVersion::Tv1;
+use crate::protocol::types::{Ghost, TransactionResult};
 
 /// A kind of late message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,17 +18,47 @@ pub(crate) enum Late {
 impl System {
     /// Whether `repair.connection_fence` drops the message. This is what [`crate::models::connections`] shows that the fence achieves.
     pub(super) fn is_fenced(&self, state: &Actors, message: &Message) -> bool {
-        // An abandoned write has no retry that would retire its connection.
+        let sender =
+            |correlation: Correlation| state.producers.get(usize::from(correlation.producer.0));
+        // A write that its producer has given up has no retry that would retire its connection.
         let is_retried = |request: TxnOffsetCommit| {
-            let sender = state
-                .producers
-                .get(usize::from(request.correlation.producer.0));
-            request.version == Tv1 && sender.is_some_and(|producer| !producer.ghost_gave_up)
+            request.version == Tv1
+                && sender(request.correlation).is_some_and(|it| !it.ghost_gave_up)
+        };
+        // The abort retires it, at the latest when the marker reaches the write's shard.
+        let is_aborted = |partition: &Partition, identity, ghost| {
+            let marker = (
+                RecordKind::Marker(TransactionResult::Abort),
+                identity,
+                ghost,
+            );
+            partition
+                .log
+                .iter()
+                .any(|it| (it.kind, it.identity, it.ghost) == marker)
         };
         let is_covered = match (*message, awaiting_write(state, message)) {
+            // Its sender has had the response to another copy.
+            (Message::InitProducerId(request), _) => {
+                let has_response = |producer: &Producer| {
+                    let is_awaited =
+                        producer.request.is_some() && producer.number == request.correlation.number;
+                    producer.identity.is_some() && !is_awaited
+                };
+                return request.transactional_id.is_some()
+                    && sender(request.correlation).is_some_and(|it| has_response(it));
+            }
             (Message::EndTxn(request), _) => request.version == Tv1,
             (Message::AddPartitionsToTxn(_) | Message::AddOffsetsToTxn(_), _) => true,
-            (Message::TxnOffsetCommit(request), _) => is_retried(request),
+            (Message::Produce(request), _) => {
+                let partition = &state.partitions[usize::from(request.partition.0)];
+                request.version == Tv1 && is_aborted(partition, request.identity, request.ghost)
+            }
+            (Message::TxnOffsetCommit(request), _) => {
+                let is_aborted = |partition| is_aborted(partition, request.identity, request.ghost);
+                is_retried(request)
+                    || request.version == Tv1 && state.offsets_partition().is_some_and(is_aborted)
+            }
             // Nor can a copy wait until the next transaction, because our broker lets no marker overtake its verification.
             (_, Some(ParkedRequest::TxnOffsetCommit(request))) => is_retried(request),
             (_, _) => false,

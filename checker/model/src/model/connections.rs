@@ -7,7 +7,8 @@ use crate::bounds::Bounds;
 use crate::harm::{Harm, History};
 use crate::notation::{Actor, Event, Meaning, Row, nth_transaction};
 use fencepost_spec::models::connections::{
-    self, Action, Api, CATALOGUE, Connections, Entry, Log, MUTANTS, Request, State,
+    self, Action, Api, CATALOGUE, Connections, Entry, Log, MAX_BATCHES, MUTANTS, Request, Response,
+    State, record,
 };
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::Id;
@@ -39,7 +40,7 @@ impl Catalogued for Connections {
 
 impl Model for Connections {
     fn setting(&self) -> Option<String> {
-        Some("P uses TV1, and each of its transactions writes one record and one consumer offset. A connection delivers in order, even after P has left it. This broker has a connection fence, which Kafka lacks. It retires each connection that may hold a late request. If a request arrives on a retired connection, the broker applies nothing and returns a retriable error. A retry on that connection renews it.".to_owned())
+        Some("P uses TV1, and each of its transactions writes up to three batches and one consumer offset. A connection delivers in order, even after P has left it. P takes the acknowledgement of a batch as proof that the earlier ones are written, as librdkafka does. This broker has a connection fence, which Kafka lacks. It retires each connection that may hold a late request. If a request arrives on a retired connection, the broker applies nothing and returns a retriable error. A retry on that connection renews it.".to_owned())
     }
 
     fn assumptions(&self) -> Vec<&'static str> {
@@ -48,10 +49,6 @@ impl Model for Connections {
             "A connection delivers in order, and the broker accepts it before the client sends a transactional request, because ApiVersions comes first (KIP-35).",
             "A request takes effect in one step, a run ends at its first violation, and only S1, S2, S6 and S7 are checked. The scenario `offsets` lifts this, without connections.",
         ]
-    }
-
-    fn is_known_cause(&self, _: &State, action: &Action, _: &State) -> bool {
-        matches!(action, Action::Abandon(_))
     }
 
     fn bounds(&self) -> Bounds {
@@ -72,14 +69,14 @@ impl Model for Connections {
 
     fn headline(&self, action: &Action) -> Row {
         let producer = Actor::Producer(PRODUCER);
-        let message = |id, request: Request| format!("{} on connection {id}", request.api.name());
+        let message = |id, request: Request| format!("{request} on connection {id}");
         match *action {
             Action::Send(id, request) => Row::at(
                 producer,
                 format!("sends {}", message(id, request)),
                 Meaning::Internal,
             ),
-            Action::Receive(id, request) => {
+            Action::Receive(id, request) | Action::Reject(id, request) => {
                 Row::message(producer, broker(), message(id, request), Meaning::Landmark)
             }
             Action::TimeOut(id) => Row::at(
@@ -100,6 +97,7 @@ impl Model for Connections {
             Action::Restart(node) => {
                 Row::at(broker(), format!("{node} restarts"), Meaning::Landmark)
             }
+            Action::Evict => Row::at(broker(), "expires P's state", Meaning::Landmark),
         }
     }
 
@@ -109,15 +107,12 @@ impl Model for Connections {
             effects: stored(&before.log, &after.log),
         };
         if let Action::TimeOut(id) | Action::Abandon(id) = *action {
-            for (next, _) in self.successors(before) {
-                if let Action::Receive(connection, request) = next
-                    && connection == id
-                {
-                    let text = format!("leaves {} in flight there", request.api.name());
-                    event
-                        .effects
-                        .push(Row::at(Actor::Producer(PRODUCER), text, Meaning::Landmark));
-                }
+            let index = before.index_of(id).expect("the action is enabled");
+            for request in &before.connections[index].in_flight {
+                let text = format!("leaves {request} in flight there");
+                event
+                    .effects
+                    .push(Row::at(Actor::Producer(PRODUCER), text, Meaning::Landmark));
             }
         }
         if let Action::Send(id, _) = *action
@@ -130,34 +125,38 @@ impl Model for Connections {
             ));
         }
         event.effects.extend(retirements(self, [before, after]));
-        let Action::Receive(id, request) = *action else {
+        let (Action::Receive(id, request) | Action::Reject(id, request)) = *action else {
             return event;
         };
         let index = before.index_of(id).expect("the action is enabled");
-        let connection = before.connections[index];
+        let connection = &before.connections[index];
         if connection.is_abandoned() {
             event.headline.text += &format!(
                 " (delayed, from {})",
                 nth_transaction(PRODUCER, request.transaction)
             );
         }
-        let is_leader = connection.node == before.leader(connection.node.shard);
-        if !is_leader {
+        let response = match action {
+            Action::Reject(..) => Response::Unavailable,
+            _ => self.response(before, index),
+        };
+        if connection.node != before.leader(connection.node.shard) {
             event.headline.text += &format!(", to the follower {}", connection.node);
-        } else if !self.admits(before, index, request.api, request.epoch) {
+        }
+        if !connection.is_abandoned() {
+            event.effects.push(Row::message(
+                broker(),
+                Actor::Producer(PRODUCER),
+                response_text(response),
+                Meaning::OtherResponse {
+                    is_error: response != Response::Ok,
+                },
+            ));
+        } else if response == Response::Retired {
             event.effects.push(Row::at(
                 broker(),
                 format!("returns a retriable error on connection {id}"),
                 Meaning::Landmark,
-            ));
-        } else if !connection.is_abandoned() {
-            let is_error = after.is_rejected();
-            let text = if is_error { "INVALID_TXN_STATE" } else { "OK" };
-            event.effects.push(Row::message(
-                broker(),
-                Actor::Producer(PRODUCER),
-                text,
-                Meaning::OtherResponse { is_error },
             ));
         }
         if after.epoch() != before.epoch() {
@@ -187,9 +186,23 @@ fn broker() -> Actor {
     Actor::named("broker")
 }
 
+fn response_text(response: Response) -> &'static str {
+    match response {
+        Response::Ok => "OK",
+        Response::NotLeader => "NOT_LEADER_OR_FOLLOWER",
+        Response::Retired => "a retriable error, because the connection is retired",
+        Response::NotFirstBatch => "a retriable error, because an earlier batch may be missing",
+        Response::Unavailable => "a retriable error",
+        Response::OutOfOrder => "OUT_OF_ORDER_SEQUENCE_NUMBER",
+        Response::ReusedSequence => "UNKNOWN_PRODUCER_ID",
+        Response::Fatal => "a fatal error",
+    }
+}
+
 /// The connections that the fence retires in a step.
 fn retirements(model: &Connections, [before, after]: [&State; 2]) -> Vec<Row> {
     let kinds = [
+        (Api::InitProducerId, "InitProducerId"),
         (Api::AddPartitionsToTxn, "coordinator requests"),
         (Api::TxnOffsetCommit, "offsets"),
         (Api::Produce, "records"),
@@ -227,8 +240,10 @@ fn stored(old: &Log, new: &Log) -> Vec<Row> {
     if new.is_ongoing() && !old.is_ongoing() {
         texts.push("begins a transaction".to_owned());
     }
-    for number in 0..4 {
-        let has = |records: u8| records & (1 << number) != 0;
+    for (number, batch) in
+        (0..4).flat_map(|number| (0..MAX_BATCHES).map(move |batch| (number, batch)))
+    {
+        let has = |records| records & record(number, batch) != 0;
         let verb = match (has(old.pending_records), has(new.pending_records)) {
             (false, true) => "appends",
             (true, false) if has(new.committed_records) => "commits",
@@ -236,7 +251,7 @@ fn stored(old: &Log, new: &Log) -> Vec<Row> {
             (true, true) | (false, false) => continue,
         };
         texts.push(format!(
-            "{verb} the record of {}",
+            "{verb} batch {batch} of {}",
             nth_transaction(PRODUCER, number)
         ));
     }

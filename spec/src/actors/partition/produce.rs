@@ -122,35 +122,13 @@ impl Partition {
         let batch = entry.batches.iter().find(|b| b.sequence == sequence)?;
         let has_ended =
             request.transactional && entry.open.is_none_or(|first| batch.offset < first);
+        let has_other_record = |stored: &Record| stored.payload != request.payload;
         if ctx.rules.repair.reused_sequence_is_rejected
-            && (has_ended || self.is_false_duplicate(request, batch.offset))
+            && (has_ended || self.record_at(batch.offset).is_some_and(has_other_record))
         {
             return None;
         }
         Some(batch.offset)
-    }
-
-    /// Whether the batch at `offset`, which has the request's sequence number, is one that the producer gave up at its last abort.
-    fn is_false_duplicate(&self, request: &Produce, offset: Offset) -> bool {
-        let differs = |stored: &Record| stored.payload != request.payload;
-        request.transactional
-            && request.version == TransactionVersion::Tv1
-            && self.record_at(offset).is_some_and(differs)
-            && self.may_follow_abort(request.identity)
-    }
-
-    /// Whether the producer's last marker is an abort at this epoch, or has been deleted.
-    #[doc(hidden)]
-    pub fn may_follow_abort(&self, identity: Identity) -> bool {
-        let is_its_marker = |record: &&Record| {
-            matches!(record.kind, RecordKind::Marker(_))
-                && record.identity.producer_id == identity.producer_id
-        };
-        let Some(marker) = self.log.iter().rfind(is_its_marker) else {
-            let entry = self.producer(identity.producer_id);
-            return entry.is_some_and(|entry| entry.coordinator_epoch.is_some());
-        };
-        marker.kind == RecordKind::Marker(TransactionResult::Abort) && marker.identity == identity
     }
 
     /// The error of the first of `guards` that fails.

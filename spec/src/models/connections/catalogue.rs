@@ -1,6 +1,6 @@
 //! The scenarios of the connections model, with their known violations.
 
-use crate::protocol::property_id::Id::{self, S2};
+use crate::protocol::property_id::Id;
 use crate::scenario::Profile;
 use crate::scenario::RuleSet::{self, Tv1};
 
@@ -29,10 +29,9 @@ pub(super) enum Client {
     Java,
     /// Whether the producer may abort, as librdkafka does, without waiting for the response to a coordinator request.
     Pipelining,
-    /// Whether the producer fails on the fence's error, as KafkaJS does, so that a new leader closes its retired connections.
+    /// Whether the producer fails if the fence rejects a coordinator request, as KafkaJS does, so that a new leader closes its retired connections.
     WithoutRetries,
-    /// Whether the producer abandons only batches, and reuses their sequence numbers, as librdkafka does. It may abandon several
-    /// at once, so the last of them can have a sequence number that is still unused.
+    /// Whether the producer abandons only batches, and reuses their sequence numbers, as librdkafka does.
     ReusingSequences,
 }
 
@@ -43,6 +42,8 @@ pub(super) struct Faults {
     pub abandoned_writes: u8,
     pub elections: u8,
     pub restarts: u8,
+    pub rejections: u8,
+    pub evictions: u8,
 }
 
 impl Faults {
@@ -52,12 +53,14 @@ impl Faults {
             ("given-up-produce", self.abandoned_writes),
             ("election", self.elections),
             ("broker-restart", self.restarts),
+            ("rejected-request", self.rejections),
+            ("producer-eviction", self.evictions),
         ];
         all.into_iter().filter(|(_, budget)| *budget > 0)
     }
 }
 
-/// The bounds of a search. Each transaction writes a record and an offset, and then commits or aborts.
+/// The bounds of a search. Each transaction writes its batches and an offset, and then commits or aborts.
 #[derive(Clone, Copy, Debug)]
 pub struct Scenario {
     /// The number of transactions.
@@ -66,6 +69,12 @@ pub struct Scenario {
     pub shards: usize,
     /// The most connections in each of the client's pools.
     pub pool_size: u8,
+    /// The partition of each batch of a transaction.
+    pub batches: &'static [u8],
+    /// Whether each transaction has one batch fewer than the one before.
+    pub(super) shrinks: bool,
+    /// Whether the producer begins with InitProducerId. Otherwise it has its epoch already.
+    pub(super) initializes: bool,
     pub(super) layout: Layout,
     pub(super) bumps: Bumps,
     pub(super) client: Client,
@@ -116,6 +125,8 @@ const TIMEOUT: Faults = Faults {
     abandoned_writes: 0,
     elections: 0,
     restarts: 0,
+    rejections: 0,
+    evictions: 0,
 };
 
 const ABANDONED_WRITE: Faults = Faults {
@@ -127,6 +138,9 @@ const RETRIES: Scenario = Scenario {
     transactions: 2,
     shards: 1,
     pool_size: 1,
+    batches: &[0],
+    shrinks: false,
+    initializes: false,
     layout: Layout::Shared,
     bumps: Bumps::Never,
     client: Client::Java,
@@ -216,20 +230,65 @@ pub const CATALOGUE: &[Entry] = &[
         "Fencepost's connection fence: a TV1 producer abandons batches to another shard, aborts, and reuses their sequence numbers.",
         Scenario {
             shards: 2,
+            batches: &[0, 0],
+            shrinks: true,
             client: Client::ReusingSequences,
             faults: ABANDONED_WRITE,
             ..RETRIES
         },
     ),
-    Entry {
-        name: "connections-unprotected",
-        description: "A TV1 producer abandons a write, aborts on a connection that it has kept, and does not bump its epoch, so the write can join its next transaction.",
-        profile: Profile::Nightly,
-        runs: &[(Tv1, &[S2])],
-        scenario: Scenario {
+    Entry::holding(
+        "connections-unprotected",
+        "Fencepost's connection fence: a TV1 producer takes no precaution. It abandons a write, aborts on a connection that it has kept, and keeps its epoch.",
+        Scenario {
             layout: Layout::SeparateWrites,
             faults: ABANDONED_WRITE,
             ..RETRIES
         },
-    },
+    ),
+    Entry::holding(
+        "connections-init",
+        "Fencepost's connection fence: a producer retries its first InitProducerId, and the original arrives at any later time. The leadership may leave and return.",
+        Scenario {
+            transactions: 1,
+            initializes: true,
+            faults: Faults {
+                elections: 2,
+                ..TIMEOUT
+            },
+            ..RETRIES
+        },
+    ),
+    Entry::holding(
+        "connections-overtake",
+        "First batches on Fencepost: a producer pipelines three batches to two partitions. Any request may be rejected, and the producer's state may expire.",
+        Scenario {
+            batches: &[0, 1, 1],
+            layout: Layout::SeparateWrites,
+            client: Client::ReusingSequences,
+            faults: Faults {
+                timeouts: 0,
+                rejections: 2,
+                evictions: 1,
+                ..TIMEOUT
+            },
+            ..RETRIES
+        },
+    ),
+    Entry::holding(
+        "connections-overtake-election",
+        "First batches on Fencepost: a new producer pipelines three batches to two partitions, while the leadership leaves and returns.",
+        Scenario {
+            transactions: 1,
+            batches: &[0, 1, 1],
+            layout: Layout::SeparateWrites,
+            faults: Faults {
+                timeouts: 0,
+                elections: 2,
+                rejections: 1,
+                ..TIMEOUT
+            },
+            ..RETRIES
+        },
+    ),
 ];

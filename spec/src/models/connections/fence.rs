@@ -2,21 +2,17 @@
 
 use super::Connections;
 use super::catalogue::Client;
-use super::request::{Api, Class};
+use super::producer::close_connections;
+use super::request::{Api, Class, Request};
 use super::rules::Retires;
 use super::state::{Connection, Node, Retired, State};
 use crate::protocol::types::TransactionResult;
 
 impl Connections {
     /// Whether the leader would serve this request on the connection with this index. Otherwise it returns a retriable error.
-    pub fn admits(&self, state: &State, index: usize, api: Api, epoch: u8) -> bool {
-        let connection = &state.connections[index];
-        !self.is_retired(
-            state,
-            &self.after_arrival(state, connection, api, epoch),
-            api,
-            epoch,
-        )
+    pub fn admits(&self, state: &State, index: usize, request: Request) -> bool {
+        let connection = self.after_arrival(state, &state.connections[index], request);
+        !self.is_retired(state, &connection, request.api, request.epoch)
     }
 
     /// Whether the connection with this index is retired for a request that is no retry.
@@ -26,13 +22,14 @@ impl Connections {
     }
 
     /// Passes a request through the fence, and returns whether it is served.
-    pub(super) fn pass(&self, state: &mut State, index: usize, api: Api, epoch: u8) -> bool {
-        state.connections[index] = self.after_arrival(state, &state.connections[index], api, epoch);
-        if self.is_retired(state, &state.connections[index], api, epoch) {
-            state.connections[index].rejected[api.fingerprint()] = Some(Retired::default());
+    pub(super) fn pass(&self, state: &mut State, index: usize, request: Request) -> bool {
+        state.connections[index] = self.after_arrival(state, &state.connections[index], request);
+        if self.is_retired(state, &state.connections[index], request.api, request.epoch) {
+            let rejected = &mut state.connections[index].rejected;
+            rejected.insert(request.fingerprint(), Retired::default());
             return false;
         }
-        self.record(state, index, api, epoch);
+        self.record(state, index, request);
         true
     }
 
@@ -41,23 +38,21 @@ impl Connections {
         &self,
         state: &State,
         connection: &Connection,
-        api: Api,
-        epoch: u8,
+        request: Request,
     ) -> Connection {
+        let mut connection = connection.clone();
         let since_rejection = match self.rules.only_retry_renews {
-            true => connection.rejected[api.fingerprint()],
-            false => connection.rejected.into_iter().flatten().next(),
+            true => connection.rejected.get(&request.fingerprint()),
+            false => connection.rejected.values().next(),
         };
-        match since_rejection {
-            Some(retired) if self.is_retired(state, connection, api, epoch) => Connection {
-                retired,
-                predates_term: false,
-                rejected: Default::default(),
-                is_usual: false,
-                ..*connection
-            },
-            Some(_) | None => *connection,
+        if let Some(&retired) = since_rejection
+            && self.is_retired(state, &connection, request.api, request.epoch)
+        {
+            connection.retired = retired;
+            connection.predates_term = false;
+            connection.rejected.clear();
         }
+        connection
     }
 
     fn is_retired(&self, state: &State, connection: &Connection, api: Api, epoch: u8) -> bool {
@@ -65,77 +60,105 @@ impl Connections {
             return true;
         }
         let known = state.shards[connection.node.shard].fence_epoch;
-        if epoch < known || (epoch > known && self.rules.new_epoch_resets) {
+        let is_other_epoch = epoch < known || (epoch > known && self.rules.new_epoch_resets);
+        // A first InitProducerId has no epoch.
+        if is_other_epoch && api != Api::InitProducerId {
             return false;
         }
         let is_addition = matches!(api, Api::AddPartitionsToTxn | Api::AddOffsetsToTxn);
         if is_addition && !self.rules.fences_additions {
             return false;
         }
-        connection.retired[api.class() as usize]
+        api.classes()
+            .iter()
+            .any(|class| connection.retired[*class as usize])
     }
 
     /// Retires the connections that an admitted request supersedes.
-    fn record(&self, state: &mut State, index: usize, api: Api, epoch: u8) {
-        let node = state.connections[index].node;
-        let known = state.shards[node.shard].fence_epoch;
-        // Sequence numbers already make the late copy of a retried batch harmless.
-        if api == Api::Produce && state.shards[node.shard].aborted_epoch != Some(epoch) {
-            return;
-        }
-        if epoch < known && self.rules.ignores_old_epochs {
-            return;
-        }
-        if epoch != known && self.rules.new_epoch_resets {
-            clear(state, node);
-        }
-        state.shards[node.shard].fence_epoch = epoch;
-        match api {
-            Api::Produce => {
-                if self.rules.produce_after_abort_retires {
-                    self.retire(state, index, Class::Records);
+    fn record(&self, state: &mut State, index: usize, request: Request) {
+        let (node, rules) = (state.connections[index].node, &self.rules);
+        let retire = |state: &mut State, class| self.retire(state, node, class, Some(index));
+        match request.api {
+            // Sequence numbers already make the late copy of a retried batch harmless.
+            Api::Produce => {}
+            Api::InitProducerId => {
+                if rules.init_retires {
+                    retire(state, Class::Init);
                 }
             }
             Api::AddPartitionsToTxn | Api::AddOffsetsToTxn => {
-                if !state.shards[node.shard].has_usual_connection {
-                    set_usual(state, index);
-                }
+                self.enter_epoch(state, node, request.epoch);
             }
             Api::TxnOffsetCommit => {
-                if self.rules.offsets_retire {
-                    self.retire(state, index, Class::Offsets);
+                if self.enter_epoch(state, node, request.epoch) && rules.offsets_retire {
+                    retire(state, Class::Offsets);
                 }
             }
             Api::EndTxn(result) => {
-                let has_moved = !state.connections[index].is_usual;
-                if result == TransactionResult::Abort
-                    && self.rules.abort_retires_writes.applies(has_moved)
-                {
-                    self.retire(state, index, Class::Offsets);
-                    self.retire(state, index, Class::Records);
+                if !self.enter_epoch(state, node, request.epoch) {
+                    return;
                 }
-                if self.rules.end_retires {
-                    self.retire(state, index, Class::Coordinator);
+                if rules.end_retires {
+                    retire(state, Class::Coordinator);
                 }
-                set_usual(state, index);
-                // The next transaction may begin on another one, as after an idle period.
-                state.shards[node.shard].has_usual_connection = false;
+                if result == TransactionResult::Abort && rules.abort_retires_writes {
+                    retire(state, Class::Writes);
+                    // Otherwise every connection of a pool could be retired for offsets.
+                    retire(state, Class::Offsets);
+                }
             }
         }
+    }
+
+    /// A shard without the coordinator learns of an abort only from its marker, and cannot tell which connection the producer has kept.
+    pub(super) fn receive_abort_marker(&self, state: &mut State, epoch: u8) {
+        let node = state.leader(self.scenario.shards - 1);
+        if self.rules.marker_retires_writes.applies(node.shard != 0)
+            && self.enter_epoch(state, node, epoch)
+        {
+            self.retire(state, node, Class::Writes, None);
+        }
+    }
+
+    /// Makes this the epoch that a node's fence guards. Returns false if the node knows a later one.
+    fn enter_epoch(&self, state: &mut State, node: Node, epoch: u8) -> bool {
+        let known = state.shards[node.shard].fence_epoch;
+        if epoch < known && self.rules.ignores_old_epochs {
+            return false;
+        }
+        if epoch != known && self.rules.new_epoch_resets {
+            for connection in state.connections_to(node) {
+                for retired in connection
+                    .rejected
+                    .values_mut()
+                    .chain([&mut connection.retired])
+                {
+                    for class in [Class::Coordinator, Class::Offsets, Class::Writes] {
+                        retired[class as usize] = false;
+                    }
+                }
+            }
+        }
+        state.shards[node.shard].fence_epoch = epoch;
+        true
     }
 
     /// A new leader does not know what its predecessors have served.
     pub(super) fn begin_term(&self, state: &mut State, leader: Node) {
         let retires = self.rules.election_retires.applies(state.has_led(leader));
-        clear(state, state.leader(leader.shard));
-        for connection in state.connections_to(state.leader(leader.shard)) {
-            connection.rejected = Default::default();
+        let former = state.leader(leader.shard);
+        for connection in state.connections_to(former) {
+            connection.retired = Retired::default();
+            connection.rejected.clear();
         }
+        state
+            .lowest_sequences
+            .retain(|(node, ..), _| *node != former);
         if retires && state.has_led(leader) {
             match self.scenario.client {
                 // The client notices this before it learns of the new leader.
                 Client::WithoutRetries if self.rules.election_closes => {
-                    state.connections.retain(|it| it.node != leader)
+                    close_connections(state, leader)
                 }
                 Client::WithoutRetries => {}
                 Client::Java | Client::Pipelining | Client::ReusingSequences => {
@@ -149,45 +172,24 @@ impl Connections {
             connection.predates_term = retires;
         }
         let shard = &mut state.shards[leader.shard];
-        shard.aborted_epoch = None;
+        shard.fence_epoch = 0;
         shard.leader = leader.replica;
         shard.has_led[leader.replica] = true;
     }
 
-    fn retire(&self, state: &mut State, index: usize, class: Class) {
-        let node = state.connections[index].node;
+    /// `cause` is the index of the connection whose request retires the others.
+    fn retire(&self, state: &mut State, node: Node, class: Class, cause: Option<usize>) {
         for (other, connection) in state.connections.iter_mut().enumerate() {
             if connection.node == node {
-                connection.retired[class as usize] = match self.rules.retires {
-                    Retires::Others => other != index,
-                    Retires::Older => other < index,
-                };
-                for since_rejection in connection.rejected.iter_mut().flatten() {
+                connection.retired[class as usize] =
+                    cause.is_none_or(|index| match self.rules.retires {
+                        Retires::Others => other != index,
+                        Retires::Older => other < index,
+                    });
+                for since_rejection in connection.rejected.values_mut() {
                     since_rejection[class as usize] = true;
                 }
             }
         }
     }
-}
-
-fn set_usual(state: &mut State, index: usize) {
-    let node = state.connections[index].node;
-    for connection in state.connections_to(node) {
-        connection.is_usual = false;
-    }
-    state.connections[index].is_usual = true;
-    state.shards[node.shard].has_usual_connection = true;
-}
-
-/// Drops what a leader knows about the producer.
-fn clear(state: &mut State, node: Node) {
-    for connection in state.connections_to(node) {
-        connection.retired = Retired::default();
-        for since_rejection in connection.rejected.iter_mut().flatten() {
-            *since_rejection = Retired::default();
-        }
-        connection.is_usual = false;
-    }
-    state.shards[node.shard].has_usual_connection = false;
-    state.shards[node.shard].fence_epoch = 0;
 }

@@ -4,15 +4,20 @@
 //! whichever transaction is open when it arrives. The fence *retires* the connections on which such a request may wait, and rejects
 //! a request on a retired connection with a retriable error. The retry *renews* the connection. `fence.rs` has the rule.
 //!
+//! The producer pipelines its batches, so one can arrive after an earlier one was rejected. `first_batch.rs` keeps it from being
+//! written first.
+//!
 //! A request takes effect in one step; the [protocol model](crate::system) has the steps between.
 //!
-//! SOURCE: KAFKA-17754 for the defect. The fence is Fencepost's own.
+//! SOURCE: KAFKA-17754 and KAFKA-14359 for the defects. Both rules are Fencepost's own.
 
 mod action;
 mod catalogue;
 mod fence;
+mod first_batch;
 mod log;
 mod mutants;
+mod producer;
 mod request;
 mod rules;
 mod state;
@@ -22,7 +27,7 @@ pub use action::Action;
 pub use catalogue::{CATALOGUE, Entry, Scenario};
 pub use log::Log;
 pub use mutants::{MUTANTS, Mutant};
-pub use request::{Api, Request};
+pub use request::{Api, Batch, Fingerprint, MAX_BATCHES, Records, Request, Response, record};
 pub use state::{Connection, Node, State};
 
 use rules::Rules;

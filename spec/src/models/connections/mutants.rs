@@ -1,9 +1,9 @@
-//! For each clause of the fence, a bug that shows why it is needed.
+//! For each clause of the broker's rules, a bug that shows why it is needed.
 
-use super::rules::{Retires, Rules, When};
+use super::rules::{FirstSequence, Retires, Rules, When};
 use crate::protocol::property_id::Id::{self, *};
 
-/// A bug injected into the fence.
+/// A bug injected into the broker.
 #[derive(Clone, Copy, Debug)]
 pub struct Mutant {
     /// Its ID.
@@ -52,14 +52,14 @@ pub const MUTANTS: &[Mutant] = &[
         description: "No abort retires connections for writes, so an abandoned batch joins the next transaction.",
         scenario: "connections-abandon",
         violates: S2,
-        edit: |rules| rules.abort_retires_writes = When::Never,
+        edit: |rules| rules.abort_retires_writes = false,
     },
     Mutant {
         id: "N06",
-        description: "Every abort retires connections for writes, including those of a producer that has met no fault.",
-        scenario: "connections-retry",
+        description: "An abort marker retires every connection for writes on the coordinator's own shard too, including the one that carried the abort.",
+        scenario: "connections-abandon",
         violates: S7,
-        edit: |rules| rules.abort_retires_writes = When::Always,
+        edit: |rules| rules.marker_retires_writes = When::Always,
     },
     Mutant {
         id: "N07",
@@ -112,9 +112,44 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "N14",
-        description: "No Produce retires a connection, so abandoned batches can follow the next transaction's first batch.",
+        description: "An abort marker from another shard retires no connection, so abandoned batches join the next transaction.",
         scenario: "connections-reuse",
         violates: S2,
-        edit: |rules| rules.produce_after_abort_retires = false,
+        edit: |rules| rules.marker_retires_writes = When::Never,
+    },
+    Mutant {
+        id: "N15",
+        description: "As in Kafka, an unknown producer may start at any sequence number, so its second batch overtakes a rejected first one.",
+        scenario: "connections-overtake",
+        violates: S1,
+        edit: |rules| rules.first_sequence = FirstSequence::Any,
+    },
+    Mutant {
+        id: "N16",
+        description: "An unknown producer may start at the lowest sequence number that the leader has seen, although another node has rejected a lower one.",
+        scenario: "connections-overtake-election",
+        violates: S1,
+        edit: |rules| rules.first_sequence = FirstSequence::Lowest,
+    },
+    Mutant {
+        id: "N17",
+        description: "A batch that is rejected before its partition sees it holds back no later batch.",
+        scenario: "connections-overtake",
+        violates: S1,
+        edit: |rules| rules.notes_every_batch = false,
+    },
+    Mutant {
+        id: "N18",
+        description: "An unknown producer must start at sequence 0, so one whose state has expired can never write again.",
+        scenario: "connections-overtake",
+        violates: S7,
+        edit: |rules| rules.first_sequence = FirstSequence::Zero,
+    },
+    Mutant {
+        id: "N19",
+        description: "As in Kafka, InitProducerId retires no connection, so a late copy aborts its own producer's transaction.",
+        scenario: "connections-init",
+        violates: S7,
+        edit: |rules| rules.init_retires = false,
     },
 ];

@@ -1,4 +1,4 @@
-//! The clauses of the fence. A [mutant](super::Mutant) is an edit of them.
+//! The clauses of the fence and of the rule for first batches. A [mutant](super::Mutant) is an edit of them.
 
 /// Which connections a request retires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,6 +28,18 @@ impl When {
     }
 }
 
+/// The sequence numbers at which a producer may start in a partition that has no state for it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum FirstSequence {
+    /// As in Kafka.
+    Any,
+    /// The lowest that has reached the node.
+    Lowest,
+    /// 0, or the lowest that has reached the node when it arrives again.
+    ZeroOrRetriedLowest,
+    Zero,
+}
+
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Rules {
     pub retires: Retires,
@@ -37,10 +49,10 @@ pub(super) struct Rules {
     pub fences_additions: bool,
     /// TxnOffsetCommit retires connections for offsets.
     pub offsets_retire: bool,
-    /// An abort retires connections for offsets and records. The sign is that the producer has changed its connection.
-    pub abort_retires_writes: When,
-    /// Once a shard has written an abort marker of its epoch, Produce retires connections for records.
-    pub produce_after_abort_retires: bool,
+    /// An abort retires connections for writes.
+    pub abort_retires_writes: bool,
+    /// An abort marker retires all connections for writes. The sign is that it comes from another shard.
+    pub marker_retires_writes: When,
     /// A new leader retires all its connections. The sign is that it may have led before.
     pub election_retires: When,
     /// A node that leads again closes those of a client that does not retry an error.
@@ -53,6 +65,11 @@ pub(super) struct Rules {
     pub ignores_old_epochs: bool,
     /// A follower redirects a transactional request, instead of forwarding it.
     pub follower_redirects: bool,
+    /// InitProducerId retires connections for InitProducerId.
+    pub init_retires: bool,
+    pub first_sequence: FirstSequence,
+    /// A batch counts as having reached the node even if it is rejected before its partition sees it.
+    pub notes_every_batch: bool,
 }
 
 impl Rules {
@@ -61,13 +78,16 @@ impl Rules {
         end_retires: true,
         fences_additions: true,
         offsets_retire: true,
-        abort_retires_writes: When::Suspected,
-        produce_after_abort_retires: true,
+        abort_retires_writes: true,
+        marker_retires_writes: When::Suspected,
         election_retires: When::Suspected,
         election_closes: true,
         only_retry_renews: true,
         new_epoch_resets: true,
         ignores_old_epochs: true,
         follower_redirects: true,
+        init_retires: true,
+        first_sequence: FirstSequence::ZeroOrRetriedLowest,
+        notes_every_batch: true,
     };
 }

@@ -2,15 +2,17 @@
 
 use super::catalogue::{Faults, Scenario};
 use super::log::Log;
-use super::request::{Api, Class, Request};
+use super::request::{Api, Class, Fingerprint, MAX_BATCHES, PARTITIONS, Records, Request, record};
 use crate::protocol::property_id::Id;
 use crate::trace::Fact;
+use itertools::iproduct;
+use std::collections::BTreeMap;
 use std::fmt;
 
 /// One of the two brokers of a shard.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Node {
-    /// Shard 0 has the transaction coordinator, and the last shard has the partition and the group.
+    /// Shard 0 has the transaction coordinator, and the last shard has the partitions and the group.
     pub shard: usize,
     pub(super) replica: usize,
 }
@@ -22,26 +24,23 @@ impl fmt::Display for Node {
 }
 
 /// Whether a connection is retired, by [`Class`].
-pub(super) type Retired = [bool; 3];
+pub(super) type Retired = [bool; Class::ALL.len()];
 
 /// A connection that its broker has accepted and not closed.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Connection {
     /// Its name in a trace: the lowest number that was free.
     pub id: u8,
     /// Its broker.
     pub node: Node,
-    pub(super) in_flight: Option<Request>,
-    /// A request that was sent behind that one.
-    pub(super) queued: Option<Request>,
+    /// The requests on their way to the broker, oldest first.
+    pub in_flight: Vec<Request>,
     /// The client's pool that has it, or `None` once the client has left it.
     pub(super) pool: Option<u8>,
     pub(super) retired: Retired,
     pub(super) predates_term: bool,
-    /// By [`Api::fingerprint`]: for a rejected request, what has been retired since its rejection.
-    pub(super) rejected: [Option<Retired>; 6],
-    /// Whether it carried the transaction's first coordinator request or, before that, the last EndTxn.
-    pub(super) is_usual: bool,
+    /// For each rejected request, what has been retired since its rejection.
+    pub(super) rejected: BTreeMap<Fingerprint, Retired>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -50,15 +49,27 @@ pub(super) struct Shard {
     pub has_led: [bool; 2],
     /// The newest epoch that the leader's fence has recorded.
     pub fence_epoch: u8,
-    /// Whether the transaction has had its first coordinator request, whose connection may have closed since.
-    pub has_usual_connection: bool,
-    /// The epoch of the last abort marker that the leader has written.
-    pub aborted_epoch: Option<u8>,
+}
+
+/// What the producer knows of one batch.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) enum Delivery {
+    #[default]
+    Unsent,
+    InFlight,
+    /// It awaits its retry.
+    Failed,
+    Acknowledged,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Producer {
+    pub epoch: u8,
     pub transaction: u8,
+    /// Of each batch of the transaction.
+    pub deliveries: [Delivery; MAX_BATCHES as usize],
+    /// The sequence number of the transaction's first batch in each partition.
+    pub first_sequences: [u8; PARTITIONS],
     /// The request to send or in flight; `None` until the application chooses between commit and abort.
     pub next: Option<Api>,
     /// The replica that it takes for each shard's leader.
@@ -68,12 +79,16 @@ pub(super) struct Producer {
     pub requested: u8,
     /// Those whose commit was acknowledged.
     pub acknowledged: u8,
+    /// The records of those.
+    pub acknowledged_records: Records,
     pub is_rejected: bool,
-    /// How often the fence has rejected the current request.
-    pub retries: u8,
+    /// How often the broker's own rules have rejected each current request, while no earlier batch was outstanding.
+    pub retries: [u8; MAX_BATCHES as usize],
     /// How often it may: once for each spare connection of a pool, and once more for each connection after a timeout
-    /// or, if the client retries, an election.
+    /// or, if the client retries, an election. An expiry adds one.
     pub ghost_allowed_retries: u8,
+    /// The last transaction was aborted on a connection that carries no writes, so a write may be rejected once more.
+    pub ghost_write_may_be_retired: bool,
 }
 
 /// A state of the connections model.
@@ -83,7 +98,10 @@ pub struct State {
     pub connections: Vec<Connection>,
     pub(super) shards: [Shard; 2],
     pub(super) producer: Producer,
+    /// What the brokers have stored.
     pub log: Log,
+    /// For each node, epoch and partition without producer state, the lowest sequence number that has arrived.
+    pub(super) lowest_sequences: BTreeMap<(Node, u8, u8), u8>,
     pub(super) faults: Faults,
     pub(super) is_finished: bool,
 }
@@ -107,11 +125,15 @@ impl State {
             connections: Vec::from_iter((scenario.faults.elections > 0).then_some(bootstrap)),
             shards: [shard; 2],
             producer: Producer {
-                next: Some(Api::AddPartitionsToTxn),
+                next: Some(match scenario.initializes {
+                    true => Api::InitProducerId,
+                    false => Api::AddPartitionsToTxn,
+                }),
                 ghost_allowed_retries: scenario.pool_size - 1,
                 ..Producer::default()
             },
             log: Log::default(),
+            lowest_sequences: BTreeMap::new(),
             faults: scenario.faults,
             is_finished: false,
         }
@@ -128,14 +150,9 @@ impl State {
         self.shards[node.shard].has_led[node.replica]
     }
 
-    /// Whether the producer has received an error.
-    pub fn is_rejected(&self) -> bool {
-        self.producer.is_rejected
-    }
-
     /// The producer's current epoch.
     pub fn epoch(&self) -> u8 {
-        self.log.epoch
+        self.producer.epoch
     }
 
     /// The index of the connection with this ID.
@@ -169,14 +186,18 @@ impl State {
         let (producer, log) = (&self.producer, &self.log);
         // Transaction N commits offset N + 1.
         let offset_writer = (1 << log.committed_offset) >> 1;
+        let is_requested = |(transaction, _): &(u8, u8)| producer.requested & 1 << transaction != 0;
+        let may_be_retired =
+            producer.ghost_write_may_be_retired && producer.next.is_some_and(Api::is_write);
+        let allowed_retries = producer.ghost_allowed_retries + u8::from(may_be_retired);
         let all = [
             (
-                producer.acknowledged & !log.committed_records != 0,
+                producer.acknowledged_records & !log.committed_records != 0,
                 Id::S1,
-                "A commit succeeds, but consumers never receive its record.",
+                "A commit succeeds, but consumers never receive one of its records.",
             ),
             (
-                log.committed_records & !producer.requested != 0,
+                !batches(log.committed_records).all(|it| is_requested(&it)),
                 Id::S2,
                 "A read_committed consumer receives a record that the application did not commit.",
             ),
@@ -193,10 +214,10 @@ impl State {
             (
                 producer.is_rejected,
                 Id::S7,
-                "A producer that was not fenced gets INVALID_TXN_STATE.",
+                "A producer that no other instance has replaced gets INVALID_TXN_STATE or PRODUCER_FENCED.",
             ),
             (
-                producer.retries > producer.ghost_allowed_retries,
+                producer.retries.iter().any(|it| *it > allowed_retries),
                 Id::S7,
                 "The broker rejects a request without a cause, which fails a client that does not retry.",
             ),
@@ -221,16 +242,36 @@ impl State {
             });
         };
         let (producer, log) = (&self.producer, &self.log);
-        add("P", "epoch", log.epoch.to_string());
-        add("P", "acknowledged commits", list(producer.acknowledged));
-        add("P", "retries", producer.retries.to_string());
+        add("P", "epoch", producer.epoch.to_string());
+        add(
+            "P",
+            "acknowledged commits",
+            list(
+                (0..8)
+                    .filter(|it| producer.acknowledged & 1 << it != 0)
+                    .map(|it| format!("P{it}")),
+            ),
+        );
+        add(
+            "P",
+            "retries",
+            producer.retries.iter().sum::<u8>().to_string(),
+        );
         if producer.is_rejected {
-            add("P", "error", "INVALID_TXN_STATE".to_owned());
+            add("P", "error", "fatal".to_owned());
         }
         let state = if log.is_ongoing() { "Ongoing" } else { "idle" };
         add("broker", "transaction state", state.to_owned());
-        add("broker", "pending records", list(log.pending_records));
-        add("broker", "committed records", list(log.committed_records));
+        add(
+            "broker",
+            "pending records",
+            list_records(log.pending_records),
+        );
+        add(
+            "broker",
+            "committed records",
+            list_records(log.committed_records),
+        );
         if let Some(offset) = log.pending_offset {
             add("broker", "pending offset", offset.to_string());
         }
@@ -253,6 +294,11 @@ impl Connection {
         self.pool.is_none()
     }
 
+    /// Whether the client waits for a response on it.
+    pub(super) fn is_awaited(&self) -> bool {
+        !self.is_abandoned() && !self.in_flight.is_empty()
+    }
+
     fn describe(&self) -> String {
         let mut text = format!("to {}", self.node);
         for class in Class::ALL {
@@ -264,8 +310,16 @@ impl Connection {
     }
 }
 
-fn list(transactions: u8) -> String {
-    let members = (0..8).filter(|number| transactions & (1 << number) != 0);
-    let names = Vec::from_iter(members.map(|number| format!("P{number}")));
-    format!("[{}]", names.join(", "))
+/// The transaction and the batch of each record.
+fn batches(records: Records) -> impl Iterator<Item = (u8, u8)> {
+    iproduct!(0..4, 0..MAX_BATCHES)
+        .filter(move |(transaction, batch)| records & record(*transaction, *batch) != 0)
+}
+
+fn list_records(records: Records) -> String {
+    list(batches(records).map(|(transaction, batch)| format!("P{transaction}.{batch}")))
+}
+
+fn list(names: impl Iterator<Item = String>) -> String {
+    format!("[{}]", Vec::from_iter(names).join(", "))
 }
