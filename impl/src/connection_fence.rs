@@ -1,11 +1,11 @@
-//! The connection fence: keeps a delayed TV1 request from acting on a later transaction (KAFKA-17754).
+//! The connection fence: keeps a delayed TV1 request, or a delayed InitProducerId, from acting on a later transaction (KAFKA-17754).
 //!
 //! A TV1 request does not name its transaction, but a broker can tell that it was sent after an earlier request in two cases: it
 //! follows that request on the same connection, or its connection was accepted later. Every other connection may have a request that
 //! the client has long since retried. The fence *retires* those connections, and the broker rejects a request on one with a
 //! retriable error. Only a client that still has the connection can repeat the request there, so the retry *renews* the connection.
 //!
-//! `docs/internals/connection-fence.md` explains each clause. N01 to N14 are their mutants in the model.
+//! `docs/internals/connection-fence.md` explains each clause. N01 to N14 and N19 are their mutants in the model.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::types::{
     ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp, TransactionResult, TransactionalId,
 };
 
-/// The most memory for all producers together.
+/// The most memory for all producers together, and for all transactional IDs together.
 const MAX_BYTES: usize = 64 << 20;
 /// An estimate for one producer, without its transactional ID.
 const ENTRY_BYTES: usize = 200;
@@ -83,74 +83,30 @@ impl Barrier {
     }
 }
 
-/// The coordinator connection that the producer had when its transaction began.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Beginning {
-    Unknown,
-    /// The previous transaction ended on this one, and no request has begun the next.
-    Presumed(ConnectionOrder),
-    On(ConnectionOrder),
-}
-
-/// The barriers of one producer epoch. There are three, because a client may use a connection for each.
+/// The barriers of one producer epoch. There are two, because a client may use a connection for each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Entry {
     epoch: ProducerEpoch,
     coordinator: Barrier,
     offsets: Barrier,
-    records: Barrier,
-    began: Beginning,
     last_used: Timestamp,
 }
 
-impl Entry {
-    fn new(epoch: ProducerEpoch, now: Timestamp) -> Self {
-        Self {
-            epoch,
-            coordinator: Barrier::default(),
-            offsets: Barrier::default(),
-            records: Barrier::default(),
-            began: Beginning::Unknown,
-            last_used: now,
-        }
-    }
+/// A producer's last abort, whose barrier stops the writes that it has abandoned.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct Abort {
+    epoch: ProducerEpoch,
+    writes: Barrier,
+    time: Timestamp,
+}
 
-    fn barrier(&self, kind: RequestKind) -> Barrier {
-        match kind {
-            RequestKind::AddToTxn | RequestKind::EndTxn(_) => self.coordinator,
-            RequestKind::TxnOffsetCommit => self.offsets,
-            RequestKind::Produce => self.records,
-        }
-    }
-
-    /// `barrier` retires every connection but the request's own.
-    fn record(&mut self, kind: RequestKind, connection: ConnectionOrder, barrier: Barrier) {
-        match kind {
-            // After an abort, abandoned batches on another connection could continue this one's sequence numbers (N14).
-            RequestKind::Produce => self.records = barrier,
-            RequestKind::AddToTxn => match self.began {
-                Beginning::Unknown | Beginning::Presumed(_) => {
-                    self.began = Beginning::On(connection);
-                }
-                Beginning::On(_) => {}
-            },
-            RequestKind::TxnOffsetCommit => self.offsets = barrier,
-            RequestKind::EndTxn(result) => {
-                // The producer may have abandoned a write with its previous connection (N05). Without that sign, this would
-                // delay librdkafka after each abort (N06). A reconnect between transactions, as after an idle period, is none.
-                let has_moved = match self.began {
-                    Beginning::Unknown => true,
-                    Beginning::Presumed(first) | Beginning::On(first) => first != connection,
-                };
-                if result == TransactionResult::Abort && has_moved {
-                    self.offsets = barrier;
-                    self.records = barrier;
-                }
-                self.coordinator = barrier;
-                self.began = Beginning::Presumed(connection);
-            }
-        }
-    }
+/// The barrier and the time of each transactional ID's last InitProducerId.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+struct Initializations {
+    /// Replaces the entries that were dropped for lack of memory.
+    common: Barrier,
+    by_id: BTreeMap<TransactionalId, (Barrier, Timestamp)>,
+    bytes: usize,
 }
 
 /// The fence of one leader in one term. It is neither stored nor replicated.
@@ -161,9 +117,11 @@ pub struct ConnectionFence {
     common: Barrier,
     /// Clients are authorized by transactional ID, so the producer ID alone would let one retire another's connections.
     producers: BTreeMap<(ProducerId, TransactionalId), Entry>,
-    /// The epoch and the time of each producer's last abort marker. A marker has no transactional ID.
-    aborts: BTreeMap<ProducerId, (ProducerEpoch, Timestamp)>,
+    /// A marker has no transactional ID.
+    aborts: BTreeMap<ProducerId, Abort>,
     bytes: usize,
+    /// They have their own limit, so that many short-lived TV2 producers cause no retry of a TV1 request.
+    initializations: Initializations,
 }
 
 impl ConnectionFence {
@@ -177,27 +135,21 @@ impl ConnectionFence {
 
     /// Retires every connection so far for every producer.
     pub fn retire_all(&mut self) {
-        self.common = self.barrier(None);
-        self.producers.clear();
-        self.aborts.clear();
-        self.bytes = 0;
-    }
-
-    /// Notes that a partition of this node has received a TV1 abort marker. The EndTxn itself may have gone to another shard.
-    #[doc(hidden)]
-    pub fn record_abort(&mut self, producer: ProducerIdAndEpoch, now: Timestamp) {
-        self.shrink_if_full();
-        let abort = (producer.producer_epoch, now);
-        let Some(known) = self.aborts.get_mut(&producer.producer_id) else {
-            self.aborts.insert(producer.producer_id, abort);
-            self.bytes += ENTRY_BYTES;
-            return;
+        *self = Self {
+            accepted: self.accepted,
+            common: self.barrier(None),
+            ..Self::default()
         };
-        // The late copy of an earlier epoch's marker must not hide the current epoch's abort.
-        *known = abort.max(*known);
     }
 
-    /// Decides whether a request is served and, if so, retires the connections that it supersedes.
+    /// Notes a TV1 abort marker from another shard. This node has not seen the EndTxn, so it cannot tell which connection the producer
+    /// has kept, and retires them all for its writes (N14).
+    pub fn record_remote_abort(&mut self, producer: ProducerIdAndEpoch, now: Timestamp) {
+        self.shrink_if_full();
+        self.record_abort(producer, self.barrier(None), now);
+    }
+
+    /// Decides whether a TV1 request is served and, if so, retires the connections that it supersedes.
     pub fn admit(
         &mut self,
         connection: &mut Connection,
@@ -205,24 +157,55 @@ impl ConnectionFence {
         now: Timestamp,
     ) -> Verdict {
         self.shrink_if_full();
-        if self.serve(connection.order, request, now) {
+        self.decide(connection, request.fingerprint, |fence, order| {
+            fence.serve(order, request, now)
+        })
+    }
+
+    /// Decides whether an InitProducerId is served, under either transaction version. A late copy would look like a new instance, and
+    /// abort its own producer's transaction (N19). Its sender must be authorized for the transactional ID.
+    pub fn admit_init(
+        &mut self,
+        connection: &mut Connection,
+        id: &TransactionalId,
+        fingerprint: u64,
+        now: Timestamp,
+    ) -> Verdict {
+        if self.initializations.bytes > MAX_BYTES {
+            self.initializations = Initializations {
+                common: self.barrier(None),
+                ..Initializations::default()
+            };
+        }
+        self.decide(connection, fingerprint, |fence, order| {
+            fence.serve_init(order, id, now)
+        })
+    }
+
+    /// `serve` records the request and returns true, unless a connection of that order is retired for it.
+    fn decide(
+        &mut self,
+        connection: &mut Connection,
+        fingerprint: u64,
+        serve: impl Fn(&mut Self, ConnectionOrder) -> bool,
+    ) -> Verdict {
+        let serve = |fence: &mut Self, order| !fence.common.retires(order) && serve(fence, order);
+        if serve(self, connection.order) {
             return Verdict::Serve;
         }
         // Any other request may have been sent behind the rejected one, before its client left the connection (N13).
-        if let Some(&order) = connection.rejected.get(&request.fingerprint) {
+        if let Some(&order) = connection.rejected.get(&fingerprint) {
             // The retry may be late too. It shows only that the client still had the connection at the rejection.
             connection.order = order;
             connection.rejected.clear();
-            if self.serve(order, request, now) {
+            if serve(self, order) {
                 return Verdict::Serve;
             }
         }
         if connection.rejected.len() == MAX_REJECTED {
             return Verdict::Close;
         }
-        connection
-            .rejected
-            .insert(request.fingerprint, self.next_order());
+        connection.rejected.insert(fingerprint, self.next_order());
         Verdict::Reject
     }
 
@@ -233,57 +216,110 @@ impl ConnectionFence {
         }
     }
 
-    /// Records a request and returns true, unless its connection is retired for it.
-    fn serve(&mut self, connection: ConnectionOrder, request: Request<'_>, now: Timestamp) -> bool {
-        if self.common.retires(connection) {
-            return false;
-        }
+    fn serve_init(
+        &mut self,
+        connection: ConnectionOrder,
+        id: &TransactionalId,
+        now: Timestamp,
+    ) -> bool {
         let barrier = self.barrier(Some(connection));
-        let epoch = request.producer.producer_epoch;
-        let key = (
-            request.producer.producer_id,
-            request.transactional_id.clone(),
-        );
-        // Without an abort, sequence numbers already make the late copy of a retried batch harmless.
-        let may_retire = request.kind != RequestKind::Produce || self.has_aborted(request.producer);
-        let entry = match self.producers.get_mut(&key) {
-            // The epoch fences it, and its sender should receive that error (N10).
-            Some(entry) if epoch < entry.epoch => return true,
-            Some(entry) if epoch == entry.epoch => entry,
-            Some(_) | None if !may_retire => return true,
-            // Flink begins each epoch on a pooled producer's old connection (N09).
-            Some(entry) => {
-                *entry = Entry::new(epoch, now);
-                entry
-            }
-            None => {
-                self.bytes += size(request.transactional_id);
-                self.producers.entry(key).or_insert(Entry::new(epoch, now))
-            }
-        };
-        if entry.barrier(request.kind).retires(connection) {
+        let known = &mut self.initializations;
+        let last = known
+            .by_id
+            .get(id)
+            .map_or(known.common, |(barrier, _)| *barrier);
+        if last.retires(connection) {
             return false;
         }
-        if may_retire {
-            entry.record(request.kind, connection, barrier);
+        if known.by_id.insert(id.clone(), (barrier, now)).is_none() {
+            known.bytes += size(id);
         }
-        entry.last_used = now;
         true
     }
 
-    fn has_aborted(&self, producer: ProducerIdAndEpoch) -> bool {
-        let abort = self.aborts.get(&producer.producer_id);
-        abort.is_some_and(|(epoch, _)| *epoch == producer.producer_epoch)
+    fn serve(&mut self, connection: ConnectionOrder, request: Request<'_>, now: Timestamp) -> bool {
+        let (producer_id, epoch) = (
+            request.producer.producer_id,
+            request.producer.producer_epoch,
+        );
+        let key = (producer_id, request.transactional_id.clone());
+        let (entry, abort) = (self.producers.get(&key), self.aborts.get(&producer_id));
+        // The epoch fences it, and its sender should receive that error (N10).
+        if entry.is_some_and(|it| epoch < it.epoch) || abort.is_some_and(|it| epoch < it.epoch) {
+            return true;
+        }
+        // Flink begins each epoch on a pooled producer's old connection (N09).
+        let mut entry = entry
+            .filter(|it| it.epoch == epoch)
+            .copied()
+            .unwrap_or(Entry {
+                epoch,
+                coordinator: Barrier::default(),
+                offsets: Barrier::default(),
+                last_used: now,
+            });
+        let is_abandoned =
+            abort.is_some_and(|it| it.epoch == epoch && it.writes.retires(connection));
+        let is_retired = match request.kind {
+            RequestKind::AddToTxn | RequestKind::EndTxn(_) => entry.coordinator.retires(connection),
+            RequestKind::TxnOffsetCommit => is_abandoned || entry.offsets.retires(connection),
+            RequestKind::Produce => is_abandoned,
+        };
+        if is_retired {
+            return false;
+        }
+        let barrier = self.barrier(Some(connection));
+        match request.kind {
+            // Sequence numbers already make the late copy of a retried batch harmless.
+            RequestKind::Produce => return true,
+            RequestKind::AddToTxn => {}
+            RequestKind::TxnOffsetCommit => entry.offsets = barrier,
+            RequestKind::EndTxn(TransactionResult::Commit) => entry.coordinator = barrier,
+            RequestKind::EndTxn(TransactionResult::Abort) => {
+                entry.coordinator = barrier;
+                // The producer may have abandoned a write on any other connection, which leaves no trace here (N05).
+                self.record_abort(request.producer, barrier, now);
+                // Otherwise every connection of a pool could be retired for offsets.
+                entry.offsets = barrier;
+            }
+        }
+        entry.last_used = now;
+        if self.producers.insert(key, entry).is_none() {
+            self.bytes += size(request.transactional_id);
+        }
+        true
     }
 
-    /// Removes the producers that have been idle for longer than `max_idle_ms`, which no request's delay may exceed.
+    fn record_abort(&mut self, producer: ProducerIdAndEpoch, writes: Barrier, time: Timestamp) {
+        let epoch = producer.producer_epoch;
+        match self.aborts.get(&producer.producer_id) {
+            // The late copy of an earlier epoch's marker must not hide the current epoch's abort.
+            Some(known) if epoch < known.epoch => return,
+            Some(_) => {}
+            None => self.bytes += ENTRY_BYTES,
+        }
+        self.aborts.insert(
+            producer.producer_id,
+            Abort {
+                epoch,
+                writes,
+                time,
+            },
+        );
+    }
+
+    /// Removes what is older than `max_idle_ms`, which no request's delay may exceed.
     pub fn expire(&mut self, max_idle_ms: i64, now: Timestamp) {
-        self.producers
-            .retain(|_, entry| now.millis_since(entry.last_used) <= max_idle_ms);
-        self.aborts
-            .retain(|_, (_, time)| now.millis_since(*time) <= max_idle_ms);
+        let is_recent = |time| now.millis_since(time) <= max_idle_ms;
+        self.producers.retain(|_, entry| is_recent(entry.last_used));
+        self.aborts.retain(|_, abort| is_recent(abort.time));
         self.bytes = self.producers.keys().map(|(_, id)| size(id)).sum();
         self.bytes += self.aborts.len() * ENTRY_BYTES;
+        let initializations = &mut self.initializations;
+        initializations
+            .by_id
+            .retain(|_, (_, time)| is_recent(*time));
+        initializations.bytes = initializations.by_id.keys().map(size).sum();
     }
 
     fn next_order(&mut self) -> ConnectionOrder {
@@ -363,13 +399,43 @@ mod tests {
             producer_id: ProducerId::new(1),
             producer_epoch: ProducerEpoch::new(epoch),
         });
-        fence.record_abort(newest, Timestamp::from_millis(0));
-        fence.record_abort(earlier, Timestamp::from_millis(5));
+        let late = fence.accept();
+        let write = |fence: &mut ConnectionFence| {
+            let request = Request {
+                transactional_id: &TransactionalId::new("a"),
+                producer: newest,
+                kind: RequestKind::Produce,
+                fingerprint: 0,
+            };
+            fence.admit(&mut late.clone(), request, Timestamp::from_millis(0))
+        };
+        fence.record_remote_abort(newest, Timestamp::from_millis(0));
+        fence.record_remote_abort(earlier, Timestamp::from_millis(5));
         fence.expire(10, Timestamp::from_millis(10));
-        assert!(fence.has_aborted(newest) && !fence.has_aborted(earlier));
-        assert_eq!(fence.bytes, ENTRY_BYTES);
+        assert_eq!(
+            (write(&mut fence), fence.bytes),
+            (Verdict::Reject, ENTRY_BYTES)
+        );
         fence.expire(10, Timestamp::from_millis(11));
-        assert_eq!((fence.has_aborted(newest), fence.bytes), (false, 0));
+        assert_eq!((write(&mut fence), fence.bytes), (Verdict::Serve, 0));
+    }
+
+    #[test]
+    fn a_full_table_of_transactional_ids_retires_connections_only_for_init_producer_id() {
+        let mut fence = ConnectionFence::default();
+        let late = &mut fence.accept();
+        let now = Timestamp::from_millis(0);
+        let id = |number| TransactionalId::new(&format!("{number:32000}"));
+        let capacity = MAX_BYTES / size(&id(0));
+        for number in 0..capacity + 2 {
+            let connection = &mut fence.accept();
+            let is_served =
+                (0..2).any(|_| fence.admit_init(connection, &id(number), 0, now) == Verdict::Serve);
+            assert!(is_served, "one retry suffices");
+        }
+        assert_eq!(fence.initializations.by_id.len(), 1);
+        assert_eq!(fence.admit_init(late, &id(0), 0, now), Verdict::Reject);
+        assert_eq!(commit(&mut fence, late, &id(0), 1), Verdict::Serve);
     }
 
     #[test]

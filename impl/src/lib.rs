@@ -58,6 +58,8 @@ pub mod client;
 pub mod connection_fence;
 pub mod coordinator;
 pub mod error_code;
+#[doc(hidden)]
+pub mod first_batch;
 pub mod group;
 pub mod partition;
 #[doc(hidden)]

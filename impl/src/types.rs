@@ -211,6 +211,12 @@ impl Sequence {
         debug_assert!(records >= 0);
         Self(self.0.wrapping_add(records) & i32::MAX)
     }
+
+    /// Whether a producer uses this number before `other`. They wrap around, so half of all numbers count as earlier.
+    pub(crate) fn precedes(self, other: Self) -> bool {
+        let distance = other.0.wrapping_sub(self.0) & i32::MAX;
+        (1..=i32::MAX / 2).contains(&distance)
+    }
 }
 
 /// A producer ID and epoch.

@@ -61,7 +61,7 @@ pub(crate) fn repaired(world: &System, state: &Actors, message: &Message) -> Opt
     is_affected.then(|| changed(world, enable_default_fixes))
 }
 
-/// Whether the producer has used this sequence number in a transaction that has ended, or may have given up the batch that has it.
+/// Whether the producer has used this sequence number in a transaction that has ended, or in a retained batch, whose records may differ.
 pub(super) fn is_reused(
     state: &Actors,
     partition: PartitionIndex,
@@ -73,8 +73,7 @@ pub(super) fn is_reused(
     let Some(entry) = entry.filter(|entry| entry.epoch == identity.producer_epoch) else {
         return false;
     };
-    let is_retained = entry.batches.iter().any(|batch| batch.sequence == sequence);
-    if is_retained && leader.may_follow_abort(identity) {
+    if entry.batches.iter().any(|batch| batch.sequence == sequence) {
         return true;
     }
     entry.batches.iter().any(|batch| {

@@ -23,6 +23,7 @@ pub(super) const MAX_TIMESTAMP_AT: usize = 35;
 pub(super) const MAGIC_AT: usize = 16;
 
 pub(super) const BASE_TIMESTAMP_AT: usize = 27;
+const PRODUCER_AT: usize = 43;
 pub(super) const RECORD_COUNT_AT: usize = 57;
 
 /// Whether the base timestamp is a delete horizon, in the low byte of the attributes.
@@ -75,6 +76,15 @@ pub struct BatchProducer {
     pub producer_epoch: ProducerEpoch,
     /// The sequence of the first record; none on markers and on a group coordinator's records.
     pub base_sequence: Option<Sequence>,
+}
+
+impl BatchProducer {
+    /// The producer fields of a batch that has not been validated, if it is long enough to have them.
+    #[must_use]
+    pub fn peek(batch: &[u8]) -> Option<Self> {
+        let mut fields = batch.get(PRODUCER_AT..RECORD_COUNT_AT)?;
+        producer(fields.get_i64(), fields.get_i16(), fields.get_i32()).ok()?
+    }
 }
 
 /// A batch's header, read once.

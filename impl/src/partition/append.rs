@@ -6,6 +6,7 @@ use super::{
 };
 use crate::batch::{BatchError, BatchProducer, NewBatch, NewRecord, RecordBatch};
 use crate::error_code::ErrorCode;
+use crate::first_batch::Start;
 use crate::protocol_fixes::ProtocolFixes;
 use crate::types::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 
@@ -81,6 +82,7 @@ impl Partition {
     pub(super) fn row(
         &self,
         batch: &RecordBatch,
+        start: Start,
         guard: Option<Verified>,
     ) -> Result<Row, ErrorCode> {
         let Some(producer) = batch.producer() else {
@@ -98,6 +100,10 @@ impl Partition {
             }));
         }
         CLIENT_GUARDS.iter().try_for_each(|guard| guard(&check))?;
+        if check.state.is_none() && start == Start::Deferred {
+            // Every client retries this error. OUT_OF_ORDER_SEQUENCE_NUMBER would be fatal for a producer whose state has expired.
+            return Err(ErrorCode::NotEnoughReplicas);
+        }
         Ok(Row::Append)
     }
 

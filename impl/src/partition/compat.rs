@@ -8,6 +8,7 @@ use super::{
 };
 use crate::batch::{BatchError, RecordBatch};
 use crate::error_code::ErrorCode;
+use crate::first_batch::Start;
 use crate::types::{LeaderEpoch, Offset, RequestId, Timestamp, TransactionalId};
 
 /// A [`ProduceBatch`] whose records are not validated yet.
@@ -88,13 +89,17 @@ impl Partition {
         records: CheckedRecords,
         now: Timestamp,
     ) -> Vec<Effect> {
-        self.handle(produce.into_event(Ok(records.into_batch())), now)
+        self.handle(
+            produce.into_event(Ok(records.into_batch()), Start::Allowed),
+            now,
+        )
     }
 }
 
 impl Produce {
-    fn into_event(self, batch: Result<RecordBatch, ErrorCode>) -> Event {
+    fn into_event(self, batch: Result<RecordBatch, ErrorCode>, start: Start) -> Event {
         Event::Produce(ProduceBatch {
+            start,
             request: self.request,
             transactional_id: self.transactional_id,
             support: self.support,
@@ -118,7 +123,7 @@ impl From<Input> for Event {
         match input {
             Input::Produce(mut produce) => {
                 let batch = parse(std::mem::take(&mut produce.records));
-                produce.into_event(batch)
+                produce.into_event(batch, Start::Allowed)
             }
             Input::CoordinatorAnswered { request, answer } => {
                 Self::CoordinatorAnswered { request, answer }
@@ -148,7 +153,7 @@ impl Event {
         let mut validated = None;
         let input = match self {
             Self::Produce(produce) => {
-                validated = Some(produce.batch);
+                validated = Some((produce.batch, produce.start));
                 Input::Produce(Produce {
                     request: produce.request,
                     transactional_id: produce.transactional_id,
@@ -176,7 +181,7 @@ impl Event {
             Self::Tick => Input::Tick,
         };
         match (hook(input), validated) {
-            (Input::Produce(produce), Some(batch)) => produce.into_event(batch),
+            (Input::Produce(produce), Some((batch, start))) => produce.into_event(batch, start),
             (other, _) => other.into(),
         }
     }

@@ -3,6 +3,7 @@
 use super::CheckedRecords;
 use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;
+use crate::first_batch::Start;
 use crate::types::{
     CoordinatorEpoch, LeaderEpoch, Offset, ProducerEpoch, ProducerId, RequestId, TransactionResult,
     TransactionVersion, TransactionalId,
@@ -74,6 +75,8 @@ pub struct ProduceBatch {
     pub support: TransactionSupport,
     /// When to respond.
     pub acks: Acks,
+    /// Whether the batch may be its producer's first. By default it may, as in Kafka.
+    pub start: Start,
     /// The outcome of validation. Only a leader reports a failure; a follower returns NOT_LEADER_OR_FOLLOWER.
     pub(super) batch: Result<RecordBatch, ErrorCode>,
 }
@@ -93,6 +96,7 @@ impl ProduceBatch {
             transactional_id,
             support,
             acks,
+            start: Start::Allowed,
             batch: Ok(records.into_batch()),
         }
     }

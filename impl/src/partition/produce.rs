@@ -7,6 +7,7 @@ use super::{
 };
 use crate::batch::{BatchError, RecordBatch};
 use crate::error_code::ErrorCode;
+use crate::first_batch::Start;
 use crate::types::{Offset, RequestId, Timestamp, TransactionalId};
 
 /// A write that awaits verification.
@@ -18,6 +19,8 @@ pub struct Parked {
     pub acks: Acks,
     /// The transaction features that its request's version supports.
     pub support: TransactionSupport,
+    /// Whether it may be its producer's first.
+    pub start: Start,
     /// The verification guard.
     pub guard: VerificationGuard,
 }
@@ -36,6 +39,7 @@ impl Partition {
             transactional_id,
             support,
             acks,
+            start,
             batch,
         } = produce;
         let admitted = self.leading().and(batch).and_then(|batch| {
@@ -47,13 +51,14 @@ impl Partition {
             Err(code) => return rejection(request, acks, code),
         };
         let Some((verification, transactional_id)) = verification.zip(transactional_id) else {
-            return self.append_and_respond(request, acks, batch, None);
+            return self.append_and_respond(request, acks, batch, start, None);
         };
         let guard = self.hold_guard(verification, now);
         let parked = Parked {
             batch,
             acks,
             support,
+            start,
             guard,
         };
         self.parked.insert(request, parked);
@@ -104,7 +109,13 @@ impl Partition {
             Ok(()) => {
                 let (guard, support) = (parked.guard, parked.support);
                 let verified = Verified { guard, support };
-                self.append_and_respond(request, parked.acks, parked.batch, Some(verified))
+                self.append_and_respond(
+                    request,
+                    parked.acks,
+                    parked.batch,
+                    parked.start,
+                    Some(verified),
+                )
             }
         };
         self.verifications.release(parked.guard);
@@ -116,10 +127,11 @@ impl Partition {
         request: RequestId,
         acks: Acks,
         batch: RecordBatch,
+        start: Start,
         guard: Option<Verified>,
     ) -> Vec<Effect> {
         let mut effects = Vec::new();
-        let produced = match self.append_data(batch, guard, &mut effects) {
+        let produced = match self.append_data(batch, start, guard, &mut effects) {
             Ok(produced) => produced,
             Err(code) => return rejection(request, acks, code),
         };
@@ -142,10 +154,11 @@ impl Partition {
     fn append_data(
         &mut self,
         batch: RecordBatch,
+        start: Start,
         guard: Option<Verified>,
         effects: &mut Vec<Effect>,
     ) -> Result<Produced, ErrorCode> {
-        if let Row::Duplicate(produced) = self.row(&batch, guard)? {
+        if let Row::Duplicate(produced) = self.row(&batch, start, guard)? {
             return Ok(produced);
         }
         let leader_epoch = self.leading()?;

@@ -93,9 +93,8 @@ impl ProducerState {
         let Some(last_ended) = self.batches.iter().rfind(has_ended) else {
             return false;
         };
-        // Sequence numbers wrap around, so half of them count as earlier.
-        let age = last_ended.last_sequence.get().wrapping_sub(sequence.get()) & i32::MAX;
-        self.epoch == epoch && age <= i32::MAX / 2
+        let last = last_ended.last_sequence;
+        self.epoch == epoch && (sequence == last || sequence.precedes(last))
     }
 
     fn set_epoch(&mut self, epoch: ProducerEpoch) {

@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 
 use fencepost_broker::test_support::{self, Client, requests};
-use fencepost_conformance::suite::wire::TransactionResult::{Abort, Commit};
+use fencepost_conformance::suite::wire::TransactionResult::Abort;
 use fencepost_conformance::suite::wire::{
-    Batch, Connection, ErrorCode, GroupMember, IsolationLevel, Marker, Producer, TopicPartition,
-    TxnOffsetCommit,
+    ErrorCode, GroupMember, Marker, Producer, TopicPartition, TxnOffsetCommit,
 };
 use fencepost_model::args::RulesArg;
 use fencepost_model::defects::KNOWN;
@@ -19,7 +18,7 @@ use fencepost_tests::program::program;
 use fencepost_tests::serve::Serve;
 
 use crate::support::{code, fencepost, root, stderr};
-use crate::txn::fixture::{Fixture, eventually};
+use crate::txn::fixture::Fixture;
 
 const ID: &str = "shop";
 
@@ -107,7 +106,6 @@ fn the_limits_are_the_known_violations_of_our_rules() {
         "idempotent",
         "java-abort",
         "librdkafka-early-abort",
-        "librdkafka-late-write",
         "sender-race",
     ]);
     assert_eq!(
@@ -134,11 +132,6 @@ fn the_broker_has_each_limit() {
             Limit::NoFsync => {
                 assert!(loses_a_write(Fsync::Never) && !loses_a_write(Options::default().fsync))
             }
-            Limit::NoVerification => on_broker(
-                Some("--set=transaction.partition.verification.enable=false"),
-                late_batch,
-            ),
-            Limit::AbandonedWrite => on_broker(None, abandoned_write),
         }
     }
 }
@@ -153,20 +146,6 @@ fn abort_as_operator(cluster: Fixture, at: &TopicPartition, producer: Producer, 
     };
     let error = cluster.connect().write_txn_markers(1, &marker);
     assert_eq!(error.unwrap(), ErrorCode::NONE);
-}
-
-fn add(coordinator: &mut Connection, producer: Producer, at: &TopicPartition) {
-    eventually(|| {
-        let added = coordinator.add_partitions_to_txn(3, ID, producer, std::slice::from_ref(at));
-        (added.unwrap()[0].1 == ErrorCode::NONE).then_some(())
-    });
-}
-
-/// Aborts a transaction whose batch has not arrived.
-fn abort_without_batch(coordinator: &mut Connection, producer: Producer, at: &TopicPartition) {
-    add(coordinator, producer, at);
-    let ended = coordinator.end_txn(3, ID, producer, Abort);
-    assert_eq!(ended.unwrap().error, ErrorCode::NONE);
 }
 
 fn operator_abort(cluster: Fixture, orders: TopicPartition) {
@@ -226,27 +205,4 @@ fn loses_a_write(fsync: Fsync) -> bool {
         let end = broker.succeed(7, &requests::list_offsets("orders", -1));
         end.topics[0].partitions[0].offset == 0
     })
-}
-
-fn late_batch(cluster: Fixture, orders: TopicPartition) {
-    let producer = cluster.init(ID);
-    abort_without_batch(&mut cluster.connect(), producer, &orders);
-    cluster.write(ID, producer, &orders);
-    let report = cluster.expect(1, "hanging");
-    assert_eq!(report["hanging"][0]["state"], "CompleteAbort");
-}
-
-fn abandoned_write(cluster: Fixture, orders: TopicPartition) {
-    let producer = cluster.init(ID);
-    let (mut stalled, mut coordinator) = (cluster.connect(), cluster.connect());
-    stalled.brokers().unwrap();
-    abort_without_batch(&mut coordinator, producer, &orders);
-    add(&mut coordinator, producer, &orders);
-    let batch = Batch::transactional(producer, 0, "abandoned");
-    stalled.produce(9, Some(ID), &orders, &batch).unwrap();
-    coordinator.end_txn(3, ID, producer, Commit).unwrap();
-    let log = coordinator.fetch(&orders, 0, IsolationLevel::ReadCommitted);
-    let batches = log.unwrap().batches;
-    let markers = batches.iter().map(|it| Some(it.control?.committed));
-    assert_eq!(Vec::from_iter(markers), [Some(false), None, Some(true)]);
 }

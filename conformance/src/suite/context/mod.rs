@@ -49,6 +49,9 @@ pub(super) const TRANSIENT: [i16; 4] = [14, 15, 16, 6];
 /// UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE, REQUEST_TIMED_OUT, NETWORK_EXCEPTION, both NOT_ENOUGH_REPLICAS errors,
 /// CONCURRENT_TRANSACTIONS and KAFKA_STORAGE_ERROR: clients also retry these.
 pub(super) const RETRIABLE: [i16; 8] = [3, 5, 7, 13, 19, 20, 51, 56];
+/// UNKNOWN_TOPIC_OR_PARTITION and NOT_ENOUGH_REPLICAS: the request was not applied. A broker may return one of them once, to see
+/// whether the client still wants that request, and has no earlier batch to retry.
+const DEFERRING: [i16; 2] = [3, 19];
 /// The attempts at a request without the oracle. Their delays double, and add up to five seconds.
 const ATTEMPTS: u32 = 11;
 /// The delay before a request is repeated.
@@ -342,7 +345,9 @@ impl TestContext {
                 .iter()
                 .any(|it| to_wire(it.answer.error).number() != observed.error.0);
             let again = if matching.is_empty() {
-                TRANSIENT.contains(&observed.error.0)
+                let is_deferred =
+                    DEFERRING.contains(&observed.error.0) && retried != Some(observed.error);
+                is_deferred || TRANSIENT.contains(&observed.error.0)
             } else {
                 let retries = self.mode == SendMode::Retrying;
                 retries && other && matching.iter().any(|it| it.answer.error.is_retriable())

@@ -125,6 +125,18 @@ impl RequestContext<'_> {
         Ok(())
     }
 
+    /// Passes an authorized InitProducerId through the connection fence. `content` is the same in its retry.
+    pub(super) fn admit_init(
+        &mut self,
+        id: &TransactionalId,
+        content: impl Hash,
+    ) -> Result<(), RequestError> {
+        if let Some(fence) = &mut self.fence {
+            self.operations.fenced = fence.admit_init(id, content, self.now)?;
+        }
+        Ok(())
+    }
+
     /// The ID, host and port of each live broker that has the client's listener.
     pub(super) fn brokers(&self, config: &NodeConfig) -> Vec<(BrokerId, StrBytes, i32)> {
         let topology = &config.topology;

@@ -32,9 +32,13 @@ pub(super) fn handle(mut cx: RequestContext<'_>, coordinator: &Coordinator) -> H
         // Only -1 means none. Reading another negative value as none would fence the current producer.
         cx.reject(ResponseError::InvalidRequest);
     } else {
+        let transactional_id = request.transactional_id.map(|id| TransactionalId::new(&id));
+        if let Some(id) = &transactional_id {
+            cx.admit_init(id, (request.producer_id.0, request.producer_epoch))?;
+        }
         cx.submit_to_coordinator(Request::InitProducerId(InitProducerId {
             version,
-            transactional_id: request.transactional_id.map(|id| TransactionalId::new(&id)),
+            transactional_id,
             transaction_timeout_ms: request.transaction_timeout_ms,
             expected_producer_id: ProducerId::from_wire(request.producer_id.0),
             expected_producer_epoch: ProducerEpoch::from_wire(request.producer_epoch),

@@ -70,6 +70,7 @@ mod write_txn_markers;
 
 pub(crate) use context::Response;
 use fencepost::coordinator::Coordinator;
+use fencepost::first_batch::FirstBatches;
 use kafka_protocol::messages::ApiKey;
 
 use crate::metadata_log::image::Image;
@@ -138,6 +139,7 @@ pub(crate) fn handle(
                     connection,
                     coordinator: &state.coordinator,
                     fenced: state.config.fenced_requests.clone(),
+                    software: request.lookup.software,
                 }),
                 lookup: request.lookup,
                 access: Access::new(
@@ -162,6 +164,7 @@ pub(crate) fn handle(
                 config: &mut state.config,
                 controller: &mut state.controller,
                 coordinator: &state.coordinator,
+                first_batches: &mut state.first_batches,
                 ids: &mut state.ids,
                 jobs: &mut state.jobs,
                 image: &mut state.metadata,
@@ -191,6 +194,7 @@ struct Parts<'a> {
     config: &'a mut NodeConfig,
     controller: &'a mut Controller,
     coordinator: &'a Coordinator,
+    first_batches: &'a mut FirstBatches,
     ids: &'a mut IdGenerator,
     jobs: &'a mut Vec<Job>,
     image: &'a mut Image,
@@ -205,6 +209,7 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         config,
         controller,
         coordinator,
+        first_batches,
         ids,
         jobs,
         image,
@@ -221,7 +226,14 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         now,
     };
     match key {
-        ApiKey::Produce => produce::handle(cx, &replicas.topics, store, &config.topology, image),
+        ApiKey::Produce => produce::handle(
+            cx,
+            &replicas.topics,
+            store,
+            &config.topology,
+            image,
+            first_batches,
+        ),
         ApiKey::Fetch => fetch::handle(cx, &replicas.topics),
         ApiKey::ListOffsets => list_offsets::handle(cx, replicas, store, jobs),
         ApiKey::Metadata => metadata::handle(

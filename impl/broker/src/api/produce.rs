@@ -1,8 +1,10 @@
 //! Produce. Its records are validated before the request reaches the node, in `state::checks`.
 
+use fencepost::batch::BatchProducer;
 use fencepost::connection_fence::RequestKind;
 use fencepost::coordinator::Claim;
 use fencepost::error_code::ErrorCode;
+use fencepost::first_batch::{FirstBatches, Start};
 use fencepost::partition::{Acks, CheckedRecords, Event, ProduceBatch, TransactionSupport};
 use fencepost::types::{
     ProducerEpoch, ProducerId, Sequence, Timestamp, TopicPartition, TransactionalId,
@@ -33,6 +35,7 @@ const TOPIC_ID_VERSION: i16 = 13;
 struct Admitted {
     at: TopicPartition,
     acks: Acks,
+    start: Start,
     records: CheckedRecords,
 }
 
@@ -42,6 +45,7 @@ pub(super) fn handle(
     store: &mut Store,
     topology: &Topology,
     image: &Image,
+    first_batches: &mut FirstBatches,
 ) -> Handled {
     let writes = cx
         .writes
@@ -55,21 +59,31 @@ pub(super) fn handle(
         let name = topics
             .resolve(&topic.name, topic.topic_id)
             .filter(|_| cx.version() < TOPIC_ID_VERSION || !topic.topic_id.is_nil());
-        let verdict = transaction
+        let authorized = transaction
             .and_then(|()| name.map_or(Ok(()), |it| cx.access.require(Resource::Topic(it))));
-        let verdict = verdict.and_then(|()| match name.and_then(|it| topics.topic(it)) {
+        let verdict = authorized.and_then(|()| match name.and_then(|it| topics.topic(it)) {
             Some(topic) if request.acks == -1 && lacks_replicas(&topic.config, topology, image) => {
                 Err(ResponseError::NotEnoughReplicas)
             }
             Some(_) | None => Ok(()),
         });
         let indexes = topic.partition_data.iter().map(|it| it.index).collect_vec();
-        for (index, checked) in indexes.iter().zip(&mut checked) {
-            let at = name.map(|name| TopicPartition::new(name, *index));
+        for (data, checked) in topic.partition_data.iter().zip(&mut checked) {
+            let at = name.map(|name| TopicPartition::new(name, data.index));
+            // This precedes every other reason to reject the batch. No client retries a denial, and its sender must not delay others.
+            let start = match (&at, data.records.as_deref().and_then(BatchProducer::peek)) {
+                (Some(at), Some(producer))
+                    if authorized.is_ok() && !knows(topics, at, producer) =>
+                {
+                    first_batches.note(at, producer, cx.now)
+                }
+                // If the producer's state expires before the append, the retry is noted.
+                _ => Start::Deferred,
+            };
             batches.push(
                 verdict
                     .map_err(Into::into)
-                    .and_then(|()| admit(at, request.acks, checked, topics, store)),
+                    .and_then(|()| admit(at, request.acks, start, checked, topics, store)),
             );
         }
         layout.push((topic.name, topic.topic_id, indexes));
@@ -104,18 +118,17 @@ pub(super) fn handle(
         cx.admit_tv1(id, claim, RequestKind::Produce, lowest)?;
     }
     let rejections = batches.into_iter().map(|batch| match batch {
-        Ok(Admitted { at, acks, records }) => {
+        Ok(Admitted {
+            at,
+            acks,
+            start,
+            records,
+        }) => {
             cx.submit(Some(&at), |id| {
-                Work::Partition(
-                    at.clone(),
-                    Event::Produce(ProduceBatch::new(
-                        id,
-                        transactional_id.clone(),
-                        support,
-                        acks,
-                        records,
-                    )),
-                )
+                let mut batch =
+                    ProduceBatch::new(id, transactional_id.clone(), support, acks, records);
+                batch.start = start;
+                Work::Partition(at.clone(), Event::Produce(batch))
             });
             None
         }
@@ -159,6 +172,7 @@ pub(super) fn handle(
 fn admit(
     at: Option<TopicPartition>,
     acks: i16,
+    start: Start,
     checked: Option<Result<CheckedRecords, RejectedBatch>>,
     topics: &Topics,
     store: &Store,
@@ -184,7 +198,19 @@ fn admit(
         .get(&at)
         .and(checked)
         .ok_or(ResponseError::UnknownTopicOrPartition)??;
-    Ok(Admitted { at, acks, records })
+    Ok(Admitted {
+        at,
+        acks,
+        start,
+        records,
+    })
+}
+
+/// Whether a partition has state for a producer. A follower's has none.
+fn knows(topics: &Topics, at: &TopicPartition, producer: BatchProducer) -> bool {
+    topics
+        .get(at)
+        .is_some_and(|it| it.producers().get(producer.producer_id).is_some())
 }
 
 fn transactional_producer(admitted: &Admitted) -> Option<(ProducerId, ProducerEpoch)> {
@@ -211,7 +237,7 @@ fn partition_response(
         .with_base_offset(-1);
     if response.error_code == ResponseError::UnknownProducerId.code() {
         // Java's producer retries this error without a log start offset, and blames retention if the offset is past its last
-        // acknowledged record. With 0 it aborts.
+        // acknowledged record. With 0 it aborts or bumps its epoch, once it has an acknowledged record in the partition.
         return response.with_log_start_offset(0);
     }
     let Some(rejected) = rejected else {

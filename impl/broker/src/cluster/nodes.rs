@@ -37,6 +37,12 @@ impl Nodes {
     /// Sends requests to the leader if it is open and has a quorum. Returns whether another node serves them now.
     pub(super) fn select(&mut self, has_quorum: bool) -> bool {
         let is_leading = self.leader.is_some() && has_quorum;
+        if let Some(leader) = &mut self.leader
+            && has_quorum
+            && !self.is_leading
+        {
+            leader.node.take_first_batches(&mut self.follower);
+        }
         is_leading != std::mem::replace(&mut self.is_leading, is_leading)
     }
 

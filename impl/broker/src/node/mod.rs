@@ -193,6 +193,11 @@ impl Node {
         self.state.replicas.topics.former_placements = former.clone();
     }
 
+    /// Takes over the batches that the member's follower has rejected, so that no later one overtakes them here.
+    pub(crate) fn take_first_batches(&mut self, follower: &mut Self) {
+        self.state.first_batches = std::mem::take(&mut follower.state.first_batches);
+    }
+
     /// See [`registration::register`].
     pub(crate) fn register_shard(&mut self, candidate: Candidate<'_>) -> Result<(), String> {
         registration::register(&mut self.state, candidate)

@@ -56,9 +56,9 @@ pub(crate) enum RequestError {
     #[error("Produce with acks=0 failed: {0}")]
     UnacknowledgedProduce(ResponseError),
     #[error(
-        "the request may be late, because producer {0} has since used another connection or leader (transaction.connection.fence.enable)"
+        "too many requests may be late, because their producer has since used another connection or leader (transaction.connection.fence.enable)"
     )]
-    RetiredConnection(i64),
+    RetiredConnection,
     #[error("injected fault")]
     Injected,
 }

@@ -12,7 +12,7 @@ use crate::state::pending::Waiter;
 use crate::state::queue::Work;
 use crate::state::shard_message::{Marker, ShardMessage, Verification};
 use crate::state::topology::LeaderId;
-use crate::state::{State, verification};
+use crate::state::{State, fence, verification};
 
 /// A verification fails at the first tick after it has waited this long for metadata.
 const MAX_WAIT: Duration = Duration::from_millis(100);
@@ -90,6 +90,9 @@ impl Verifications {
 /// A partition that this shard has deleted, or does not have yet, has no records that need the marker.
 pub(super) fn write_marker(state: &mut State, from: LeaderId, Marker(id, mut marker): Marker) {
     let token = marker.request.0;
+    if state.config.connection_fence {
+        fence::record_remote_marker(&mut state.connections.fence, &marker, state.timers.now());
+    }
     let Some(at) = find(state, id) else {
         return state
             .outbox

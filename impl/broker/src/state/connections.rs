@@ -5,7 +5,6 @@ use std::net::IpAddr;
 
 use bytes::Bytes;
 use fencepost::connection_fence::{self, ConnectionFence, Verdict};
-use fencepost::types::Timestamp;
 use fencepost_storage::Position;
 
 use super::checks::Request;
@@ -124,13 +123,12 @@ impl Connections {
     pub(super) fn admit(
         &mut self,
         id: ConnectionId,
-        request: connection_fence::Request<'_>,
-        now: Timestamp,
+        admit: impl FnOnce(&mut ConnectionFence, &mut connection_fence::Connection) -> Verdict,
     ) -> Verdict {
         match self.open.get_mut(&id) {
-            Some(connection) => self.fence.admit(&mut connection.in_fence, request, now),
+            Some(connection) => admit(&mut self.fence, &mut connection.in_fence),
             // A connection that closed while its batch was being validated counts as the oldest.
-            None => self.fence.admit(&mut Default::default(), request, now),
+            None => admit(&mut self.fence, &mut Default::default()),
         }
     }
 

@@ -1,4 +1,4 @@
-//! Applies the [connection fence](fencepost::connection_fence) to the TV1 requests of a node.
+//! Applies the [connection fence](fencepost::connection_fence) to the requests of a node.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
@@ -14,6 +14,7 @@ use kafka_protocol::ResponseError;
 use tracing::debug;
 
 use super::connections::{ConnectionId, Connections};
+use super::software::Software;
 use crate::protocol::rejection::RequestError;
 
 /// How long the fence remembers an idle producer. TCP gives up on a stalled connection long before that.
@@ -35,6 +36,7 @@ pub(crate) struct RequestFence<'a> {
     pub(crate) connection: ConnectionId,
     pub(crate) coordinator: &'a Coordinator,
     pub(crate) fenced: FencedRequests,
+    pub(crate) software: Software,
 }
 
 impl RequestFence<'_> {
@@ -60,28 +62,68 @@ impl RequestFence<'_> {
         if !self.may_be_current(id, producer, kind) {
             return Ok(None);
         }
-        let mut hasher = DefaultHasher::new();
-        (producer_id, producer_epoch, content).hash(&mut hasher);
         let request = Request {
             transactional_id: id,
             producer,
             kind,
-            fingerprint: hasher.finish(),
+            fingerprint: fingerprint((producer_id, producer_epoch, content)),
         };
-        match self.connections.admit(self.connection, request, now) {
-            Verdict::Serve => Ok(None),
-            Verdict::Reject => {
-                self.fenced.0.fetch_add(1, Ordering::Relaxed);
-                debug!(
-                    producer = producer_id.get(),
-                    ?kind,
-                    "rejecting a request that may be late"
-                );
-                Ok(Some(retriable_error(kind)))
+        let verdict = self
+            .connections
+            .admit(self.connection, |fence, connection| {
+                fence.admit(connection, request, now)
+            });
+        self.enforce(verdict, id, self.retriable_error(id, kind))
+    }
+
+    /// Returns a retriable error if an InitProducerId may be the late copy of one that was served.
+    pub(crate) fn admit_init(
+        &mut self,
+        id: &TransactionalId,
+        content: impl Hash,
+        now: Timestamp,
+    ) -> Result<Option<ResponseError>, RequestError> {
+        // Its client needs the redirect.
+        if self.coordinator.owner(id).is_err() {
+            return Ok(None);
+        }
+        let verdict = self
+            .connections
+            .admit(self.connection, |fence, connection| {
+                fence.admit_init(connection, id, fingerprint((id, content)), now)
+            });
+        self.enforce(verdict, id, ResponseError::CoordinatorLoadInProgress)
+    }
+
+    fn enforce(
+        &self,
+        verdict: Verdict,
+        id: &TransactionalId,
+        error: ResponseError,
+    ) -> Result<Option<ResponseError>, RequestError> {
+        let result = match verdict {
+            Verdict::Serve => return Ok(None),
+            Verdict::Reject => Ok(Some(error)),
+            Verdict::Close => Err(RequestError::RetiredConnection),
+        };
+        self.fenced.0.fetch_add(1, Ordering::Relaxed);
+        debug!(transactional_id = ?id.as_str(), ?error, "rejecting a request that may be late");
+        result
+    }
+
+    /// Kafka returns these while a coordinator loads, so clients retry them on the same connection and take the request as not applied.
+    fn retriable_error(&self, id: &TransactionalId, kind: RequestKind) -> ResponseError {
+        match kind {
+            RequestKind::Produce => ResponseError::NotEnoughReplicas,
+            // After each abort on another shard, KafkaJS has an offset commit rejected. It retries no other error of that request.
+            RequestKind::TxnOffsetCommit
+                if self.software == Software::PossiblyKafkaJs
+                    && self.coordinator.owner(id).is_err() =>
+            {
+                ResponseError::UnknownTopicOrPartition
             }
-            Verdict::Close => {
-                self.fenced.0.fetch_add(1, Ordering::Relaxed);
-                Err(RequestError::RetiredConnection(producer_id.get()))
+            RequestKind::AddToTxn | RequestKind::TxnOffsetCommit | RequestKind::EndTxn(_) => {
+                ResponseError::CoordinatorLoadInProgress
             }
         }
     }
@@ -104,8 +146,18 @@ impl RequestFence<'_> {
     }
 }
 
-/// Tells the fence of an abort that keeps its producer's epoch.
-pub(super) fn record_marker(fence: &mut ConnectionFence, marker: &WriteTxnMarker, now: Timestamp) {
+fn fingerprint(content: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    content.hash(&mut hasher);
+    hasher.finish()
+}
+
+/// Tells the fence of another shard's marker. Only an abort that keeps its producer's epoch matters.
+pub(crate) fn record_remote_marker(
+    fence: &mut ConnectionFence,
+    marker: &WriteTxnMarker,
+    now: Timestamp,
+) {
     if marker.result == TransactionResult::Abort
         && marker.transaction_version != TransactionVersion::V2
     {
@@ -113,16 +165,6 @@ pub(super) fn record_marker(fence: &mut ConnectionFence, marker: &WriteTxnMarker
             producer_id: marker.producer_id,
             producer_epoch: marker.producer_epoch,
         };
-        fence.record_abort(producer, now);
-    }
-}
-
-/// Kafka returns these while a coordinator loads, so clients retry them on the same connection and take the request as not applied.
-fn retriable_error(kind: RequestKind) -> ResponseError {
-    match kind {
-        RequestKind::Produce => ResponseError::NotEnoughReplicas,
-        RequestKind::AddToTxn | RequestKind::TxnOffsetCommit | RequestKind::EndTxn(_) => {
-            ResponseError::CoordinatorLoadInProgress
-        }
+        fence.record_remote_abort(producer, now);
     }
 }

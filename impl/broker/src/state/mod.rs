@@ -46,6 +46,7 @@ mod write_budget;
 
 use fencepost::coordinator::TransactionState::{PrepareAbort, PrepareCommit};
 use fencepost::coordinator::{Coordinator, Ownership, Slot};
+use fencepost::first_batch::FirstBatches;
 use fencepost_cluster::ShardId;
 
 use crate::clock::Clock;
@@ -91,6 +92,7 @@ pub(crate) struct State {
     pub(crate) outbox: ShardOutbox,
     pub(crate) fetches: Fetches,
     pub(crate) connections: Connections,
+    pub(crate) first_batches: FirstBatches,
     pub(crate) regexes: RegexResolver,
     pub(crate) visible_matches: VisibleMatches,
     pub(crate) metadata: Image,
@@ -127,6 +129,7 @@ impl State {
             outbox: ShardOutbox::default(),
             fetches: Fetches::new(config.fetch_session_slots, config.fetch_max_bytes),
             connections: Connections::default(),
+            first_batches: FirstBatches::default(),
             regexes: RegexResolver::default(),
             visible_matches: VisibleMatches::default(),
             metadata,

@@ -72,6 +72,7 @@ impl<'a> Router<'a> {
         self.stop_waiting_for_shards();
         let State {
             connections,
+            first_batches,
             queue,
             replicas,
             timers,
@@ -81,6 +82,7 @@ impl<'a> Router<'a> {
             queue.push(Input::AbortTimedOutTransactions);
         }
         queue.push(Input::RetryCompletions);
+        first_batches.expire(timers.now());
         if due.transactional_id_expiry {
             queue.push(Input::RemoveExpiredTransactionalIds);
             connections.fence.expire(fence::MAX_IDLE_MS, timers.now());
@@ -319,11 +321,6 @@ impl<'a> Router<'a> {
             }
             return;
         };
-        if let Event::WriteTxnMarker(marker) = &event
-            && self.state.config.connection_fence
-        {
-            fence::record_marker(&mut self.state.connections.fence, marker, now);
-        }
         replica.set_protocol_fixes(self.state.config.protocol_fixes);
         replica.set_ordered_verifications(is_sharded);
         let access = BatchAccess {
@@ -333,6 +330,9 @@ impl<'a> Router<'a> {
         for effect in replica.handle_with(event, now, access) {
             match self.hooks.partition_effect(effect) {
                 Effect::Append(batch) => {
+                    if let Some(producer) = batch.producer() {
+                        self.state.first_batches.appended(at, producer);
+                    }
                     let result = match self.append(at, batch) {
                         Ok(up_to) => Event::Replicated { up_to },
                         Err(from) => Event::AppendFailed { from },

@@ -133,8 +133,9 @@ fn the_fence_stops_the_late_requests_of_librdkafka_unless_it_is_disabled() {
         .unwrap();
     let fenced = serve(&[]);
     let unfenced = serve(&["--set=transaction.connection.fence.enable=false"]);
-    let [_, add_partitions, .., end_txn] = COLUMNS;
+    let [init, add_partitions, .., end_txn] = COLUMNS;
     for (broker, column, expected) in [
+        (&fenced, init, FENCED),
         (&fenced, add_partitions, FENCED),
         (&fenced, end_txn, FENCED),
         (&unfenced, end_txn, APPLIED),

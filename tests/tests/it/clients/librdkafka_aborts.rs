@@ -17,7 +17,7 @@ use kafka_protocol::messages::ApiKey;
 
 use super::{proxy, start};
 
-use crate::trial::{installed, read_committed};
+use crate::trial::{PARTITIONS, installed, read_committed};
 use crate::txn::fixture::Fixture;
 
 const TOPIC: &str = "orders";
@@ -109,7 +109,9 @@ impl Application {
 }
 
 fn committed(broker: SocketAddr) -> Vec<u64> {
-    let records = read_committed(&[broker], TOPIC).into_values().flatten();
+    let records = read_committed(&[broker], TOPIC, PARTITIONS)
+        .into_values()
+        .flatten();
     records.map(|(_, value)| value).collect()
 }
 
@@ -188,7 +190,7 @@ fn our_broker_fails_that_commit_and_the_producer_continues() {
     assert_eq!(replayed("reused-sequence", ours.address), "did_not_occur");
 }
 
-/// The connection fence is off, because it stops that batch if librdkafka has also reconnected to its coordinator.
+/// The connection fence is off, because it would stop that batch.
 #[test]
 fn our_broker_does_not_commit_a_delayed_batch_in_place_of_the_next_one() {
     let _cores = cpu::reserve(1);

@@ -12,7 +12,7 @@ use fencepost_tests::serve::Serve;
 use kafka_protocol::messages::ApiKey;
 
 use super::proxy::{self, Request};
-use crate::trial::{installed, read_committed};
+use crate::trial::{PARTITIONS, installed, read_committed};
 
 const TOPIC: &str = "orders";
 
@@ -37,7 +37,7 @@ fn commit(producer: &mut Remote, values: &[u64]) -> Result<(), CallError> {
 }
 
 fn committed(broker: &Serve) -> Vec<u64> {
-    let records = read_committed(&[broker.address()], TOPIC)
+    let records = read_committed(&[broker.address()], TOPIC, PARTITIONS)
         .into_values()
         .flatten();
     records.map(|(_, value)| value).collect()

@@ -21,6 +21,7 @@ const CLOSED: Option<ErrorCode> = None;
 const REJECTED: Option<ErrorCode> = Some(ErrorCode(14));
 /// NOT_ENOUGH_REPLICAS.
 const WRITE_REJECTED: Option<ErrorCode> = Some(ErrorCode(19));
+const NOT_LEADER: Option<ErrorCode> = Some(ErrorCode(6));
 const PRODUCER_FENCED: Option<ErrorCode> = Some(ErrorCode(90));
 
 /// One connection of a TV1 producer.
@@ -101,13 +102,16 @@ fn only_connections_that_may_have_a_late_request_are_retired() {
     let producer = first.producer;
     let connect = || Client::connect(&cluster, node, producer);
 
-    // A pool retries its abort on the older connection. The connection for records stays usable.
+    // A pool retries its abort on the older connection. The connection for records needs one retry.
     let (mut records, mut newer) = (connect(), connect());
     assert_eq!(
         [first.begin(), first.end(Abort), first.begin()],
         [SERVED; 3]
     );
-    assert_eq!(records.write(0, "debit"), SERVED);
+    assert_eq!(
+        [records.write(0, "debit"), records.write(0, "debit")],
+        [WRITE_REJECTED, SERVED]
+    );
     // A request with a wrong epoch does not reset the fence.
     let mut confused = connect();
     confused.producer.epoch += 1;
@@ -139,7 +143,7 @@ fn only_connections_that_may_have_a_late_request_are_retired() {
     eventually(|| {
         let metrics = http_get(&cluster, node, "/metrics")?;
         expect(
-            metrics.contains("fencepost_fenced_connections_total 3\n"),
+            metrics.contains("fencepost_fenced_connections_total 4\n"),
             true,
         )
     });
@@ -183,5 +187,28 @@ fn a_late_abort_is_neither_forwarded_nor_served_when_its_node_leads_again() {
         [retired.end(Commit), retired.end(Commit)],
         [REJECTED, SERVED]
     );
+    assert_eq!(committed(&cluster), ["debit", "credit"]);
+}
+
+#[test]
+fn no_batch_overtakes_one_that_a_follower_has_rejected() {
+    let _cores = cpu::reserve(1);
+    let cluster = Cluster::start(3, &[SLOW_ELECTIONS]);
+    let first = cluster.leader();
+    let second = followers(&cluster, first)[0];
+    let mut leader = Client::init(&cluster, first);
+    let mut follower = Client::connect(&cluster, second, leader.producer);
+    follower.connection.api_versions().unwrap();
+    assert_eq!(leader.begin(), SERVED);
+
+    assert_eq!(follower.write(0, "debit"), NOT_LEADER);
+    assert_eq!(leader.write(1, "credit"), WRITE_REJECTED);
+    transfer_leader(&cluster, second);
+    eventually(|| expect(follower.write(1, "credit"), WRITE_REJECTED));
+    assert_eq!(follower.write(1, "credit"), WRITE_REJECTED);
+
+    eventually(|| expect(follower.write(0, "debit"), SERVED));
+    assert_eq!(follower.write(1, "credit"), SERVED);
+    eventually(|| expect(follower.end(Commit), SERVED));
     assert_eq!(committed(&cluster), ["debit", "credit"]);
 }

@@ -1,4 +1,4 @@
-//! An application that commits and aborts at random, and replaces its producer only if a call hangs or it cannot abort.
+//! An application that commits and aborts at random. It replaces its producer if a call hangs or it cannot abort.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::thread::sleep;
@@ -13,10 +13,30 @@ use super::ledger::{Ledger, PARTITIONS, Transaction};
 /// must resume needs a deadline of its own.
 const CALL_DEADLINE: Duration = Duration::from_secs(10);
 
-/// One producer with a topic of its own, which has the name of its transactional ID.
+/// How long an application keeps its transactional ID, and with it its producer ID.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Lifetime {
+    /// For the whole run. Each transaction has a few records.
+    Long,
+    /// Until it has committed. Each transaction pipelines several batches to each of many partitions, which do not know its producer.
+    Short,
+}
+
+impl Lifetime {
+    /// Of the application's topic.
+    pub(super) fn partitions(self) -> i32 {
+        match self {
+            Self::Long => PARTITIONS,
+            Self::Short => 16,
+        }
+    }
+}
+
+/// One producer at a time, with a topic of its own. The topic has the application's name, as does a long-lived transactional ID.
 pub(super) struct Application {
     pub client: &'static Client,
     pub name: String,
+    pub lifetime: Lifetime,
     /// The longest pause between a transaction's last send and its end. An abort finds the batches queued, in flight or acknowledged.
     pub max_pause_ms: u64,
     /// Only the Python programs can.
@@ -34,6 +54,7 @@ impl Application {
         Self {
             client,
             name: format!("trial-{number}"),
+            lifetime: Lifetime::Long,
             max_pause_ms: 60,
             flushes_before_abort: false,
             call_deadline: CALL_DEADLINE,
@@ -68,7 +89,11 @@ impl Application {
                 continue;
             }
             let Some(current) = &mut producer else {
-                match self.client.producer(bootstrap, &self.name) {
+                let id = match self.lifetime {
+                    Lifetime::Long => self.name.clone(),
+                    Lifetime::Short => format!("{}-{}", self.name, self.commits()),
+                };
+                match self.client.producer(bootstrap, &id) {
                     Ok(started) => producer.insert(started).deadline = self.call_deadline,
                     Err(error) => println!("{} does not start: {error:?}", self.client.name),
                 }
@@ -84,6 +109,9 @@ impl Application {
                 let stall = last_commit.replace(Instant::now()).map(|it| it.elapsed());
                 ledger.longest_stall = ledger.longest_stall.max(stall.unwrap_or_default());
                 self.commits.fetch_add(1, SeqCst);
+                if self.lifetime == Lifetime::Short {
+                    producer = None;
+                }
             }
             ledger.transactions.push(transaction);
         }
@@ -114,8 +142,16 @@ impl Application {
         producer: &mut Remote,
         transaction: &mut Transaction,
     ) -> Result<(), CallError> {
-        for _ in 0..fastrand::u8(1..=3) {
-            let partition = fastrand::i32(0..PARTITIONS);
+        let records = match self.lifetime {
+            Lifetime::Long => fastrand::u8(1..=3),
+            Lifetime::Short => 100,
+        };
+        for _ in 0..records {
+            if self.lifetime == Lifetime::Short {
+                // A partition's records then seldom share a batch, and are sent while earlier ones await their responses.
+                sleep(Duration::from_millis(fastrand::u64(0..=4)));
+            }
+            let partition = fastrand::i32(0..self.lifetime.partitions());
             let value = transaction.add(partition);
             producer.call(&format!("send {} {partition} {value}", self.name))?;
         }

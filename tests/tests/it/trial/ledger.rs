@@ -10,8 +10,8 @@ use fencepost_simulation::history::{
 };
 use fencepost_tests::cluster::{Attempt, TIMEOUT, eventually, expect};
 
-/// Of each application's topic. On two shards, each has one.
-pub(super) const PARTITIONS: i32 = 2;
+/// Of a long-lived producer's topic. On two shards, each has one.
+pub(crate) const PARTITIONS: i32 = 2;
 
 pub(super) struct Transaction {
     /// Its records have consecutive values from this one.
@@ -85,9 +85,9 @@ impl Ledger {
 }
 
 /// The committed records of a topic, once its transactions have ended.
-pub(crate) fn read_committed(brokers: &[SocketAddr], topic: &str) -> Polled {
+pub(crate) fn read_committed(brokers: &[SocketAddr], topic: &str, partitions: i32) -> Polled {
     let mut candidates = brokers.iter().cycle();
-    let partitions = (0..PARTITIONS).map(|index| {
+    let partitions = (0..partitions).map(|index| {
         let partition = TopicPartition::new(topic, index);
         let records = eventually(|| read_partition(*candidates.next().unwrap(), &partition));
         (index.to_string(), records)

@@ -10,13 +10,15 @@ mod run;
 use std::time::Duration;
 
 use fencepost_tests::clients::{CLIENTS, Client, KAFKA_GO, Missing, PLATFORMATIC, SARAMA};
+use fencepost_tests::cluster::Cluster;
 use fencepost_tests::cpu;
 use fencepost_tests::program::root;
 use fencepost_tests::setup::skip;
 
 use crate::cluster::support::SLOW_ELECTIONS;
-pub(crate) use ledger::read_committed;
-use outcome::{assert_safe, assert_unharmed, report, resumable, table};
+use application::Lifetime;
+pub(crate) use ledger::{PARTITIONS, read_committed};
+use outcome::{Outcome, assert_safe, assert_unharmed, report, resumable, table};
 use run::Fault::{self, Idle, Kill, RollingRestart, Transfer};
 use run::Topology::{OneNode, ThreeNodes, TwoShards};
 use run::{SHORT_IDLE_TIME, applications, drive, run};
@@ -87,6 +89,48 @@ fn librdkafka_loses_nothing_in_200_leader_kills() {
     let outcomes = run(&clients, ThreeNodes, &[], &vec![Kill; scaled(200)]);
     report("leader kills", &outcomes);
     assert_safe(&outcomes);
+}
+
+/// Short-lived producers on three nodes with default settings, through this many leader changes. Every fifth is a `kill -9`.
+fn run_short_lived(clients: &[&'static Client], leader_changes: usize) -> Vec<Outcome> {
+    let mut applications = applications(clients);
+    for application in &mut applications {
+        application.lifetime = Lifetime::Short;
+    }
+    let faults = [Transfer, Transfer, Transfer, Transfer, Kill]
+        .into_iter()
+        .cycle();
+    let faults = Vec::from_iter(faults.take(leader_changes));
+    let partitions = format!("num.partitions={}", Lifetime::Short.partitions());
+    let mut cluster = Cluster::start(3, &[&partitions]);
+    let bootstrap = cluster.bootstrap();
+    let outcomes = drive(&mut cluster, &bootstrap, &applications, &faults);
+    report("short-lived producers", &outcomes);
+    outcomes
+}
+
+#[test]
+fn short_lived_producers_lose_nothing_while_the_leader_moves() {
+    let _cores = cpu::reserve(2);
+    assert_safe(&run_short_lived(
+        &installed(&["confluent-kafka"]).repeat(2),
+        4,
+    ));
+}
+
+#[test]
+#[ignore = "nightly"]
+fn new_librdkafka_producers_lose_nothing_in_200_leader_changes() {
+    let _cores = cpu::reserve(2);
+    let clients = installed(&["confluent-kafka"]).repeat(4);
+    assert_safe(&run_short_lived(&clients, scaled(200)));
+}
+
+#[test]
+#[ignore = "nightly"]
+fn short_lived_producers_of_every_client_lose_nothing() {
+    let _cores = cpu::reserve(3);
+    assert_safe(&run_short_lived(&selected(), scaled(20)));
 }
 
 /// A disconnect at an election can be fatal for both.

@@ -109,7 +109,11 @@ pub(super) fn drive(
         .iter()
         .zip(ledgers)
         .map(|(application, ledger)| {
-            let polled = read_committed(&brokers, &application.name);
+            let polled = read_committed(
+                &brokers,
+                &application.name,
+                application.lifetime.partitions(),
+            );
             Outcome::new(application, &ledger, polled)
         });
     outcomes.collect()

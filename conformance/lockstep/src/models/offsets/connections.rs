@@ -1,18 +1,27 @@
-//! Translates the actions of the connections model to calls of the connection fence.
+//! Translates the actions of the connections model to calls of the connection fence and of the rule for first batches.
 
 use super::driver::same;
 use super::search::Production;
 use crate::Mismatch;
-use fencepost::connection_fence::{self, ConnectionFence, Request, RequestKind, Verdict};
+use fencepost::batch::BatchProducer;
+use fencepost::connection_fence::{self, ConnectionFence, RequestKind, Verdict};
+use fencepost::first_batch::{self, FirstBatches, Start};
 use fencepost::types::{
-    ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp, TransactionResult, TransactionalId,
+    ProducerEpoch, ProducerId, ProducerIdAndEpoch, Sequence, Timestamp, TopicPartition,
+    TransactionResult, TransactionalId,
 };
 use fencepost_search::Fingerprint;
-use fencepost_spec::models::connections::{Action, Api, Connection, Connections, State};
+use fencepost_spec::models::connections::{
+    Action, Api, Connections, Node, Request, Response, State,
+};
 use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use std::collections::BTreeMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
-const APIS: [Api; 6] = [
+const NOW: Timestamp = Timestamp::from_millis(0);
+
+const APIS: [Api; 7] = [
+    Api::InitProducerId,
     Api::AddPartitionsToTxn,
     Api::Produce,
     Api::AddOffsetsToTxn,
@@ -28,12 +37,29 @@ fn producer(epoch: u8) -> ProducerIdAndEpoch {
     }
 }
 
-/// The fence of each shard's leader.
+fn batch(request: Request) -> (TopicPartition, BatchProducer) {
+    let ProducerIdAndEpoch {
+        producer_id,
+        producer_epoch,
+    } = producer(request.epoch);
+    let producer = BatchProducer {
+        producer_id,
+        producer_epoch,
+        base_sequence: Some(Sequence::new(request.batch.sequence.into())),
+    };
+    (
+        TopicPartition::new("t", request.batch.partition.into()),
+        producer,
+    )
+}
+
+/// The fence of each shard's leader, and the first batches of each node.
 #[derive(Clone, Default, Hash)]
 pub(super) struct Fences {
     by_shard: [ConnectionFence; 2],
     /// The leaders' connections, by their IDs in the model.
     connections: BTreeMap<u8, connection_fence::Connection>,
+    first_batches: BTreeMap<Node, FirstBatches>,
 }
 
 impl Fences {
@@ -56,35 +82,72 @@ impl Fences {
         model: &Connections,
         state: &State,
         index: usize,
-        api: Api,
-        epoch: u8,
+        request: Request,
     ) -> Result<(), Mismatch> {
-        let Connection { id, node, .. } = state.connections[index];
+        let (id, node) = (state.connections[index].id, state.connections[index].node);
         let Some(connection) = self.connections.get_mut(&id) else {
             return Ok(());
         };
-        let request = Request {
-            fingerprint: api.fingerprint() as u64,
-            transactional_id: &TransactionalId::new("id"),
-            producer: producer(epoch),
-            kind: match api {
-                Api::AddPartitionsToTxn | Api::AddOffsetsToTxn => RequestKind::AddToTxn,
-                Api::Produce => RequestKind::Produce,
-                Api::TxnOffsetCommit => RequestKind::TxnOffsetCommit,
-                Api::EndTxn(Commit) => RequestKind::EndTxn(TransactionResult::Commit),
-                Api::EndTxn(Abort) => RequestKind::EndTxn(TransactionResult::Abort),
-            },
+        let fence = &mut self.by_shard[node.shard];
+        let transactional_id = &TransactionalId::new("id");
+        let fingerprint =
+            BuildHasherDefault::<DefaultHasher>::new().hash_one(request.fingerprint());
+        let mut admit = |kind| {
+            let request = connection_fence::Request {
+                transactional_id,
+                producer: producer(request.epoch),
+                kind,
+                fingerprint,
+            };
+            fence.admit(connection, request, NOW)
         };
-        let expected = match model.admits(state, index, api, epoch) {
+        let verdict = match request.api {
+            Api::InitProducerId => fence.admit_init(connection, transactional_id, fingerprint, NOW),
+            Api::AddPartitionsToTxn | Api::AddOffsetsToTxn => admit(RequestKind::AddToTxn),
+            Api::Produce => admit(RequestKind::Produce),
+            Api::TxnOffsetCommit => admit(RequestKind::TxnOffsetCommit),
+            Api::EndTxn(Commit) => admit(RequestKind::EndTxn(TransactionResult::Commit)),
+            Api::EndTxn(Abort) => admit(RequestKind::EndTxn(TransactionResult::Abort)),
+        };
+        let expected = match model.admits(state, index, request) {
             true => Verdict::Serve,
             false => Verdict::Reject,
         };
-        let verdict =
-            self.by_shard[node.shard].admit(connection, request, Timestamp::from_millis(0));
         same(
             "connection, request and verdict of the fence",
-            (id, api, expected),
-            (id, api, verdict),
+            (id, request, expected),
+            (id, request, verdict),
+        )
+    }
+
+    /// Notes a batch of an unknown producer at its node, and compares whether it may be the producer's first.
+    fn note_batch(
+        &mut self,
+        model: &Connections,
+        state: &State,
+        index: usize,
+        request: Request,
+    ) -> Result<(), Mismatch> {
+        let node = state.connections[index].node;
+        let is_known =
+            node == state.leader(node.shard) && state.log.knows_producer(request.batch.partition);
+        if request.api != Api::Produce || is_known {
+            return Ok(());
+        }
+        let (at, producer) = batch(request);
+        let start = self
+            .first_batches
+            .entry(node)
+            .or_default()
+            .note(&at, producer, NOW);
+        let expected = match model.may_start(state, node, request) {
+            true => Start::Allowed,
+            false => Start::Deferred,
+        };
+        same(
+            "node, batch and whether it may be the producer's first",
+            (node, request, expected),
+            (node, request, start),
         )
     }
 }
@@ -111,18 +174,38 @@ impl Production<Connections> for Fences {
     ) -> Result<(), Mismatch> {
         match action {
             Action::Send(..) | Action::TimeOut(_) | Action::Abandon(_) => {}
+            Action::Reject(id, request) => {
+                let index = from.index_of(id).expect("the action is enabled");
+                self.note_batch(model, from, index, request)?;
+            }
+            Action::Evict => {
+                let later = Timestamp::from_millis(first_batch::MAX_IDLE_MS + 1);
+                self.first_batches
+                    .values_mut()
+                    .for_each(|it| it.expire(later));
+            }
             Action::Receive(id, request) => {
                 let index = from.index_of(id).expect("the action is enabled");
-                self.admit(model, from, index, request.api, request.epoch)?;
-                let writes_marker = from.log.has_partition && !to.log.has_partition;
-                if writes_marker && request.api == Api::EndTxn(Abort) {
-                    // The last shard has the partition.
-                    self.by_shard[model.scenario.shards - 1]
-                        .record_abort(producer(request.epoch), Timestamp::from_millis(0));
+                self.admit(model, from, index, request)?;
+                self.note_batch(model, from, index, request)?;
+                if model.response(from, index) == Response::Ok {
+                    if request.api == Api::Produce {
+                        let (at, producer) = batch(request);
+                        let node = from.connections[index].node;
+                        self.first_batches
+                            .entry(node)
+                            .or_default()
+                            .appended(&at, producer);
+                    }
+                    let writes_marker = request.api == Api::EndTxn(Abort) && from.log.is_ongoing();
+                    if writes_marker && model.scenario.shards == 2 {
+                        self.by_shard[1].record_remote_abort(producer(request.epoch), NOW);
+                    }
                 }
             }
             Action::Elect(node) | Action::Restart(node) => {
                 self.by_shard[node.shard] = ConnectionFence::default();
+                self.first_batches.remove(&from.leader(node.shard));
                 self.update_connections(to);
                 if from.has_led(node) {
                     self.by_shard[node.shard].retire_all();
@@ -130,6 +213,8 @@ impl Production<Connections> for Fences {
             }
         }
         self.update_connections(to);
+        self.first_batches
+            .retain(|_, it| *it != FirstBatches::default());
         Ok(())
     }
 
@@ -137,8 +222,12 @@ impl Production<Connections> for Fences {
     fn compare(&self, model: &Connections, state: &State) -> Result<(), Mismatch> {
         for index in 0..state.connections.len() {
             for api in APIS {
-                self.clone()
-                    .admit(model, state, index, api, state.epoch())?;
+                let request = model.request(state, api, 0);
+                self.clone().admit(model, state, index, request)?;
+            }
+            for batch in 0..model.scenario.batches.len() {
+                let request = model.request(state, Api::Produce, batch);
+                self.clone().note_batch(model, state, index, request)?;
             }
         }
         Ok(())

@@ -5,7 +5,7 @@ use fencepost::batch::{BatchProducer, NewRecord};
 use fencepost::types::Timestamp;
 use fencepost_broker::test_support::{Client, Fixture, first_error};
 use fencepost_storage::Random;
-use kafka_protocol::ResponseError::OutOfOrderSequenceNumber;
+use kafka_protocol::ResponseError::{NotEnoughReplicas, OutOfOrderSequenceNumber};
 use kafka_protocol::messages::ProduceRequest;
 
 use crate::requests::*;
@@ -37,7 +37,7 @@ pub(in crate::component) fn check(random: &mut Random) {
 fn wrap_sequences(broker: &mut Fixture, random: &mut Random) {
     let producer = pick(random, &[0, 1 << 32, i64::MAX]);
     let epoch = pick(random, &[0, LAST_EPOCH]);
-    // The first batch of a producer may have any sequence number, unless the log is empty.
+    // The first batch of a producer may have any sequence number, once it is retried.
     broker.succeed(9, &produce_value("t", 0, "first"));
     let first = SEQUENCES - 1 - random.below(8) as i64;
     let bytes = pick(random, &[1, 1, 1, 1, 250_000]);
@@ -51,6 +51,9 @@ fn wrap_sequences(broker: &mut Fixture, random: &mut Random) {
             write(at(end), false, vec![record(bytes, random); count]),
             end,
         ));
+        if let [(first, _)] = &written[..] {
+            broker.expect(9, first, Some(NotEnoughReplicas));
+        }
         end += count as i64;
         // The new batch, then a duplicate of any that the partition must remember.
         for back in [0, random.below(written.len().min(5) as u64) as usize] {

@@ -12,7 +12,9 @@ use super::*;
 use crate::node::{ConnectionId, Reply, Request};
 use crate::protocol::split;
 use crate::security::session::Session;
-use crate::state::queue::Work;
+use crate::state::shard_message::{self, ShardMessage};
+use crate::state::software::Software;
+use crate::state::topology::LeaderId;
 
 const ID: &str = "payments";
 const HOUR_MS: i64 = 60 * 60 * 1000;
@@ -91,19 +93,14 @@ const TABLE: &[(&[Step], &[Api])] = &[
     (&[Send(AddPartitions), Send(Produce)], &[]),
     (&[Send(AddPartitions), Send(Commit)], COORDINATOR),
     (&[Send(AddPartitions), Reconnect, Send(Commit)], COORDINATOR),
-    (&[Send(AddPartitions), Send(Abort)], COORDINATOR),
-    (&[Send(AddOffsets), Send(Abort)], COORDINATOR),
-    (&[Send(AddPartitions), Send(Abort), Send(Produce)], &[AddPartitions, AddOffsets, Commit, Abort, Produce]),
-    (&[Send(AddPartitions), Send(Abort), Send(AddOffsets), Send(Commit), Send(Produce)], &[AddPartitions, AddOffsets, Commit, Abort, Produce]),
+    (&[Send(AddPartitions), Send(Abort)], ALL),
+    (&[Send(AddOffsets), Send(Abort)], ALL),
+    (&[Send(AddPartitions), Send(Abort), Send(AddOffsets), Send(Commit), Send(Produce)], ALL),
     (&[Send(AddPartitions), Send(Commit), Send(AddPartitions), Send(Produce)], COORDINATOR),
     (&[Send(AddPartitions), Reconnect, Send(Abort)], ALL),
-    (&[Send(AddPartitions), Reconnect, Send(AddOffsets), Send(Abort)], ALL),
-    // The broker has closed an idle connection between two transactions.
-    (&[Send(AddPartitions), Send(Commit), Reconnect, Send(AddPartitions), Send(Abort)], COORDINATOR),
     (&[Send(AddOffsets), Send(CommitOffset)], &[CommitOffset]),
     (&[CoordinatorElsewhere, Send(CommitOffset)], &[CommitOffset]),
-    (&[CoordinatorElsewhere, Marker(Aborted, V1), Send(Produce)], &[Produce]),
-    (&[CoordinatorElsewhere, Marker(Aborted, V1)], &[]),
+    (&[CoordinatorElsewhere, Marker(Aborted, V1)], WRITES),
     (&[CoordinatorElsewhere, Marker(Aborted, V2), Send(Produce)], &[]),
     (&[CoordinatorElsewhere, Marker(Committed, V1), Send(Produce)], &[]),
     (&[Election], ALL),
@@ -125,7 +122,8 @@ fn is_rejected(broker: &mut Fixture, connection: ConnectionId, frame: Bytes) -> 
         true => NotEnoughReplicas,
         false => CoordinatorLoadInProgress,
     };
-    let request = Request::new(frame, Session::anonymous());
+    let mut request = Request::new(frame, Session::anonymous());
+    request.lookup.software = Software::Other;
     broker.step(Event::Request {
         connection,
         request,
@@ -160,8 +158,16 @@ fn after(history: &[Step], has_fence: bool) -> (Fixture, ProducerId, ConnectionI
                     coordinator_epoch: CoordinatorEpoch::new(0),
                     transaction_version,
                 };
-                let work = Work::marker(TopicPartition::new("t", 0), marker);
-                broker.node.router().run_with(work);
+                let topics = &broker.node.state.replicas.topics;
+                let at = topics.partition_id(&TopicPartition::new("t", 0)).unwrap();
+                let message = ShardMessage::WriteMarker(shard_message::Marker(at, marker));
+                let from = LeaderId {
+                    shard: 1,
+                    lineage: Default::default(),
+                    term: 1,
+                };
+                let clock = broker.node.state.timers.clock();
+                broker.node.receive(from, vec![message], clock);
             }
             Election => broker.node.retire_connections(),
             Hours(count) => (0..count).for_each(|_| broker.skip(HOUR_MS)),
@@ -229,4 +235,39 @@ fn a_late_tv1_request_is_rejected_exactly_where_its_connection_is_retired() {
             assert_eq!(verdicts(history, false, *api, 3), [false; 2]);
         }
     }
+}
+
+#[test]
+fn a_late_init_producer_id_does_not_abort_its_producers_transaction() {
+    for version in 0..=5 {
+        let (mut broker, _, stalled) = after(&[], true);
+        let retry = broker.succeed(version, &init_producer("other"));
+        broker.succeed(3, &add_partition("other", retry.producer_id, "t", 0));
+        let state = |broker: &mut Fixture| {
+            let response = broker.succeed(0, &describe_transaction("other"));
+            response.transaction_states[0].transaction_state.to_string()
+        };
+        let init = frame(version, &init_producer("other"));
+        assert!(is_rejected(&mut broker, stalled, init.clone()));
+        assert_eq!(state(&mut broker), "Ongoing");
+        // A new instance that has such a connection retries there.
+        assert!(!is_rejected(&mut broker, stalled, init));
+        assert_ne!(state(&mut broker), "Ongoing");
+    }
+}
+
+#[test]
+fn after_an_abort_on_another_shard_kafkajs_gets_an_error_that_it_retries() {
+    let (mut broker, producer, connection) =
+        after(&[CoordinatorElsewhere, Marker(Aborted, V1)], true);
+    let request = Request::new(CommitOffset.frame(1, producer), Session::anonymous());
+    broker.step(Event::Request {
+        connection,
+        request,
+    });
+    let response = broker.receive::<TxnOffsetCommitRequest>(1, connection);
+    assert_eq!(
+        first_error(&response.unwrap()),
+        Some(UnknownTopicOrPartition)
+    );
 }

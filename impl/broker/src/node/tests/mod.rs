@@ -5,6 +5,7 @@ mod connection_fence;
 mod cost;
 mod false_duplicates;
 mod fetches;
+mod first_batches;
 #[path = "../../../tests/largest_requests/generate.rs"]
 mod generate;
 mod groups;
