@@ -1,7 +1,7 @@
-//! The repairs of Kafka 4.4.0's defects that a broker has by default, and those that `transaction.protocol.fixes.enable` adds.
+//! The repairs of Kafka 4.4.0's defects. The state machines have all of them, and the broker never turns one off.
 
-/// They are separate so that each can be compared with its rule in the model. The `Default` value has none, like Kafka.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+/// Only a replay of a trace of Kafka's rules turns some off, to follow that trace. Each has a rule in the model.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct ProtocolFixes {
     /// A completion that a deposed coordinator cannot append stays pending, so the producer's next EndTxn gets
@@ -10,7 +10,7 @@ pub struct ProtocolFixes {
     /// A TV2 write is fenced by its epoch alone, so a marker or batch of an earlier transaction cannot invalidate its
     /// verification.
     pub guard_only_for_tv1: bool,
-    /// An epoch bump for an expired transactional ID is rejected, because its sender may have been fenced.
+    /// An epoch bump for an unknown or deleted transactional ID is rejected, because its sender may have been fenced.
     pub bump_needs_mapping: bool,
     /// A fenced instance's epoch bump is rejected before it aborts the open transaction of its successor.
     pub ongoing_compares_epoch: bool,
@@ -35,22 +35,25 @@ pub struct ProtocolFixes {
 }
 
 impl ProtocolFixes {
-    /// A broker's fixes with this value of the setting. Those that cannot fail a working client do not depend on it.
-    #[must_use]
-    pub const fn of_setting(enabled: bool) -> Self {
+    /// The broker's behaviour.
+    pub const ALL: Self = Self::all(true);
+    /// Kafka's behaviour.
+    pub const NONE: Self = Self::all(false);
+
+    const fn all(enabled: bool) -> Self {
         Self {
             completion_stays_pending: enabled,
             guard_only_for_tv1: enabled,
             bump_needs_mapping: enabled,
-            ongoing_compares_epoch: true,
-            sequence_follows_state: true,
-            log_last_epoch: true,
+            ongoing_compares_epoch: enabled,
+            sequence_follows_state: enabled,
+            log_last_epoch: enabled,
             entry_version_follows_epoch: enabled,
             late_commit_is_abortable: enabled,
-            last_bump_can_be_retried: true,
-            retried_bump_keeps_outcome: true,
-            aborting_bump_can_be_retried: true,
-            reused_sequence_is_rejected: true,
+            last_bump_can_be_retried: enabled,
+            retried_bump_keeps_outcome: enabled,
+            aborting_bump_can_be_retried: enabled,
+            reused_sequence_is_rejected: enabled,
         }
     }
 }

@@ -38,8 +38,8 @@ pub const ASSUMPTIONS: [&str; 26] = [
     "An application keeps its position in an input partition only while its member owns that partition. After an abort it returns to \
      where the transaction began. After a commit with an unknown outcome, or a takeover, it fetches the committed offset.",
     "If an application continues from its own position, no delayed TxnOffsetCommit of the same transaction replaces that offset with another.",
-    "The coordinator rejects an epoch bump for a transactional ID that has expired. \
-     Kafka 4.4.0 accepts it, as does Fencepost without transaction.protocol.fixes.enable.",
+    "The coordinator rejects an epoch bump for a transactional ID that it has deleted after its expiry. \
+     Kafka 4.4.0 accepts it.",
     "No EndTxn, and no TxnOffsetCommit of a committed transaction, acts on a later transaction with the same epoch. \
      No AddPartitionsToTxn begins a transaction after its EndTxn. Kafka 4.4.0 allows both (KAFKA-17754).",
     "No write of an aborted transaction is appended during a later transaction with the same epoch. \
@@ -73,7 +73,7 @@ pub const GROUNDS: [&str; ASSUMPTIONS.len()] = [
     "The scenarios `group-plain-commit` and `group.offset-expiry` lift this.",
     "The scenario `inputs-read-on` lifts this.",
     "One call of `KafkaProducer.sendOffsetsToTransaction` per transaction ensures that, as does the connection fence under TV1.",
-    "The setting turns on `repair.bump_needs_mapping`. Without it, only fencing is lost: the bump (KIP-360) acts as a new instance would.",
+    "Fencepost rejects it (`repair.bump_needs_mapping`). Without that, only fencing is lost: the bump (KIP-360) acts as a new instance would.",
     "Fencepost's connection fence ensures that, as `check connections-retry` shows. The scenario `retry` lifts this.",
     "Fencepost's connection fence ensures that, as `check connections-unprotected` shows. The scenario `librdkafka-late-write` lifts this.",
     "Fencepost delivers markers and verifications in order. The scenario `markers` lifts this.",

@@ -50,8 +50,8 @@ pub(super) fn case(summary: &Summary) -> Case {
 
 fn steps(difference: &Difference) -> String {
     let mut text = format!(
-        "  With transaction.version={} and transaction.protocol.fixes.enable={}:\n",
-        difference.transaction_version, difference.protocol_fixes
+        "  With transaction.version={}:\n",
+        difference.transaction_version
     );
     for (number, step) in (1..).zip(&difference.steps) {
         text += &wrap::after(&format!("{number:>5}. "), step);

@@ -42,9 +42,7 @@ mod step;
 
 pub use catalogue::{Case, DEFAULT, MUTATION};
 #[doc(hidden)]
-pub use deviations::protocol_fixes::{
-    are_enabled as has_protocol_fixes, enable_default_fixes, enable_protocol_fixes,
-};
+pub use deviations::protocol_fixes::enable_default_fixes;
 pub use deviations::{Deviation, deviations};
 #[doc(hidden)]
 pub use models::offsets::GroupCase;

@@ -32,20 +32,15 @@ pub(crate) fn check(protocol: &Protocol, result: &mut Production) -> Result<(), 
         Version::Tv1 => &[TransactionVersion::V1, TransactionVersion::V2][..],
         Version::Tv2 => &[TransactionVersion::V2],
     };
-    let settings = Vec::from_iter(levels.iter().flat_map(|it| [(*it, false), (*it, true)]));
     for record in records().into_iter().map(Some).chain([None]) {
-        for &(level, has_fixes) in &settings {
-            let Some(mut start) = Run::new(protocol, record.clone(), level, has_fixes) else {
+        for &level in levels {
+            let Some(mut start) = Run::new(protocol, record.clone(), level) else {
                 continue;
             };
             result.states += 1;
             let loaded = start.load();
             loaded.map_err(|mismatch| failure(&record, &"load", mismatch))?;
             for input in requests.iter().chain(&start.marker_responses()) {
-                // The assumption `id-expiry`.
-                if record.is_none() && !has_fixes && bump_of(input).is_some() {
-                    continue;
-                }
                 result.steps += 1;
                 let mut coordinator = start.coordinator.clone();
                 let effects = coordinator.step(input.clone(), NOW);
@@ -281,7 +276,6 @@ impl<'a> Run<'a> {
         protocol: &'a Protocol,
         record: Option<Record>,
         level: TransactionVersion,
-        has_fixes: bool,
     ) -> Option<Self> {
         let mut execution = Execution::new(protocol);
         for (symbol, arguments, value) in image(record.as_ref(), protocol.version)? {
@@ -307,10 +301,11 @@ impl<'a> Run<'a> {
         let config = Config {
             transaction_log_partitions: 1,
             two_phase_commit_enable: true,
+            // The abstract protocol's expiry is the deletion.
+            expired_id_bytes: 0,
             ..Config::default()
         };
-        let mut coordinator = Coordinator::new(config, level);
-        coordinator.set_protocol_fixes(has_fixes);
+        let coordinator = Coordinator::new(config, level);
         Some(Self {
             version: protocol.version,
             coordinator,

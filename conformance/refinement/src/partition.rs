@@ -43,7 +43,7 @@ pub(crate) fn check(protocol: &Protocol, result: &mut Production) -> Result<(), 
     }
     let mut starts = Vec::new();
     for verification in [true, false] {
-        starts.extend([false, true].map(|has_fixes| Run::new(protocol, verification, has_fixes)));
+        starts.extend([false, true].map(|is_ordered| Run::new(protocol, verification, is_ordered)));
     }
     while let Some(start) = starts.pop() {
         result.states += 1;
@@ -137,13 +137,12 @@ fn deliveries(fetched: &Fetched) -> Vec<(Value, bool)> {
 }
 
 impl<'a> Run<'a> {
-    fn new(protocol: &'a Protocol, verification: bool, has_fixes: bool) -> Self {
+    fn new(protocol: &'a Protocol, verification: bool, is_ordered: bool) -> Self {
         let mut partition = Partition::new(PartitionConfig {
             verification,
             ..PartitionConfig::default()
         });
-        partition.set_protocol_fixes(has_fixes);
-        partition.set_ordered_verifications(has_fixes);
+        partition.set_ordered_verifications(is_ordered);
         partition.handle(
             Event::BecomeLeader {
                 leader_epoch: LeaderEpoch::new(0),
@@ -154,7 +153,7 @@ impl<'a> Run<'a> {
         execution.set("offsets", &[], 1);
         Self {
             partition,
-            settings: (verification, has_fixes),
+            settings: (verification, is_ordered),
             operations: Vec::new(),
             log: Vec::new(),
             replicated: 0,

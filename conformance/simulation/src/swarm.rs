@@ -82,14 +82,17 @@ pub(crate) struct Sizes {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Expiry {
     pub transactional_id_ms: i64,
+    /// Whether the broker has memory for expired transactional IDs. If so, it has enough for all, and deletes none.
+    pub retains_ids: bool,
     pub producer_ms: i64,
     pub offsets_ms: i64,
 }
 
 impl Expiry {
-    /// Kafka's defaults.
+    /// The broker's defaults.
     pub(crate) const DEFAULT: Self = Self {
         transactional_id_ms: 604_800_000,
+        retains_ids: true,
         producer_ms: 86_400_000,
         offsets_ms: 604_800_000,
     };
@@ -141,6 +144,7 @@ impl Swarm {
             sizes: random.chance(70).then(|| Sizes::new(random)),
             expiry: random.chance(30).then(|| Expiry {
                 transactional_id_ms: pick(random, &[700, 1500, 3000]),
+                retains_ids: plan.seed.is_multiple_of(3),
                 producer_ms: pick(random, &[700, 1500, 3000]),
                 offsets_ms: pick(random, &[700, 1500, 3000]),
             }),

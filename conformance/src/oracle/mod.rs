@@ -10,7 +10,7 @@ mod response;
 mod suspicion;
 
 pub(crate) use events::Elapsed;
-pub(crate) use repairs::{repaired, with_setting};
+pub(crate) use repairs::repaired;
 pub(crate) use response::{ModelResponse, take_response};
 pub(crate) use suspicion::Suspicion;
 
@@ -99,11 +99,6 @@ impl Oracle {
             allows_repairs: false,
             ..self
         }
-    }
-
-    /// Whether the rules are those of `transaction.protocol.fixes.enable`.
-    pub(crate) fn has_protocol_fixes(&self) -> bool {
-        fencepost_lockstep::has_protocol_fixes(&self.world.rules)
     }
 
     /// The next request's correlation.

@@ -1,7 +1,8 @@
 //! A broker may respond like Kafka 4.4.0, or have the repair of a defect in docs/results/kafka-violations.md.
 
-use fencepost_lockstep::{enable_default_fixes, enable_protocol_fixes};
+use fencepost_lockstep::enable_default_fixes;
 use fencepost_spec::actors::coordinator::{TransactionMetadata, TransactionState};
+use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Message, Produce};
 use fencepost_spec::rules::{ProtocolRules, Setting};
 use fencepost_spec::system::{Actors, System};
@@ -9,7 +10,7 @@ use fencepost_spec::types::{
     Identity, PartitionIndex, Sequence, TransactionResult, TransactionVersion, TransactionalId,
 };
 
-/// The model with a repair that Fencepost has by default, if that may change the response to `message`.
+/// The model with a repair that Fencepost has, if that may change the response to `message`.
 pub(crate) fn repaired(world: &System, state: &Actors, message: &Message) -> Option<System> {
     let is_affected = match *message {
         Message::EndTxn(request) => {
@@ -23,6 +24,10 @@ pub(crate) fn repaired(world: &System, state: &Actors, message: &Message) -> Opt
                 ]
             } else if state.coordinators[0].mistakes_for_retry(&world.rules, &request) {
                 &["repair.retry_needs_tv2=on"]
+            } else if request.result == TransactionResult::Commit
+                && metadata.state == TransactionState::CompleteAbort
+            {
+                return Some(changed(world, enable_default_fixes));
             } else {
                 return None;
             };
@@ -36,7 +41,7 @@ pub(crate) fn repaired(world: &System, state: &Actors, message: &Message) -> Opt
             return Some(changed(world, repair));
         }
         Message::InitProducerId(request) => {
-            request.expected.is_some() && stored(state, request.transactional_id?).is_some()
+            request.expected.is_some() && request.transactional_id.is_some()
         }
         Message::Produce(Produce {
             partition,
@@ -50,12 +55,16 @@ pub(crate) fn repaired(world: &System, state: &Actors, message: &Message) -> Opt
             sequence,
             ..
         } => {
-            let entries = &state.partitions.get(usize::from(partition.0))?.verification;
-            let follows_late_duplicate = entries.iter().any(|entry| {
-                entry.producer_id == identity.producer_id && entry.lowest_sequence < sequence
+            let leader = state.partitions.get(usize::from(partition.0))?;
+            // A late duplicate or a fenced instance has left this entry.
+            let has_stale_entry = leader.verification.iter().any(|entry| {
+                entry.producer_id == identity.producer_id
+                    && (entry.lowest_sequence < sequence || entry.epoch < identity.producer_epoch)
             });
-            follows_late_duplicate || is_reused(state, partition, identity, sequence)
+            let has_lost_guard = leader.parked.iter().any(|it| !it.guard_stands);
+            has_stale_entry || has_lost_guard || is_reused(state, partition, identity, sequence)
         }
+        Message::AppendTxnRecordAnswer(response) => response.error != ErrorCode::None,
         _ => false,
     };
     is_affected.then(|| changed(world, enable_default_fixes))
@@ -80,21 +89,6 @@ pub(super) fn is_reused(
         let age = batch.sequence.0.wrapping_sub(sequence.0) & i32::MAX;
         age <= i32::MAX / 2 && entry.open.is_none_or(|first| batch.offset < first)
     })
-}
-
-/// The model with `transaction.protocol.fixes.enable`, if that may change the response. A recording does not show the setting.
-pub(crate) fn with_setting(world: &System, state: &Actors, message: &Message) -> Option<System> {
-    let is_affected = match *message {
-        Message::EndTxn(request) => {
-            request.result == TransactionResult::Commit
-                && stored(state, request.transactional_id)?.state == TransactionState::CompleteAbort
-        }
-        Message::InitProducerId(request) => {
-            request.expected.is_some() && stored(state, request.transactional_id?).is_none()
-        }
-        _ => false,
-    };
-    is_affected.then(|| changed(world, enable_protocol_fixes))
 }
 
 /// The state if the transaction log has each cached last epoch (KAFKA-20357).

@@ -136,6 +136,7 @@ fn config(run: &InProcessRun) -> LoopbackConfig {
                 TransactionVersion::V0 | TransactionVersion::V1 => FOR_ONE,
                 TransactionVersion::V2 => FOR_SEVERAL,
             },
+            expired_id_bytes: 0,
             ..Config::default()
         },
         producer_id_block: 20,

@@ -26,7 +26,6 @@ mod parallel;
 mod prefix;
 mod probe;
 mod program;
-mod protocol_fixes;
 mod report;
 mod result;
 mod run_case;

@@ -18,7 +18,6 @@ use super::managed_broker::ManagedBroker;
 use super::parallel::{self, Schedule};
 use super::prefix::fresh_prefix;
 use super::probe::{api_versions, lacks};
-use super::protocol_fixes;
 use super::result::{Assessment, CaseResult, Report, Verdict};
 use super::run_case::{CaseRun, run_case};
 use super::walk::Walks;
@@ -41,8 +40,7 @@ pub struct Options {
     pub case_limit: Duration,
     /// For the run; cases that it leaves no time for are skipped.
     pub total_limit: Duration,
-    /// The oracle's rules; none for those of Apache Kafka at the cluster's level, with the repairs of
-    /// `transaction.protocol.fixes.enable` if the broker has that setting enabled.
+    /// The oracle's rules; none for those of Apache Kafka at the cluster's level.
     pub rules: Option<fencepost_spec::rules::Rules>,
     /// Process control, if the suite started the broker.
     pub judge: Option<ManagedBroker>,
@@ -148,13 +146,7 @@ pub(super) fn run_cases(
         .rules
         .as_ref()
         .map(ProtocolRules::from)
-        .unwrap_or_else(|| {
-            let mut rules = rules_of(response.transaction_version());
-            if protocol_fixes::are_enabled(&bootstrap, options.timeout) {
-                fencepost_lockstep::enable_protocol_fixes(&mut rules);
-            }
-            rules
-        });
+        .unwrap_or_else(|| rules_of(response.transaction_version()));
     let setting = RunConfig {
         bootstrap,
         timeout: options.timeout,

@@ -239,9 +239,8 @@ fn node(settings: &Settings, address: SocketAddr) -> NodeConfig {
     node.fetch_session_slots = settings.fetch_session_slots;
     node.clock_offset_ms = settings.clock_offset_ms;
     node.max_partitions = settings.max_partitions;
-    node.max_client_state_bytes = settings.max_client_state_bytes;
+    node.limit_client_state(settings.max_client_state_bytes);
     node.any_replication_factor = settings.any_replication_factor;
-    node.protocol_fixes = settings.protocol_fixes;
     node.connection_fence = settings.connection_fence;
     node.min_insync_replicas = settings.cluster.min_insync_replicas();
     node.delete_topics = settings.delete_topics;

@@ -45,11 +45,11 @@ impl Coordinator {
         effects
     }
 
-    /// The second step, once the markers are written: removes every ID without a transaction in progress.
+    /// The second step, once the markers are written: removes every ID, expired or not, without a transaction in progress.
     #[doc(hidden)]
     pub fn remove_all_transactional_ids(&mut self, now: Timestamp) -> Effects {
         let mut effects = Effects::new();
-        self.remove_ids_idle_until(Timestamp::from_millis(i64::MAX), now, &mut effects);
+        self.remove_ids_idle_until(Timestamp::from_millis(i64::MAX), 0, now, &mut effects);
         effects
     }
 }

@@ -55,6 +55,7 @@ impl Coordinator {
         valid_transactional_id(id)?;
         let slot = self
             .owner(id)?
+            .transactions()
             .get(id)
             .ok_or(ErrorCode::TransactionalIdNotFound)?;
         let metadata = slot.current();

@@ -1,7 +1,13 @@
 //! Expires idle transactional IDs.
 //!
-//! A periodic task writes tombstones, and removes the IDs once those are durable. Source: KIP-98; KAFKA-13099 (batch size
-//! limit), KAFKA-14880 (an ID that was never logged expires too).
+//! Kafka deletes an expired ID, and with it the epoch that tells its idle producer from a fenced one. Here an expired ID is only
+//! hidden from ListTransactions and DescribeTransactions. Its last record stays in the log, so producers' requests get the same
+//! responses as before, also from the next coordinator.
+//!
+//! The oldest expired IDs beyond [`Config::expired_id_bytes`](super::Config::expired_id_bytes) are deleted: a periodic task writes
+//! tombstones, and removes the IDs once those are durable. That is the model's expiry, after which no earlier producer can resume.
+//!
+//! Source: KIP-98; KAFKA-13099 (batch size limit), KAFKA-14880 (an ID that was never logged expires too).
 
 use std::sync::Arc;
 
@@ -18,16 +24,17 @@ use crate::types::{Timestamp, TransactionalId};
 const RECORD_OVERHEAD: usize = 32;
 
 impl Coordinator {
-    /// Starts to expire every ID that has no open transaction and has been idle for the expiration time.
+    /// Expires every ID that has no open transaction and has been idle for the expiration time.
     pub(super) fn remove_expired_transactional_ids(
         &mut self,
         now: Timestamp,
         effects: &mut Effects,
     ) {
-        self.remove_ids_idle_until(self.expiration_cutoff(now), now, effects);
+        let (cutoff, retained) = (self.expiration_cutoff(now), self.retained_bytes());
+        self.remove_ids_idle_until(cutoff, retained, now, effects);
     }
 
-    /// The same check for one transactional ID. Lockstep gives all IDs the same update time, and expires them singly.
+    /// Deletes one transactional ID if it has been idle for the expiration time. Lockstep gives all IDs the same update time, and expires them singly.
     #[doc(hidden)]
     pub fn remove_if_expired(&mut self, id: &TransactionalId, now: Timestamp) -> Effects {
         let (cutoff, mut effects) = (self.expiration_cutoff(now), Effects::new());
@@ -39,13 +46,19 @@ impl Coordinator {
         effects
     }
 
-    fn expiration_cutoff(&self, now: Timestamp) -> Timestamp {
+    /// Each log partition's share of the memory for expired IDs.
+    pub(super) fn retained_bytes(&self) -> usize {
+        self.config.expired_id_bytes / self.config.transaction_log_partitions as usize
+    }
+
+    pub(super) fn expiration_cutoff(&self, now: Timestamp) -> Timestamp {
         now.plus_millis(self.config.transactional_id_expiration_ms.saturating_neg())
     }
 
     pub(super) fn remove_ids_idle_until(
         &mut self,
         moment: Timestamp,
+        retained_bytes: usize,
         now: Timestamp,
         effects: &mut Effects,
     ) {
@@ -54,7 +67,7 @@ impl Coordinator {
             let Ownership::Led(led) = ownership else {
                 continue;
             };
-            for ids in batches(led.idle_until(moment), limit) {
+            for ids in batches(led.expire(moment, retained_bytes), limit) {
                 led.forget(ids, now, effects);
             }
         }

@@ -309,7 +309,7 @@ impl Coordinator {
             .iter()
             .try_for_each(|guard| guard(&received))?;
         if self.protocol_fixes.bump_needs_mapping && request.expected().is_some() {
-            // The record that might show the sender to be fenced has expired. A failed creation leaves a slot without an epoch.
+            // The record that might show the sender to be fenced was deleted. A failed creation leaves a slot without an epoch.
             let is_mapped =
                 |slot: &Slot| slot.pending().is_some() || slot.current().producer_epoch.is_some();
             let is_mapped = self.owner(id)?.get(id).is_some_and(is_mapped);

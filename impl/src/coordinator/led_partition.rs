@@ -8,6 +8,7 @@ use im::{OrdMap, OrdSet};
 
 use super::decision::require;
 use super::effect::{AppendTicket, Effect, Effects, MarkerTicket, Then};
+use super::expired_ids::ExpiredIds;
 use super::partition_set::PartitionSet;
 use super::transaction_metadata::{Pending, Slot, Stage, TransactionMetadata};
 use super::txn_log;
@@ -24,6 +25,8 @@ pub struct LedPartition {
     /// Without it a retried InitProducerId is fenced after an election, as in Kafka 4.4.
     pub(super) logs_last_epoch: bool,
     transactions: OrdMap<TransactionalId, Slot>,
+    /// An ID is either here or in `transactions`, to which its next transition returns it.
+    expired: ExpiredIds,
     /// Open transactions without a pending transition, by timeout deadline.
     deadlines: OrdSet<(Timestamp, TransactionalId)>,
     /// Expirable IDs without a pending transition, by last update time.
@@ -45,6 +48,7 @@ impl LedPartition {
             coordinator_epoch,
             logs_last_epoch,
             transactions: OrdMap::new(),
+            expired: ExpiredIds::default(),
             deadlines: OrdSet::new(),
             idle_since: OrdSet::new(),
             to_retry: OrdSet::new(),
@@ -58,16 +62,16 @@ impl LedPartition {
         self.coordinator_epoch
     }
 
-    /// The IDs and their states.
+    /// The IDs that have not expired, and their states.
     #[must_use]
     pub fn transactions(&self) -> &OrdMap<TransactionalId, Slot> {
         &self.transactions
     }
 
-    /// The state of a transactional ID.
+    /// The state of a transactional ID, even if it has expired and is only retained.
     #[must_use]
     pub fn get(&self, id: &TransactionalId) -> Option<&Slot> {
-        self.transactions.get(id)
+        self.transactions.get(id).or_else(|| self.expired.get(id))
     }
 
     /// The open transactions strictly past their deadline, as in Kafka.
@@ -86,6 +90,23 @@ impl LedPartition {
             .iter()
             .take_while(|(since, _)| *since <= moment);
         due.map(|(_, id)| id.clone()).collect()
+    }
+
+    /// Expires the IDs last updated at or before `moment`, and retains the most recent expired IDs that fit into `max_bytes`.
+    /// Returns the others, oldest first. They count as unexpired until their tombstones are durable.
+    pub(super) fn expire(&mut self, moment: Timestamp, max_bytes: usize) -> Vec<TransactionalId> {
+        for id in self.idle_until(moment) {
+            if let Some(metadata) = self.get(&id).map(|slot| slot.current().clone()) {
+                self.remove(&id);
+                self.expired.insert(id, metadata);
+            }
+        }
+        let mut excess = Vec::new();
+        while let Some((id, metadata)) = self.expired.oldest_beyond(max_bytes) {
+            self.settle(&id, metadata);
+            excess.push(id);
+        }
+        excess
     }
 
     /// Takes the IDs whose completion awaits a retry.
@@ -134,8 +155,9 @@ impl LedPartition {
     }
 
     fn replace(&mut self, id: &TransactionalId, slot: Slot) {
-        if let Some(before) = self.transactions.insert(id.clone(), slot.clone()) {
-            self.unschedule(id, &before);
+        match self.transactions.insert(id.clone(), slot.clone()) {
+            Some(before) => self.unschedule(id, &before),
+            None => self.expired.remove(id),
         }
         self.schedule(id, &slot);
     }

@@ -124,6 +124,8 @@ impl Coordinator {
         for (id, metadata) in transactions {
             take_up(&mut led, &id, metadata, level, now, effects);
         }
+        // The log does not say which IDs have expired. The next periodic check deletes those that do not fit.
+        led.expire(self.expiration_cutoff(now), self.retained_bytes());
         self.partitions.insert(partition, Ownership::Led(led));
     }
 

@@ -17,6 +17,7 @@ mod effect;
 mod end_txn;
 mod end_txn_tv1;
 mod end_txn_tv2;
+mod expired_ids;
 mod expiry;
 mod init_producer_id;
 mod input;
@@ -63,7 +64,7 @@ use crate::protocol_fixes::ProtocolFixes;
 use crate::types::{CoordinatorEpoch, Timestamp, TransactionVersion, TransactionalId};
 use producer_ids::ProducerIds;
 
-/// The settings of a transaction coordinator. The defaults are Kafka's.
+/// The settings of a transaction coordinator. Those that Kafka has default to its values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Config {
     /// `transaction.state.log.num.partitions`: partitions of the transaction log. Never changed later.
@@ -74,6 +75,8 @@ pub struct Config {
     pub transaction_max_timeout_ms: i32,
     /// `transactional.id.expiration.ms`: how long an ID may be unused before it expires, in milliseconds.
     pub transactional_id_expiration_ms: i64,
+    /// The estimated memory for expired IDs, in bytes. Their producers can resume for as long as they are retained. Kafka retains none.
+    pub expired_id_bytes: usize,
     /// `transaction.two.phase.commit.enable`: whether clients may request two-phase commit (KIP-939).
     pub two_phase_commit_enable: bool,
     /// The size limit of a batch of tombstones, in bytes.
@@ -87,6 +90,7 @@ impl Default for Config {
             offsets_partitions: 50,
             transaction_max_timeout_ms: 900_000,
             transactional_id_expiration_ms: 604_800_000,
+            expired_id_bytes: 128 << 20,
             two_phase_commit_enable: false,
             tombstone_batch_bytes: 512 * 1024,
         }
@@ -117,15 +121,10 @@ impl Coordinator {
         Self {
             config,
             transaction_version,
-            protocol_fixes: ProtocolFixes::default(),
+            protocol_fixes: ProtocolFixes::ALL,
             producer_ids: ProducerIds::default(),
             partitions: BTreeMap::new(),
         }
-    }
-
-    /// `transaction.protocol.fixes.enable`: selects the repairs of `docs/results/kafka-violations.md` instead of Kafka's rules.
-    pub fn set_protocol_fixes(&mut self, enabled: bool) {
-        self.select_protocol_fixes(ProtocolFixes::of_setting(enabled));
     }
 
     /// The fixes in effect.
@@ -135,13 +134,10 @@ impl Coordinator {
         self.protocol_fixes
     }
 
-    /// Selects single fixes.
+    /// Turns fixes off, to follow a trace of Kafka's rules.
     #[doc(hidden)]
     pub fn select_protocol_fixes(&mut self, fixes: ProtocolFixes) {
-        // The broker calls this before every step.
-        if std::mem::replace(&mut self.protocol_fixes, fixes) == fixes {
-            return;
-        }
+        self.protocol_fixes = fixes;
         for ownership in self.partitions.values_mut() {
             if let Ownership::Led(led) = ownership {
                 led.logs_last_epoch = fixes.log_last_epoch;

@@ -167,11 +167,6 @@ impl GroupCoordinator {
         }
     }
 
-    /// As [`Partition::set_protocol_fixes`], for TxnOffsetCommit.
-    pub fn set_protocol_fixes(&mut self, enabled: bool) {
-        self.partition.set_protocol_fixes(enabled);
-    }
-
     /// As [`Partition::select_protocol_fixes`].
     #[doc(hidden)]
     pub fn select_protocol_fixes(&mut self, fixes: ProtocolFixes) {

@@ -115,7 +115,7 @@ impl Partition {
     pub fn new(config: PartitionConfig) -> Self {
         Self {
             config,
-            protocol_fixes: ProtocolFixes::default(),
+            protocol_fixes: ProtocolFixes::ALL,
             ordered_verifications: false,
             role: Role::Follower(None),
             log: Log::default(),
@@ -130,11 +130,6 @@ impl Partition {
         }
     }
 
-    /// `transaction.protocol.fixes.enable`: selects the repairs of `docs/results/kafka-violations.md` instead of Kafka's rules.
-    pub fn set_protocol_fixes(&mut self, enabled: bool) {
-        self.select_protocol_fixes(ProtocolFixes::of_setting(enabled));
-    }
-
     /// The fixes in effect.
     #[doc(hidden)]
     #[must_use]
@@ -142,7 +137,7 @@ impl Partition {
         self.protocol_fixes
     }
 
-    /// Selects single fixes.
+    /// Turns fixes off, to follow a trace of Kafka's rules.
     #[doc(hidden)]
     pub fn select_protocol_fixes(&mut self, fixes: ProtocolFixes) {
         self.protocol_fixes = fixes;

@@ -12,7 +12,7 @@ use crate::protocol::fault::Fault::{
 };
 use crate::protocol::types::TransactionVersion::Tv2;
 use crate::rules::{ProtocolRules, Setting};
-use Scope::{Adapted, DefaultFix, Node, Optional, Producer, StateMachines};
+use Scope::{Adapted, DefaultFix, Node, Producer, StateMachines};
 
 /// A rule that our broker has instead of Kafka's.
 #[derive(Clone, Copy, Debug)]
@@ -34,10 +34,8 @@ pub enum Scope {
     StateMachines(fn(&Scenario, &ProtocolRules) -> bool),
     /// Our own producer has it, in the runs that the function selects. Only lockstep runs that producer, so `--rules fencepost` lacks it.
     Producer(fn(&Scenario, &ProtocolRules) -> bool),
-    /// The broker always turns it on, but the state machines can follow a trace of Kafka without it.
+    /// The broker always has it, but the state machines can follow a trace of Kafka without it.
     DefaultFix,
-    /// `transaction.protocol.fixes.enable` turns it on.
-    Optional,
     /// The node around the state machines has it, so lockstep does not.
     Node,
     /// Lockstep adapts or excludes the steps that it affects. These rules have the same effect.
@@ -45,11 +43,11 @@ pub enum Scope {
 }
 
 impl Difference {
-    /// Its rules for a broker with the default settings.
+    /// Its rules in `--rules fencepost`.
     pub fn default_rules(&'static self) -> &'static [&'static str] {
         match self.scope {
             StateMachines(_) | DefaultFix | Node => std::slice::from_ref(&self.rule),
-            Optional | Producer(_) => &[],
+            Producer(_) => &[],
             Adapted(rules) => rules,
         }
     }
@@ -146,9 +144,6 @@ const CONNECTION_FENCE: Difference = Difference {
     findings: &[],
 };
 
-const NO_GUARD: &str =
-    "our broker handles verifications and markers in order, so it needs no verification guard";
-
 /// Every difference that a model can show.
 pub const DIFFERENCES: &[Difference] = &[
     Difference {
@@ -226,31 +221,29 @@ pub const DIFFERENCES: &[Difference] = &[
         findings: &["duplicate_marker"],
     },
     Difference {
-        rule: "repair.guard_only_for_tv1=on",
-        reason: NO_GUARD,
-        scope: Node,
-        findings: &["expired_batch"],
-    },
-    Difference {
-        rule: "repair.entry_version_follows_epoch=on",
-        reason: NO_GUARD,
-        scope: Node,
-        findings: &["mixed_versions"],
-    },
-    Difference {
         rule: "repair.log_has_no_size_limit=on",
         reason: "our transaction log accepts a record of any size",
         scope: Node,
         findings: &[],
     },
-    optional("repair.bump_needs_mapping=on", &["expired_id"]),
-    optional("repair.entry_version_follows_epoch=on", &[]),
-    optional(
+    Difference {
+        rule: "repair.bump_needs_mapping=on",
+        reason: "Kafka lets a fenced producer resume once its transactional ID is deleted, and Fencepost does not",
+        scope: DefaultFix,
+        findings: &["expired_id"],
+    },
+    Difference {
+        rule: "repair.entry_version_follows_epoch=on",
+        reason: "Kafka can keep a TV1 verification valid across a marker, and Fencepost cannot",
+        scope: DefaultFix,
+        findings: &["mixed_versions"],
+    },
+    default_fix(
         "end_txn.cell=tv2:complete_abort:commit:retry:TRANSACTION_ABORTABLE",
         &["late_commit"],
     ),
-    optional("log.refused_completion_clears_pending=off", &[]),
-    optional("repair.guard_only_for_tv1=on", &[]),
+    default_fix("log.refused_completion_clears_pending=off", &[]),
+    default_fix("repair.guard_only_for_tv1=on", &["expired_batch"]),
     default_fix("init.ongoing_compares_epoch=on", &["late_bump"]),
     default_fix("log.log_last_epoch=on", &["retried_bump"]),
     default_fix("repair.aborting_bump_can_be_retried=on", &["aborting_bump"]),
@@ -280,15 +273,6 @@ const fn default_fix(rule: &'static str, findings: &'static [&'static str]) -> D
         rule,
         reason: "Kafka rejects a healthy producer without these, and Fencepost does not",
         scope: DefaultFix,
-        findings,
-    }
-}
-
-const fn optional(rule: &'static str, findings: &'static [&'static str]) -> Difference {
-    Difference {
-        rule,
-        reason: "`transaction.protocol.fixes.enable` selects it",
-        scope: Optional,
         findings,
     }
 }

@@ -1,4 +1,4 @@
-//! Traces of releases whose producer differed from today's. A trace names its rule set, but not the release that wrote it.
+//! Traces of releases whose producer or broker differed from today's. A trace names its rule set, but not the release that wrote it.
 
 use super::{Expect, TraceFile};
 use crate::rules::Setting;
@@ -6,21 +6,35 @@ use crate::rules::Setting;
 impl TraceFile {
     /// This trace with the rules that its release implied, if only they make it replay as it expects.
     pub(super) fn with_released_rules(self) -> Self {
-        let implied = self.implied_rules();
-        if implied.is_empty() || self.is_as_expected() {
+        let of_producer = self.implied_rules();
+        let with_broker = [of_producer.clone(), self.without_former_options()].concat();
+        if with_broker.is_empty() || self.is_as_expected() {
             return self;
         }
         let read = |rule| Setting::read(rule).expect("a rule of the model");
-        let implied = Vec::from_iter(implied.into_iter().map(read));
-        let released = Self {
-            scenario: self.scenario.with_settings(&implied),
+        let released = [of_producer, with_broker].map(|implied| Self {
+            scenario: self
+                .scenario
+                .with_settings(&Vec::from_iter(implied.into_iter().map(read))),
             ..self.clone()
-        };
-        if released.is_as_expected() {
-            released
-        } else {
-            self
+        });
+        let found = released.into_iter().find(Self::is_as_expected);
+        found.unwrap_or(self)
+    }
+
+    /// `--rules fencepost` lacked these fixes while the broker had them only as an option.
+    fn without_former_options(&self) -> Vec<&'static str> {
+        if !self.scenario.is_on_fencepost() {
+            return Vec::new();
         }
+        let mut rules = vec![
+            "repair.bump_needs_mapping=off",
+            "log.refused_completion_clears_pending=on",
+            "end_txn.cell=tv2:complete_abort:commit:retry:INVALID_TXN_STATE",
+        ];
+        let own = self.scenario.settings();
+        rules.retain(|rule| !own.iter().any(|it| rule.starts_with(it.rule.key)));
+        rules
     }
 
     fn implied_rules(&self) -> Vec<&'static str> {
@@ -73,6 +87,19 @@ mod tests {
             .iter()
             .map(Setting::to_string)
             .collect()
+    }
+
+    #[test]
+    fn a_released_trace_of_our_broker_replays_without_the_fixes_that_were_optional() {
+        for text in [
+            include_str!("../../../tests/traces/kafka/S5_expired_id_tv1.trace"),
+            include_str!("../../../tests/traces/kafka/exempt_timeout_tv2.trace"),
+        ] {
+            let mut trace = TraceFile::read(text).unwrap();
+            trace.scenario = trace.scenario.on_fencepost();
+            assert!(!trace.is_as_expected(), "{text}");
+            assert!(trace.with_released_rules().is_as_expected(), "{text}");
+        }
     }
 
     #[test]

@@ -139,7 +139,7 @@ func refused(err error) {
 	if err == nil {
 		panic(errors.New("a call succeeded that should have been rejected"))
 	}
-	for _, right := range []error{kerr.ProducerFenced, kerr.InvalidProducerEpoch, kerr.InvalidTxnState} {
+	for _, right := range []error{kerr.ProducerFenced, kerr.InvalidProducerEpoch, kerr.InvalidTxnState, kerr.TransactionAbortable} {
 		if errors.Is(err, right) {
 			return
 		}

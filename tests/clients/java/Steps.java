@@ -8,20 +8,21 @@ import java.util.stream.IntStream;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
-import org.apache.kafka.common.errors.InvalidProducerEpochException;
-import org.apache.kafka.common.errors.InvalidTxnStateException;
-import org.apache.kafka.common.errors.ProducerFencedException;
 
 /** Every step except consume-transform-produce, which is in {@link Transform}. */
 final class Steps {
     private static final String COMMITTED = "read_committed";
     private static final String UNCOMMITTED = "read_uncommitted";
     /** The producer is fenced. Which exception it gets depends on the request that was rejected. */
-    private static final Set<Class<?>> FENCED =
-        Set.of(ProducerFencedException.class, InvalidProducerEpochException.class);
+    private static final Set<String> FENCED =
+        Set.of("ProducerFencedException", "InvalidProducerEpochException");
     /** The coordinator ended the transaction: at transaction.version 1 it fences its producer, at 2 it need not. */
-    private static final Set<Class<?>> ENDED =
-        Set.of(ProducerFencedException.class, InvalidProducerEpochException.class, InvalidTxnStateException.class);
+    private static final Set<String> ENDED =
+        Set.of(
+            "ProducerFencedException",
+            "InvalidProducerEpochException",
+            "InvalidTxnStateException",
+            "TransactionAbortableException");
 
     private Steps() {}
 
@@ -177,13 +178,13 @@ final class Steps {
         void run() throws Exception;
     }
 
-    /** The call must fail for one of these reasons. */
-    private static void refused(Call call, Set<Class<?>> reasons) throws Exception {
+    /** The call must fail with an exception of one of these names. Older clients lack some of the classes. */
+    private static void refused(Call call, Set<String> reasons) throws Exception {
         try {
             call.run();
         } catch (ExecutionException | KafkaException problem) {
             for (Throwable cause = problem; cause != null; cause = cause.getCause()) {
-                if (reasons.contains(cause.getClass())) {
+                if (reasons.contains(cause.getClass().getSimpleName())) {
                     return;
                 }
             }

@@ -11,7 +11,7 @@ use fencepost_model::args::RulesArg;
 use fencepost_model::defects::KNOWN;
 use fencepost_model::model::{SCENARIOS, Target};
 use fencepost_spec::scenario::Profile;
-use fencepost_spec::scenario::fencepost::{DIFFERENCES, LIMITS, Limit, Scope};
+use fencepost_spec::scenario::fencepost::{DIFFERENCES, LIMITS, Limit};
 use fencepost_storage::{Fsync, Options, SimDisk};
 use fencepost_tests::cpu;
 use fencepost_tests::program::program;
@@ -37,9 +37,10 @@ fn the_manual_has_the_entries_that_follow_from_the_list() {
         };
         let finding = evidence.split(['=', '`']).nth(2).expect(line);
         let difference = DIFFERENCES.iter().find(|it| it.findings.contains(&finding));
-        let expected = match difference.map(|it| it.scope) {
+        let expected = match difference {
             None => "as Kafka.",
-            Some(Scope::Optional) => "as Kafka; with the setting, ",
+            // The transaction has timed out, so only the error can differ.
+            Some(_) if finding == "late_commit" => "TRANSACTION_ABORTABLE.",
             Some(_) => "unaffected.",
         };
         assert!(entry.starts_with(expected), "{finding}: {entry}");

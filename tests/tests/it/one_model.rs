@@ -75,11 +75,10 @@ fn our_rules_repair_what_our_broker_repairs_by_default() {
         exit == 0 && runs.iter().all(|run| run["verdict"] == "holds"),
         "{runs:?}"
     );
-    // Only `transaction.protocol.fixes.enable` repairs defect 9.
     let expiry =
         "P: send p0, 2 transactions;Q: id 0;faults: given-up-produce, id-expiry;answers: at once";
     let (exit, runs) = check(&[expiry, "--rules", "fencepost-tv1"]);
-    assert_eq!((exit, &runs[0]["unexpected"][0]), (1, &"S5".into()));
+    assert_eq!((exit, &runs[0]["verdict"]), (0, &"holds".into()));
 }
 
 /// checker/search/README.md quotes this rate.

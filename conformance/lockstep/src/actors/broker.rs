@@ -63,6 +63,8 @@ impl Broker {
             offsets_partitions: 1,
             two_phase_commit_enable: two_phase,
             transactional_id_expiration_ms: Clock::ID_EXPIRATION_MS,
+            // The model's expiry is the deletion.
+            expired_id_bytes: 0,
             ..Config::default()
         };
         let clock = Clock::default();

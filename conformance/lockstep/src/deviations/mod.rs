@@ -60,11 +60,6 @@ impl Deviation {
         all.filter(move |it| is_wanted(it.scope)).map(Self::of)
     }
 
-    /// What `transaction.protocol.fixes.enable` adds.
-    pub(crate) fn optional_fixes() -> impl Iterator<Item = Self> {
-        Self::all_in(|scope| matches!(scope, Scope::Optional))
-    }
-
     /// The deviation behind the exclusion with this description.
     pub(crate) fn of_exclusion(what: &str) -> Option<Self> {
         let all = [
@@ -132,25 +127,16 @@ pub fn deviations(entry: &Entry, rules: RuleSet) -> Vec<Deviation> {
         Scope::StateMachines(affects) => affects(&scenario, &rules),
         // Our producer cannot act as another library, so the model's producer then drives both sides.
         Scope::Producer(affects) => !entry.clients().are_named() && affects(&scenario, &rules),
-        Scope::DefaultFix | Scope::Optional | Scope::Node | Scope::Adapted(_) => false,
+        Scope::DefaultFix | Scope::Node | Scope::Adapted(_) => false,
     });
-    // Two of the optional fixes have no switch, and stand for the setting.
-    let further = Deviation::optional_fixes()
-        .filter(|fix| protocol_fixes::has_switch(fix.rule) && protocol_fixes::are_enabled(&rules));
     let is_missing = |deviation: &Deviation| !protocol_fixes::is_in_effect(deviation.rule, &rules);
-    let all = applying.chain(further).chain(Deviation::default_fixes());
+    let all = applying.chain(Deviation::default_fixes());
     all.filter(is_missing).collect()
 }
 
-/// The rules of our broker that lockstep does not apply by default: those outside the state machines, and those that need the setting.
+/// The rules of our broker that lockstep does not apply, because they are outside the state machines.
 pub(crate) fn outside_lockstep() -> Vec<Deviation> {
-    let mut all = Vec::from_iter(Deviation::all_in(|scope| matches!(scope, Scope::Node)));
-    for fix in Deviation::optional_fixes() {
-        if all.iter().all(|known| known.rule != fix.rule) {
-            all.push(fix);
-        }
-    }
-    all
+    Deviation::all_in(|scope| matches!(scope, Scope::Node)).collect()
 }
 
 /// Whether a deviation may remove one of the run's known violations.

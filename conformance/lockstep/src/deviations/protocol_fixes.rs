@@ -4,8 +4,6 @@ use crate::Deviation;
 use fencepost::protocol_fixes::ProtocolFixes;
 use fencepost_spec::rules::{ProtocolRules, Setting};
 
-const GUARD_ONLY_FOR_TV1: &str = "repair.guard_only_for_tv1=on";
-
 type Switch = fn(&mut ProtocolFixes) -> &mut bool;
 
 /// The fixes that production can turn off one by one, as `--rule` takes them.
@@ -29,6 +27,12 @@ const SWITCHES: &[(&str, Switch)] = &[
     ("repair.reused_sequence_is_rejected=on", |fixes| {
         &mut fixes.reused_sequence_is_rejected
     }),
+    ("log.refused_completion_clears_pending=off", |fixes| {
+        &mut fixes.completion_stays_pending
+    }),
+    ("repair.guard_only_for_tv1=on", |fixes| {
+        &mut fixes.guard_only_for_tv1
+    }),
     ("repair.bump_needs_mapping=on", |fixes| {
         &mut fixes.bump_needs_mapping
     }),
@@ -41,7 +45,7 @@ const SWITCHES: &[(&str, Switch)] = &[
     ),
 ];
 
-/// Gives the model the fixes that a broker has by default.
+/// Gives the model the fixes that the broker has.
 #[doc(hidden)]
 pub fn enable_default_fixes(rules: &mut ProtocolRules) {
     for fix in Deviation::default_fixes() {
@@ -49,33 +53,14 @@ pub fn enable_default_fixes(rules: &mut ProtocolRules) {
     }
 }
 
-/// Gives the model the fixes of a broker with the setting.
-#[doc(hidden)]
-pub fn enable_protocol_fixes(rules: &mut ProtocolRules) {
-    enable_default_fixes(rules);
-    for fix in Deviation::optional_fixes() {
-        rules.set(&fix.setting());
-    }
-}
-
-/// Whether the model has both F2 and F4, which stand for the setting. A mutant with only one of them must still diverge.
-#[doc(hidden)]
-pub fn are_enabled(rules: &ProtocolRules) -> bool {
-    !rules.log.refused_completion_clears_pending
-        && (!rules.produce.compare_guard || is_in_effect(GUARD_ONLY_FOR_TV1, rules))
-}
-
 /// The fixes that production needs to follow these rules, which may be Kafka's in a saved trace.
 pub(crate) fn of(rules: &ProtocolRules) -> ProtocolFixes {
-    let has_setting = are_enabled(rules);
-    let mut fixes = ProtocolFixes::of_setting(has_setting);
+    let mut fixes = ProtocolFixes::NONE;
     for (rule, switch) in SWITCHES {
-        *switch(&mut fixes) &= is_in_effect(rule, rules);
+        *switch(&mut fixes) = is_in_effect(rule, rules);
     }
-    // `--rules fencepost` has these two without the setting, because the node gives them their effect.
-    fixes.guard_only_for_tv1 |= is_in_effect(GUARD_ONLY_FOR_TV1, rules);
-    fixes.entry_version_follows_epoch |=
-        is_in_effect("repair.entry_version_follows_epoch=on", rules);
+    // `tv2-fixed` has no guard at all, which is the same for its TV2 producers.
+    fixes.guard_only_for_tv1 |= !rules.produce.compare_guard && fixes.completion_stays_pending;
     fixes
 }
 
@@ -103,10 +88,8 @@ mod tests {
     #[test]
     fn lockstep_gives_production_the_fixes_of_a_broker() {
         let mut rules = ProtocolRules::kafka(TransactionVersion::Tv2);
-        assert_eq!(of(&rules), ProtocolFixes::default());
+        assert_eq!(of(&rules), ProtocolFixes::NONE);
         enable_default_fixes(&mut rules);
-        assert_eq!(of(&rules), ProtocolFixes::of_setting(false));
-        enable_protocol_fixes(&mut rules);
-        assert_eq!(of(&rules), ProtocolFixes::of_setting(true));
+        assert_eq!(of(&rules), ProtocolFixes::ALL);
     }
 }

@@ -610,13 +610,9 @@ fn the_protocol_fixes_agree_with_tv2_fixed() {
     }
 }
 
-/// With these rules lockstep enables every fix, as `transaction.protocol.fixes.enable` does.
-const SETTING: &str =
-    "rule: log.refused_completion_clears_pending=off;rule: repair.guard_only_for_tv1=on";
-
 /// In each of these scenarios a fix changes a step of Kafka's rules.
 #[test]
-fn the_setting_removes_kafkas_violations_from_production() {
+fn the_fixes_remove_kafkas_violations_from_production() {
     let runs = [
         ("like: two.upgrade", RuleSet::Upgrade),
         ("like: two.resent-marker", RuleSet::Tv2),
@@ -629,8 +625,7 @@ fn the_setting_removes_kafkas_violations_from_production() {
         ("like: upgrade-retry", RuleSet::Upgrade),
         ("like: timer-once", RuleSet::Tv2),
     ];
-    let with_setting = |text| named(&format!("{text};{SETTING}")).expect("a scenario");
-    let runs = runs.map(|(text, rules)| (with_setting(text), rules));
+    let runs = runs.map(|(text, rules)| (named(text).expect("a scenario"), rules));
     let found = run_all(&runs, Options::default(), &|_| {});
     assert!(found.ok, "{}", report(&found));
     for run in &found.runs {
@@ -645,16 +640,4 @@ fn production_follows_the_repairs_for_delayed_copies_around_a_bump() {
     let runs = [(named(text).expect("a scenario"), RuleSet::Tv1)];
     let found = run_all(&runs, Options::default(), &|_| {});
     assert!(found.runs[0].divergence.is_none(), "{}", report(&found));
-}
-
-#[test]
-fn without_the_protocol_fixes_production_diverges_from_each_fix() {
-    for text in [
-        "like: two.resent-marker;rule: produce.compare_guard=off",
-        "like: alone.election;rule: log.refused_completion_clears_pending=off",
-    ] {
-        let runs = [(named(text).expect("a scenario"), RuleSet::Tv2)];
-        let found = run_all(&runs, Options::default(), &|_| {});
-        assert!(found.runs[0].divergence.is_some(), "{text}");
-    }
 }

@@ -88,10 +88,8 @@ fn no_step_of_a_scenario_with_many_faults_is_excluded() {
 }
 
 #[test]
-fn no_step_is_excluded_with_the_protocol_fixes() {
-    let setting =
-        "rule: log.refused_completion_clears_pending=off;rule: repair.guard_only_for_tv1=on";
-    walk(scenario(&format!("like: crowd;{setting}")), 3_000);
+fn no_step_of_a_crowd_is_excluded() {
+    walk(scenario("like: crowd"), 3_000);
 }
 
 #[test]

@@ -57,9 +57,8 @@ pub struct Summary {
 pub fn parts() -> Vec<Part> {
     let part = |method| move |setting| Part { setting, method };
     let inductions = Setting::all().map(part(Method::Induction));
-    let defaults = Setting::all().filter(|setting| !setting.has_fixes);
     inductions
-        .chain(defaults.map(part(Method::Sweep)))
+        .chain(Setting::all().map(part(Method::Sweep)))
         .collect()
 }
 

@@ -36,10 +36,11 @@ impl Production {
             offsets_partitions: 1,
             two_phase_commit_enable: true,
             transactional_id_expiration_ms: Clock::ID_EXPIRATION_MS,
+            // The model's expiry is the deletion.
+            expired_id_bytes: 0,
             ..Config::default()
         };
         let mut coordinator = Coordinator::new(config, map::cluster_version(setting.level));
-        coordinator.set_protocol_fixes(setting.has_fixes);
         let block = ProducerIdBlock {
             first: map::producer_id(FRESH_ID),
             len: 1000,

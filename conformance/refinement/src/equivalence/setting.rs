@@ -9,24 +9,21 @@ use fencepost_spec::types::TransactionVersion;
 pub(super) struct Setting {
     /// `transaction.version`.
     pub level: TransactionVersion,
-    /// `transaction.protocol.fixes.enable`.
-    pub has_fixes: bool,
     rules: ProtocolRules,
 }
 
 impl Setting {
     pub(super) fn all() -> impl Iterator<Item = Self> {
         let levels = [TransactionVersion::Tv2, TransactionVersion::Tv1].into_iter();
-        levels.flat_map(|level| [false, true].map(|has_fixes| Self::new(level, has_fixes)))
+        levels.map(Self::new)
     }
 
-    fn new(level: TransactionVersion, has_fixes: bool) -> Self {
+    fn new(level: TransactionVersion) -> Self {
         let mut rules = ProtocolRules::kafka(level);
         rules.two_phase = true;
         for difference in DIFFERENCES {
             let applies = match difference.scope {
                 Scope::StateMachines(_) | Scope::DefaultFix => true,
-                Scope::Optional => has_fixes,
                 Scope::Producer(_) | Scope::Node => false,
                 Scope::Adapted(_) => difference.rule == FENCED_MARKER.rule,
             };
@@ -34,11 +31,7 @@ impl Setting {
                 rules.set(&RuleSetting::read(difference.rule).expect("a rule of the model"));
             }
         }
-        Self {
-            level,
-            has_fixes,
-            rules,
-        }
+        Self { level, rules }
     }
 
     pub(super) fn change_model(&mut self, rule: &RuleSetting) {

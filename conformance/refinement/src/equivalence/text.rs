@@ -15,7 +15,7 @@ use serde::Serialize;
 pub struct Difference {
     /// The broker's `transaction.version`.
     pub transaction_version: u8,
-    /// Its `transaction.protocol.fixes.enable`.
+    /// Always true: the broker has all protocol fixes. It remains a field of `--json`.
     pub protocol_fixes: bool,
     /// The load of a record, and the inputs after it.
     pub steps: Vec<String>,
@@ -38,7 +38,7 @@ impl Difference {
                 TransactionVersion::Tv1 => 1,
                 TransactionVersion::Tv2 => 2,
             },
-            protocol_fixes: setting.has_fixes,
+            protocol_fixes: true,
             steps,
             differences: differences(mismatch),
         })

@@ -70,6 +70,9 @@ impl Settings {
         if let Some(expiry) = swarm.expiry {
             node.set_expiry_interval(CHECK_INTERVAL);
             node.coordinator.transactional_id_expiration_ms = expiry.transactional_id_ms;
+            if !expiry.retains_ids {
+                node.coordinator.expired_id_bytes = 0;
+            }
             node.group.offsets_retention_ms = expiry.offsets_ms;
             node.partition.producer_id_expiration_ms = expiry.producer_ms;
             storage.producer_expiration_ms = expiry.producer_ms;

@@ -90,7 +90,7 @@ pub(super) struct Transactions {
     current: BTreeMap<Producer, usize>,
     all: Vec<Transaction>,
     idempotent_ids: BTreeSet<i64>,
-    /// The unexpired transactional IDs.
+    /// The transactional IDs that have not been deleted.
     logged: BTreeMap<String, Idle>,
     two_phase_ids: BTreeSet<String>,
 }
@@ -318,6 +318,11 @@ impl Transactions {
             {
                 let idle = time - last.since;
                 ensure!(
+                    !view.conditions.expiry.retains_ids,
+                    EARLY,
+                    "{id} is deleted although the broker has the memory to retain it"
+                );
+                ensure!(
                     !self.open(view).any(|it| it.session.id == id),
                     EARLY,
                     "{id} expires with an open transaction"
@@ -395,6 +400,9 @@ impl Transactions {
                 "a transaction of {} never times out",
                 transaction.session.id
             );
+        }
+        if view.conditions.expiry.retains_ids {
+            return Ok(());
         }
         let limit = view
             .conditions

@@ -10,7 +10,7 @@ use fencepost_spec::system::{Actors, BaseAction, System};
 use fencepost_spec::types::{BrokerId, Offset, PartitionIndex};
 
 use super::{ID, OFFSETS, OTHERS};
-use crate::oracle::{OUR_ROUND, is_to_coordinator, repaired, take_response, with_setting};
+use crate::oracle::{OUR_ROUND, is_to_coordinator, repaired, take_response};
 
 #[derive(Clone, Copy)]
 pub(super) struct Moves<'a> {
@@ -40,8 +40,7 @@ impl Moves<'_> {
                 }
                 _ => next.extend(self.message(state, message)),
             }
-            let others = [repaired, with_setting].map(|rules| rules(self.world, state, message));
-            for world in others.iter().flatten() {
+            if let Some(world) = &repaired(self.world, state, message) {
                 next.extend(Moves { world, ..self }.message(state, message));
             }
         }

@@ -85,11 +85,6 @@ impl Script for Tour {
         drive(s, *last)?;
         let met = s.cells().iter().any(|cell| cell_id(cell) == self.id);
         if *last != Command::FetchOffset && !met {
-            if s.oracle.has_protocol_fixes() {
-                return Err(Stop::Skip(
-                    "the protocol fixes replace this cell".to_owned(),
-                ));
-            }
             return Err(Stop::Unclear("the path does not reach the cell".to_owned()));
         }
         s.set_mode(SendMode::Retrying);

@@ -458,6 +458,26 @@ pub(super) const ALLOWED: &[Allowed] = &[
         covers: |it| it.request.version >= 5 && it.errors("EndTxn", &[0, 48], &[90]),
     },
     Allowed {
+        case: "InitProducerId that expects an epoch of an unknown transactional ID",
+        kind: Kind::ValidRequest,
+        kafka: "creates the ID",
+        fencepost: "PRODUCER_FENCED",
+        reason: "Its sender may have been fenced before the ID was deleted.",
+        covers: |it| {
+            it.errors("InitProducerId", &[0], &[47, 90])
+                && int(&it.request.body["ProducerEpoch"]) >= 0
+                && it.changed(&["TransactionalId"])
+        },
+    },
+    Allowed {
+        case: "EndTxn v5 that commits with the epoch of a transaction that was just aborted",
+        kind: Kind::ValidRequest,
+        kafka: "INVALID_TXN_STATE",
+        fencepost: "TRANSACTION_ABORTABLE",
+        reason: "After a timeout, its sender can abort and continue (KAFKA-20785).",
+        covers: |it| it.request.version >= 5 && it.errors("EndTxn", &[48], &[120]),
+    },
+    Allowed {
         case: "InitProducerId that expects an old epoch while a transaction is open",
         kind: Kind::ValidRequest,
         kafka: "aborts the transaction, and returns CONCURRENT_TRANSACTIONS",

@@ -66,23 +66,19 @@ fn transaction_version_1() {
     }
 }
 
-/// The suite expects the repaired responses, and does not assume a coordinator epoch of 0.
+/// The suite accepts the repaired responses, and does not assume a coordinator epoch of 0.
 #[test]
-fn a_restarted_broker_with_the_protocol_fixes_passes() {
-    passes_with_fixes("transaction.version=1");
-    passes_with_fixes("transaction.version=2");
+fn a_restarted_broker_passes() {
+    passes_after_restart("transaction.version=1");
+    passes_after_restart("transaction.version=2");
 }
 
-fn passes_with_fixes(version: &str) {
+fn passes_after_restart(version: &str) {
     let directory = tempfile::tempdir().unwrap();
     let mut settings = Settings::default();
     settings.listen = ([127, 0, 0, 1], 0).into();
     settings.data_dir = Some(directory.path().into());
-    for pair in [
-        "transaction.protocol.fixes.enable=true",
-        "fsync=never",
-        version,
-    ] {
+    for pair in ["fsync=never", version] {
         settings.set_pair(pair, "the test").unwrap();
     }
     drop(Broker::start(&settings).unwrap());

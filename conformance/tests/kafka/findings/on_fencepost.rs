@@ -1,4 +1,4 @@
-//! Runs the experiments on Fencepost, without and with `transaction.protocol.fixes.enable`. Each outcome ends the
+//! Runs the experiments on Fencepost. Each outcome ends the
 //! experiment's line on the page. Raft and shards require these changes to the experiments:
 //!
 //! | Experiments | On Fencepost |
@@ -9,8 +9,6 @@
 //! | `unclean_election` | One voter lags, and the leader stops. The voter that has the marker wins the election |
 //! | `duplicate_marker` | The experiment does not wait for the second marker, because a shard discards a message that others have overtaken |
 //! | `leaderless` | The transaction completes only when the partition has a leader again |
-
-use std::thread;
 
 use super::client::Client;
 use super::exemptions::EXEMPTIONS;
@@ -57,9 +55,7 @@ fn the_slow_cells_are_current() {
 fn check_on_one_node(is_due: impl Fn(&'static str) -> bool) {
     let experiments = GROUPS.iter().flat_map(Group::experiments);
     let experiments = Vec::from_iter(experiments.filter(|experiment| is_due(experiment.name)));
-    check_cells(&experiments, |has_fixes| {
-        Testbed::on_fencepost(&[], has_fixes, false)
-    });
+    check_cells(&experiments, || Testbed::on_fencepost(&[], false));
 }
 
 #[test]
@@ -73,8 +69,8 @@ fn the_cells_that_need_a_cluster_are_current() {
                 .experiments()
                 .filter(|experiment| is_due(experiment.name)),
         );
-        check_cells(&experiments, |has_fixes| {
-            Testbed::on_fencepost(group.properties, has_fixes, true)
+        check_cells(&experiments, || {
+            Testbed::on_fencepost(group.properties, true)
         });
     }
 }
@@ -88,39 +84,22 @@ fn the_errors_that_s7_allows_are_as_on_kafka() {
     for version in [1, 2] {
         for (name, check) in EXEMPTIONS.iter().filter(|(name, _)| is_due(*name)) {
             println!("\n{name}, transaction.version {version}");
-            let testbed = Testbed::on_fencepost(&[], false, false);
+            let testbed = Testbed::on_fencepost(&[], false);
             testbed.set_transaction_version(version);
             check(Client::new(&testbed, version == 2));
         }
     }
 }
 
-/// `start` takes the value of the setting.
-fn check_cells(experiments: &[&Experiment], start: impl Fn(bool) -> Testbed + Sync) {
+fn check_cells(experiments: &[&Experiment], start: impl FnOnce() -> Testbed) {
     if experiments.is_empty() {
         return;
     }
-    let outcomes = |has_fixes| {
-        let testbed = start(has_fixes);
-        Vec::from_iter(
-            experiments
-                .iter()
-                .map(|experiment| outcome(experiment, &testbed)),
-        )
-    };
-    let (by_default, with_fixes) = thread::scope(|scope| {
-        let with_fixes = scope.spawn(|| outcomes(true));
-        (outcomes(false), with_fixes.join().unwrap())
-    });
+    let testbed = start();
+    let cells = Vec::from_iter(experiments.iter().map(|it| outcome(it, &testbed)));
     let page = std::fs::read_to_string(PAGE).unwrap();
     let mut current = page.clone();
-    for (experiment, (mut cell, fixed)) in experiments
-        .iter()
-        .zip(by_default.into_iter().zip(with_fixes))
-    {
-        if fixed != cell {
-            cell += &format!("; with the setting, {fixed}");
-        }
+    for (experiment, cell) in experiments.iter().zip(cells) {
         let name = format!("`FINDING={}`", experiment.name);
         let line = page.lines().find(|line| line.contains(&name)).expect(&name);
         let (evidence, _) = line.split_once(" Fencepost: ").expect(&name);

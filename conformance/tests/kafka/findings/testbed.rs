@@ -98,13 +98,8 @@ impl Testbed {
         Ok(kafka)
     }
 
-    pub(super) fn on_fencepost(
-        overrides: &[(&str, &str)],
-        has_fixes: bool,
-        is_cluster: bool,
-    ) -> Self {
-        let fixes = [("transaction.protocol.fixes.enable", &*has_fixes.to_string())];
-        let properties = [&PROPERTIES, overrides, &fixes].concat();
+    pub(super) fn on_fencepost(overrides: &[(&str, &str)], is_cluster: bool) -> Self {
+        let properties = [&PROPERTIES, overrides].concat();
         let proxy = Proxy::default();
         Self {
             server: Server::Fencepost(Nodes::start(&properties, is_cluster.then_some(&proxy))),

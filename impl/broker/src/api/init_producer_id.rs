@@ -64,9 +64,10 @@ pub(super) fn handle(mut cx: RequestContext<'_>, coordinator: &Coordinator) -> H
     })
 }
 
-/// Whether the request claims producer ID 0 and epoch 0 for an unknown transactional ID, as a new producer of @platformatic/kafka does.
+/// Whether the request claims producer ID 0 and epoch 0 for an unknown or expired transactional ID, as a new producer of
+/// @platformatic/kafka does.
 ///
-/// The protocol fixes would take it for a fenced instance whose ID has expired. A broker with those fixes never issues producer ID 0.
+/// The coordinator would take it for a fenced instance. Only earlier releases have issued producer ID 0.
 fn is_placeholder(request: &InitProducerIdRequest, coordinator: &Coordinator) -> bool {
     let (Some(id), 0, 0) = (
         &request.transactional_id,
@@ -79,10 +80,15 @@ fn is_placeholder(request: &InitProducerIdRequest, coordinator: &Coordinator) ->
     let Ok(partition) = coordinator.owner(&id) else {
         return false;
     };
+    let Some(slot) = partition.get(&id) else {
+        return true;
+    };
+    let stored = slot.current();
+    if !partition.transactions().contains_key(&id) && stored.producer_id.get() != 0 {
+        return true;
+    }
     // A creation that has failed leaves a slot without an epoch.
-    partition
-        .get(&id)
-        .is_none_or(|slot| slot.pending().is_none() && slot.current().producer_epoch.is_none())
+    slot.pending().is_none() && stored.producer_epoch.is_none()
 }
 
 fn authorize(access: &Access, request: &InitProducerIdRequest) -> Verdict {

@@ -186,8 +186,6 @@ pub struct Settings {
     pub(crate) delete_topics: bool,
     pub(crate) group_limits: dynamic::GroupLimits,
     pub(crate) authorizer: AuthorizerConfig,
-    /// `transaction.protocol.fixes.enable`.
-    pub(crate) protocol_fixes: bool,
     /// `transaction.connection.fence.enable`.
     pub(crate) connection_fence: bool,
     pub(crate) any_replication_factor: bool,
@@ -247,7 +245,6 @@ impl Default for Settings {
             delete_topics: true,
             group_limits: dynamic::GroupLimits::default(),
             authorizer: AuthorizerConfig::default(),
-            protocol_fixes: false,
             connection_fence: true,
             any_replication_factor: false,
             cluster: cluster::ClusterSettings::default(),

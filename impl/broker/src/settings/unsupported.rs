@@ -161,6 +161,8 @@ const IGNORED: &[&str] = &[
     "socket.connection.setup.timeout.max.ms",
     "socket.connection.setup.timeout.ms",
     "telemetry.max.bytes",
+    // Of earlier Fencepost releases. The broker always has these fixes.
+    "transaction.protocol.fixes.enable",
     "transaction.state.log.load.buffer.size",
     "unclean.leader.election.enable",
     "unclean.leader.election.interval.ms",

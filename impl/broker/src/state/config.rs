@@ -93,8 +93,6 @@ pub struct NodeConfig {
     pub(crate) denials: Denials,
     /// `delete.topic.enable`.
     pub(crate) delete_topics: bool,
-    /// `transaction.protocol.fixes.enable`.
-    pub(crate) protocol_fixes: bool,
     /// `transaction.connection.fence.enable`.
     pub(crate) connection_fence: bool,
     pub(crate) fenced_requests: FencedRequests,
@@ -150,7 +148,6 @@ impl NodeConfig {
             listeners: Vec::new(),
             denials: Denials::default(),
             delete_topics: true,
-            protocol_fixes: false,
             connection_fence: false,
             fenced_requests: FencedRequests::default(),
             credentials: CredentialStore::default(),
@@ -216,7 +213,13 @@ impl NodeConfig {
     #[doc(hidden)]
     pub fn set_limits(&mut self, partitions: usize, client_state_bytes: usize) {
         self.max_partitions = partitions;
-        self.max_client_state_bytes = client_state_bytes;
+        self.limit_client_state(client_state_bytes);
+    }
+
+    /// Applies `max.client.state.bytes`. Expired transactional IDs get the quarter that new ones may not use, so all can resume.
+    pub(crate) fn limit_client_state(&mut self, bytes: usize) {
+        self.max_client_state_bytes = bytes;
+        self.coordinator.expired_id_bytes = bytes / 4;
     }
 
     /// The endpoints that this node advertises to the other members of its cluster.

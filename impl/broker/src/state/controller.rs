@@ -98,11 +98,15 @@ impl Controller {
 
     /// Allocates a block. Its journal entry precedes every response that contains one of its IDs.
     pub(crate) fn allocate_block(&mut self, store: &mut Store) -> Option<ProducerIdBlock> {
-        let (first, len) = (
+        let (mut first, mut len) = (
             ProducerId::from_wire(self.next_producer_id)?,
             self.block_size,
         );
-        self.next_producer_id = self.next_producer_id.saturating_add(i64::from(len));
+        // InitProducerId takes a claim to producer ID 0 for a placeholder, so an instance with that ID could evade its fencing.
+        if first.get() == 0 {
+            (first, len) = (ProducerId::new(1), (len - 1).max(1));
+        }
+        self.next_producer_id = first.get().saturating_add(i64::from(len));
         store.record(Metadata::NextProducerId(self.next_producer_id));
         Some(ProducerIdBlock { first, len })
     }

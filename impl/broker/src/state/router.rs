@@ -11,7 +11,7 @@ use fencepost::error_code::ErrorCode;
 use fencepost::group;
 use fencepost::partition::{self, BatchAccess, Log, Partition, WriteTxnMarker};
 use fencepost::types::{
-    Offset, ProducerId, ProducerIdAndEpoch, RequestId, Timestamp, TopicName, TopicPartition,
+    Offset, ProducerIdAndEpoch, RequestId, Timestamp, TopicName, TopicPartition,
 };
 use fencepost_storage::Position;
 use kafka_protocol::ResponseError;
@@ -159,9 +159,6 @@ impl<'a> Router<'a> {
     }
 
     pub(crate) fn step_coordinator(&mut self, input: Input, now: Timestamp) {
-        self.state
-            .coordinator
-            .set_protocol_fixes(self.state.config.protocol_fixes);
         for effect in self.state.coordinator.step(input, now) {
             if let Some(effect) =
                 self.hooks
@@ -208,14 +205,7 @@ impl<'a> Router<'a> {
                 self.complete(token, Outcome::Coordinator(response))
             }
             Effect::AllocateProducerIds => {
-                let mut block = self.state.controller.allocate_block(&mut self.state.store);
-                // InitProducerId takes a claim to producer ID 0 for a placeholder, so an instance with that ID could evade its fencing.
-                if let Some(block) = &mut block
-                    && block.first.get() == 0
-                    && self.state.config.protocol_fixes
-                {
-                    (block.first, block.len) = (ProducerId::new(1), block.len - 1);
-                }
+                let block = self.state.controller.allocate_block(&mut self.state.store);
                 self.state.queue.push(Input::ProducerIdBlockArrived(block));
             }
             Effect::LoadFailed {
@@ -321,7 +311,6 @@ impl<'a> Router<'a> {
             }
             return;
         };
-        replica.set_protocol_fixes(self.state.config.protocol_fixes);
         replica.set_ordered_verifications(is_sharded);
         let access = BatchAccess {
             read_evicted: &|offset| self.state.store.read_batch(id?, offset),
@@ -374,7 +363,6 @@ impl<'a> Router<'a> {
         let Some(coordinator) = self.state.replicas.groups.get_mut(partition) else {
             return;
         };
-        coordinator.set_protocol_fixes(self.state.config.protocol_fixes);
         coordinator.set_ordered_verifications(is_sharded);
         let before = group_log::Before::of(coordinator, &event);
         let outputs = if matches!(event, Event::Tick) {

@@ -25,7 +25,7 @@ pub(super) fn populate(broker: &mut Fixture, partitions: i32) {
     broker.succeed(8, &commit(KNOWN, partitions));
     // The first attempt may only fetch a block of producer IDs.
     assert!((0..2).any(|_| first_error(&broker.call(4, &init_producer(KNOWN))).is_none()));
-    let mut add = add_partition(KNOWN, 0.into(), KNOWN, 0);
+    let mut add = add_partition(KNOWN, 1.into(), KNOWN, 0);
     add.v3_and_below_topics[0].partitions = (0..partitions).collect();
     broker.succeed(3, &add);
 }

@@ -144,9 +144,8 @@ fn fail_over(fixture: &mut Fixture) {
 }
 
 /// Starts with one instance at `epoch`, before the upgrade to TV2.
-fn explore(epoch: i16, has_fixes: bool) {
+fn explore(epoch: i16) {
     let mut fixture = Fixture::new(TV1);
-    fixture.coordinator.set_protocol_fixes(has_fixes);
     let empty = TransactionMetadata {
         client_transaction_version: TransactionVersion::V0,
         ..stored(TransactionState::Empty, 7, epoch)
@@ -175,7 +174,6 @@ fn explore(epoch: i16, has_fixes: bool) {
 #[test]
 fn a_fenced_instance_stays_fenced_and_a_retried_end_succeeds() {
     for epoch in [0, EXH - 2, EXH - 1, EXH] {
-        explore(epoch, false);
-        explore(epoch, true);
+        explore(epoch);
     }
 }

@@ -34,7 +34,7 @@ fn the_next_epoch_by_current_last_and_expected_epoch() {
         metadata.last_producer_epoch = ProducerEpoch::from_wire(last);
         let expected = expected.map(ProducerEpoch::new);
         assert_eq!(
-            next_identity(&metadata, expected, ProtocolFixes::default()),
+            next_identity(&metadata, expected, ProtocolFixes::NONE),
             identity,
             "{current} {last} {expected:?}"
         );
@@ -54,7 +54,7 @@ fn by_default_a_bump_to_the_last_usable_epoch_can_be_retried() {
         metadata.last_producer_epoch = ProducerEpoch::from_wire(current - 1);
         let expected = Some(ProducerEpoch::new(expected));
         assert_eq!(
-            next_identity(&metadata, expected, ProtocolFixes::of_setting(false)),
+            next_identity(&metadata, expected, ProtocolFixes::ALL),
             identity
         );
     }

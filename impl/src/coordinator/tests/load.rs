@@ -207,7 +207,7 @@ fn loading_completes_a_prepared_transaction_without_partitions() {
 }
 
 #[test]
-fn failover_recognizes_an_end_txn_retry_but_not_an_init_producer_id_retry() {
+fn failover_recognizes_an_end_txn_retry_and_keeps_the_last_epoch() {
     let mut fixture = Fixture::ongoing(TV2);
     assert_eq!(
         fixture.end(end(5, claim(P, 0), COMMIT)),
@@ -220,11 +220,8 @@ fn failover_recognizes_an_end_txn_retry_but_not_an_init_producer_id_retry() {
         fixture.end(end(5, claim(P, 0), COMMIT)),
         Ok(Some(producer(P, 1)))
     );
-    // Kafka 4.4.0 does not log the last epoch.
-    assert_eq!(
-        fixture.init(init(Some((P, 0)))),
-        Err(ErrorCode::ProducerFenced)
-    );
+    // Kafka 4.4.0 does not log the last epoch, and returns PRODUCER_FENCED.
+    assert_eq!(fixture.init(init(Some((P, 0)))), Ok(producer(P, 1)));
     assert_eq!(fixture.init(init(Some((P, 1)))), Ok(producer(P, 2)));
 }
 

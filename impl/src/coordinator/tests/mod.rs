@@ -8,6 +8,7 @@ mod describe;
 mod durability;
 mod end_txn_tv1;
 mod end_txn_tv2;
+mod expired_ids;
 mod fencing;
 mod init_producer_id;
 mod kept_transaction;
@@ -152,11 +153,12 @@ struct Fixture {
 }
 
 impl Fixture {
-    /// A coordinator with a block of producer ids from [`P`] that leads nothing.
+    /// A coordinator with a block of producer ids from [`P`] that leads nothing, and deletes an ID as soon as it expires.
     fn idle(level: TransactionVersion) -> Self {
         let config = Config {
             transaction_log_partitions: 1,
             two_phase_commit_enable: true,
+            expired_id_bytes: 0,
             ..Config::default()
         };
         let mut fixture = Self {

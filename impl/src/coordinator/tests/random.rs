@@ -124,12 +124,7 @@ impl Fixture {
         let logged = last
             .and_then(|record| record.value.as_deref())
             .and_then(|value| crate::coordinator::txn_log::metadata(value).ok());
-        // The last epoch is not in the record.
-        let known = TransactionMetadata {
-            last_producer_epoch: None,
-            ..TransactionMetadata::clone(known)
-        };
-        logged == Some(known)
+        logged.as_ref() == Some(known.as_ref())
     }
 }
 

@@ -187,6 +187,7 @@ fn tombstones_are_written_in_batches_of_bounded_size() {
     let config = Config {
         transaction_log_partitions: 1,
         tombstone_batch_bytes: 100,
+        expired_id_bytes: 0,
         ..Config::default()
     };
     let mut fixture = Fixture {

@@ -64,7 +64,7 @@ fn init_producer_id_is_pinned() {
             next_identity(
                 &known,
                 ProducerEpoch::from_wire(expected),
-                ProtocolFixes::default(),
+                ProtocolFixes::NONE,
             )
         };
         let [none, before, same] = [-1, epoch - 1, epoch].map(expect);

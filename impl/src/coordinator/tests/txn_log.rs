@@ -140,12 +140,14 @@ fn the_record_of_a_prepared_overflow_byte_by_byte() {
         &[2, 2, b't', 2, 0, 0, 0, 0, 0],
         &now,
         &start,
-        &[3],
+        &[4],
         &[0, 8],
         &42_i64.to_be_bytes(),
         &[1, 8],
         &1000_i64.to_be_bytes(),
         &[2, 2, 0, 2],
+        // LastProducerEpoch (KAFKA-20357).
+        &[4, 2, 0x7f, 0xfe],
     ]
     .concat();
     assert_eq!(record.value.as_deref(), Some(&value[..]));

@@ -9,6 +9,7 @@ use crate::error_code::ErrorCode::{
     NotLeaderOrFollower, OutOfOrderSequenceNumber, ProducerFenced, TransactionAbortable,
     TransactionalIdAuthorizationFailed,
 };
+use crate::protocol_fixes::ProtocolFixes;
 use crate::types::TransactionResult::{Abort, Commit};
 
 #[test]
@@ -293,6 +294,7 @@ fn sequence_validation_table() {
 fn produce_errors_follow_their_precedence() {
     // Of an older epoch, unverified, out of order, inside an open transaction: each fault hides the later ones.
     let mut leader = Leader::tv1();
+    leader.partition.select_protocol_fixes(ProtocolFixes::NONE);
     let (unverified, _) = leader.send(Data::txn(1, 5, 7));
     let (old, _) = leader.send(Data::txn(1, 4, 7));
     leader.mark(Marker::tv1(1, 5, Abort)).unwrap();
@@ -321,6 +323,7 @@ fn a_failed_verification_keeps_its_lowest_sequence_unless_its_epoch_is_stale() {
     // Kafka 4.4: a newer epoch's sequence 0 stays the lowest until a marker, an older one's is never noted.
     for (epoch, then) in [(2, Ok(1)), (4, Err(OutOfOrderSequenceNumber))] {
         let mut leader = Leader::tv2();
+        leader.partition.select_protocol_fixes(ProtocolFixes::NONE);
         leader.produce(Data::txn(1, 3, 0)).unwrap();
         let (request, effects) = leader.send(Data::txn(1, epoch, 0));
         let rejected = produced(&effects).unwrap_or_else(|| {
@@ -368,8 +371,6 @@ fn no_sequence_of_an_ended_transaction_is_acknowledged() {
     for (result, start) in results.into_iter().flat_map(|it| starts.map(|at| (it, at))) {
         let batch = |nth: i32| Data::txn(1, 0, start.wrapping_add(nth) & i32::MAX);
         let mut leader = Leader::tv1();
-        let fixes = ProtocolFixes::of_setting(false);
-        leader.partition.select_protocol_fixes(fixes);
         // The first of these six batches is no longer retained.
         for nth in 0..6 {
             leader.produce(batch(2 * nth).of(2)).unwrap();

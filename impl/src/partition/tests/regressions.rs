@@ -6,6 +6,7 @@ use crate::error_code::ErrorCode::{
     NotEnoughReplicas, OutOfOrderSequenceNumber, TransactionAbortable,
     TransactionCoordinatorFenced,
 };
+use crate::protocol_fixes::ProtocolFixes;
 use crate::types::TransactionResult::{Abort, Commit};
 
 /// Whether the effects include a verification request.
@@ -290,9 +291,12 @@ fn sequences_wrap_over_the_window_and_the_snapshot() {
 
 #[test]
 fn with_the_fixes_a_tv1_guard_does_not_survive_a_marker_in_a_fenced_instances_tv2_entry() {
-    for (has_fixes, error) in [(false, None), (true, Some(InvalidTxnState))] {
+    for (fixes, error) in [
+        (ProtocolFixes::NONE, None),
+        (ProtocolFixes::ALL, Some(InvalidTxnState)),
+    ] {
         let mut leader = Leader::tv2();
-        leader.partition.set_protocol_fixes(has_fixes);
+        leader.partition.select_protocol_fixes(fixes);
         let (fenced, _) = leader.send(Data::txn(1, 0, 0));
         leader.complete_verification(fenced, Err(InvalidProducerEpoch));
         leader.support = TransactionSupport::VerifyOrAbortable;

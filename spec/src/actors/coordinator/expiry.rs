@@ -2,6 +2,8 @@
 //!
 //! WHO: the coordinator's hourly sweep. SOURCE: `transactional.id.expiration.ms`; KAFKA-18019 for how a producer must
 //! react.
+//!
+//! Fencepost takes this step later than Kafka: it retains an expired ID, and serves its producer as before, until it needs the memory.
 
 use super::{Coordinator, Role, Then};
 use crate::actors::{Context, Out, Step};

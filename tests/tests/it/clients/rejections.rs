@@ -25,8 +25,11 @@ const MAX_REQUESTS: usize = 20;
 /// What happens to a producer during its first transaction.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Cause {
-    /// Its epoch bump then gets PRODUCER_FENCED, where Kafka issues a new producer ID.
+    /// It continues without an error, where Kafka returns INVALID_PRODUCER_ID_MAPPING.
     IdExpires,
+    /// Its ID expires, and the broker lacks the memory to retain it. Its epoch bump then gets PRODUCER_FENCED, where Kafka issues
+    /// a new producer ID.
+    IdIsDeleted,
     /// Its TV2 commit then gets TRANSACTION_ABORTABLE, as after a timeout, where Kafka returns INVALID_TXN_STATE.
     CoordinatorAborts,
     /// If it bumps its epoch, it gets PRODUCER_FENCED, where Kafka aborts the successor's transaction.
@@ -38,7 +41,7 @@ enum Cause {
 impl Cause {
     fn precedes(self, api: ApiKey) -> bool {
         match self {
-            Self::IdExpires => api != ApiKey::InitProducerId,
+            Self::IdExpires | Self::IdIsDeleted => api != ApiKey::InitProducerId,
             Self::CoordinatorAborts => api == ApiKey::EndTxn,
             Self::SuccessorBegins | Self::SuccessorAborts => api == ApiKey::Produce,
         }
@@ -46,7 +49,7 @@ impl Cause {
 
     fn inject(self, broker: SocketAddr, id: &str) {
         let mut connection = Connection::open(broker, Duration::from_secs(60)).unwrap();
-        if self == Self::IdExpires {
+        if matches!(self, Self::IdExpires | Self::IdIsDeleted) {
             return eventually(|| expect(connection.list_transactions(&[], &[], -1)?.1.len(), 0));
         }
         let mut init = || connection.init_producer_id(4, InitProducerId::plain(id));
@@ -68,8 +71,12 @@ impl Cause {
 }
 
 fn ends_after(cause: Cause, client: &Client) {
-    let mut arguments = vec!["--set=transaction.protocol.fixes.enable=true"];
-    if cause == Cause::IdExpires {
+    let mut arguments = Vec::new();
+    if cause == Cause::IdIsDeleted {
+        // A quarter of this is too little for one ID in each of the 50 log partitions.
+        arguments.push("--set=max.client.state.bytes=100000");
+    }
+    if matches!(cause, Cause::IdExpires | Cause::IdIsDeleted) {
         arguments.extend([
             "--set=transactional.id.expiration.ms=500",
             "--set=transaction.remove.expired.transaction.cleanup.interval.ms=100",
@@ -104,9 +111,15 @@ fn ends_after(cause: Cause, client: &Client) {
         "{summary}"
     );
     match outcome {
-        Outcome::Passed => assert_eq!(cause, Cause::CoordinatorAborts, "{summary}"),
+        Outcome::Passed => {
+            let may_continue = matches!(cause, Cause::IdExpires | Cause::CoordinatorAborts);
+            assert!(may_continue, "{summary}")
+        }
         Outcome::Failed(error) | Outcome::Cannot(error) => {
-            assert!(!is_timeout(&error), "{summary}")
+            assert!(
+                cause != Cause::IdExpires && !is_timeout(&error),
+                "{summary}"
+            )
         }
     }
 }
@@ -251,10 +264,11 @@ fn no_client_keeps_committing_the_offset_of_a_revoked_partition() {
 }
 
 #[test]
-fn every_client_stops_when_its_transactional_id_has_expired() {
+fn every_client_resumes_after_its_id_has_expired_and_stops_after_it_is_deleted() {
     let _cores = cpu::reserve(1);
     concurrently(&CLIENTS.each_ref(), 3, |client| {
-        ends_after(Cause::IdExpires, client)
+        ends_after(Cause::IdExpires, client);
+        ends_after(Cause::IdIsDeleted, client);
     });
 }
 
@@ -263,6 +277,7 @@ fn every_client_stops_when_its_transactional_id_has_expired() {
 fn no_client_hangs_on_another_error_that_differs_from_kafkas() {
     let _cores = cpu::reserve(1);
     ends_after(Cause::IdExpires, &SARAMA);
+    ends_after(Cause::IdIsDeleted, &SARAMA);
     let clients = Vec::from_iter(CLIENTS.iter().chain([&SARAMA]));
     concurrently(&clients, 3, |client| {
         for cause in [

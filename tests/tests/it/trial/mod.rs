@@ -23,10 +23,7 @@ use run::Fault::{self, Idle, Kill, RollingRestart, Transfer};
 use run::Topology::{OneNode, ThreeNodes, TwoShards};
 use run::{SHORT_IDLE_TIME, applications, drive, run};
 
-const FIXES_UNDER_TV1: [&str; 2] = [
-    "transaction.protocol.fixes.enable=true",
-    "transaction.version=1",
-];
+const TV1: [&str; 1] = ["transaction.version=1"];
 
 /// The installed clients whose names begin with one of these.
 pub(crate) fn installed(names: &[&str]) -> Vec<&'static Client> {
@@ -60,7 +57,7 @@ fn three_clients_lose_nothing_and_resume_while_a_leader_is_down() {
     let outcomes = run(
         &clients,
         ThreeNodes,
-        &FIXES_UNDER_TV1,
+        &TV1,
         &[Kill, Transfer, Transfer, Kill],
     );
     report("three nodes", &outcomes);
@@ -169,7 +166,7 @@ fn every_client_loses_nothing_through_faults() {
     let faults = [Transfer, Kill, Transfer, Transfer, RollingRestart].repeat(scaled(4));
     let [mut fenced, mut unfenced] = [Vec::new(), Vec::new()];
     for topology in [OneNode, ThreeNodes, TwoShards] {
-        for (protocol, settings) in [("default", &[][..]), ("tv1", &FIXES_UNDER_TV1)] {
+        for (protocol, settings) in [("default", &[][..]), ("tv1", &TV1)] {
             for (fence, all) in [(true, &mut fenced), (false, &mut unfenced)] {
                 let name = format!("{topology:?}-{protocol}-fence-{fence}");
                 let fence = format!("transaction.connection.fence.enable={fence}");

@@ -115,7 +115,7 @@ impl Production {
         Ok(production)
     }
 
-    /// Gives the fixes to each state machine that lacks them, as the broker does after a restart or an election.
+    /// Selects the fixes of the model's rules in each state machine, because a restart or an election builds one with all of them.
     fn configure(&mut self) {
         let fixes = self.fixes;
         for broker in &mut self.brokers {

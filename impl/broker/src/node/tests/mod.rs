@@ -3,6 +3,7 @@ mod admin;
 mod authorization;
 mod connection_fence;
 mod cost;
+mod expired_ids;
 mod false_duplicates;
 mod fetches;
 mod first_batches;

@@ -130,8 +130,8 @@ fn add_partitions_to_txn_from_a_client_rejects_internal_topics() {
 }
 
 /// The error of a Produce v12 at epoch 1 if a marker arrives while the coordinator adds its partition.
-fn error_after_marker(protocol_fixes: bool, marker_epoch: i16) -> Option<ResponseError> {
-    let mut broker = Fixture::in_memory(|config| config.protocol_fixes = protocol_fixes);
+fn error_after_marker(marker_epoch: i16) -> Option<ResponseError> {
+    let mut broker = Fixture::in_memory(|_| {});
     broker.create_topic("t", 1);
     let [_, producer] = [(); 2].map(|()| broker.init_producer("id").0);
     broker.operate(FaultCommand::HoldLog);
@@ -153,16 +153,15 @@ fn error_after_marker(protocol_fixes: bool, marker_epoch: i16) -> Option<Respons
 }
 
 #[test]
-fn with_protocol_fixes_an_earlier_marker_fails_no_write_but_a_later_one_fences_it() {
-    assert_eq!(error_after_marker(false, 0), Some(InvalidTxnState));
-    assert_eq!(error_after_marker(true, 0), None);
-    assert_eq!(error_after_marker(true, 2), Some(InvalidProducerEpoch));
+fn an_earlier_marker_fails_no_write_but_a_later_one_fences_it() {
+    assert_eq!(error_after_marker(0), None);
+    assert_eq!(error_after_marker(2), Some(InvalidProducerEpoch));
 }
 
 /// @platformatic/kafka claims producer ID 0 and epoch 0 in its first InitProducerId.
 #[test]
-fn with_protocol_fixes_only_producer_zero_may_claim_an_unknown_transactional_id() {
-    let mut broker = Fixture::in_memory(|config| config.protocol_fixes = true);
+fn only_producer_zero_may_claim_an_unknown_transactional_id() {
+    let mut broker = Fixture::in_memory(|_| {});
     let first = broker.init_producer("first");
     assert_ne!(first.0, 0, "its claim would pass for a placeholder");
     let claim = |id, producer: i64, epoch| {

@@ -43,12 +43,6 @@ pub(super) const ALL: &[Definition] = &[
         partition.verification,
         "whether a partition verifies with the coordinator that it belongs to a transaction before appending (KIP-890)"
     ),
-    field!(
-        "transaction.protocol.fixes.enable",
-        BOOLEAN,
-        protocol_fixes,
-        "whether to add the repairs of Kafka 4.4.0's protocol that can change an application's errors"
-    ),
     millis!(
         "transaction.remove.expired.transaction.cleanup.interval.ms",
         INT_FROM_1,
@@ -86,6 +80,6 @@ pub(super) const ALL: &[Definition] = &[
         "transactional.id.expiration.ms",
         INT_FROM_1,
         coordinator.transactional_id_expiration_ms,
-        "an unused transactional ID expires after this time"
+        "an unused transactional ID expires after this time, but its producer can resume for as long as the ID is retained"
     ),
 ];
