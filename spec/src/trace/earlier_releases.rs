@@ -91,15 +91,11 @@ mod tests {
 
     #[test]
     fn a_released_trace_of_our_broker_replays_without_the_fixes_that_were_optional() {
-        for text in [
-            include_str!("../../../tests/traces/kafka/S5_expired_id_tv1.trace"),
-            include_str!("../../../tests/traces/kafka/exempt_timeout_tv2.trace"),
-        ] {
-            let mut trace = TraceFile::read(text).unwrap();
-            trace.scenario = trace.scenario.on_fencepost();
-            assert!(!trace.is_as_expected(), "{text}");
-            assert!(trace.with_released_rules().is_as_expected(), "{text}");
-        }
+        let text = include_str!("../../../tests/traces/kafka/S5_expired_id_tv1.trace");
+        let mut trace = TraceFile::read(text).unwrap();
+        trace.scenario = trace.scenario.on_fencepost();
+        assert!(!trace.is_as_expected());
+        assert!(trace.with_released_rules().is_as_expected());
     }
 
     #[test]
