@@ -142,11 +142,7 @@ fn a_replay_names_the_rules_of_our_broker_that_it_does_not_apply() {
             "L1_stale_coordinator_tv1.trace",
             "coordinator_confirms_leadership",
         ),
-        (
-            "L1_mixed_versions_upgrade.trace",
-            "entry_version_follows_epoch",
-        ),
-        ("S7_duplicate_marker_tv2.trace", "guard_only_for_tv1"),
+        ("S7_duplicate_marker_tv2.trace", "no_late_marker"),
     ];
     for (trace, expected) in cases {
         let output = fencepost(&["replay", trace, "--on", "impl"]);

@@ -30,16 +30,29 @@ fn start_time(value: &TransactionLogValue) -> i64 {
     value.start_timestamp.map_or(-1, |it| it.as_millis())
 }
 
-/// The values that an ID has had during a request. `None` stands for an unknown ID.
+/// The values that an ID has had during a request. `None` stands for an unknown or expired ID.
 fn values<'a>(
     view: &View<'a>,
     request: &Request,
     id: &str,
 ) -> Vec<Option<&'a TransactionLogValue>> {
     let timeline = view.reference.transaction_log.get(id);
-    timeline.map_or(vec![None], |it| {
+    let mut values = timeline.map_or(vec![None], |it| {
         it.since(request.since).map(Option::as_ref).collect()
-    })
+    });
+    if values.iter().flatten().any(|it| may_be_hidden(view, it)) {
+        values.push(None);
+    }
+    values
+}
+
+/// An expired ID that the broker retains has no tombstone.
+fn may_be_hidden(view: &View<'_>, value: &TransactionLogValue) -> bool {
+    let expiry = view.conditions.expiry;
+    let idle = view.now - value.last_update_timestamp.as_millis();
+    expiry.retains_ids
+        && ["Empty", "CompleteCommit", "CompleteAbort"].contains(&state_name(value))
+        && (idle >= expiry.transactional_id_ms || view.conditions.has_clock_stepped)
 }
 
 fn is_description(value: &TransactionLogValue, state: &TransactionState) -> bool {
