@@ -15,6 +15,8 @@ FROM debian:bookworm-slim
 # For an identity provider with a public CA.
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*
 RUN useradd --system --uid 1000 --no-create-home fencepost && install -d -m 700 -o fencepost /var/lib/fencepost
+# Without --kafka-env, `serve` uses ./fencepost-data.
+RUN ln -s /var/lib/fencepost /fencepost-data
 COPY --from=build /usr/local/bin/fencepost /usr/local/bin/
 COPY packaging/entrypoint /etc/kafka/docker/run
 USER 1000

@@ -6,6 +6,10 @@ use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::process::{Child, Command, Output, Stdio};
+use std::time::Duration;
+
+use fencepost_conformance::suite::wire::{Connection, TopicSpec};
+use fencepost_tests::port::free_address;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_fencepost");
 
@@ -65,6 +69,62 @@ fn sighup_is_ignored_under_nohup() {
     assert_eq!(code, Some(0), "{log}");
     assert!(log.contains("SIGTERM: stopping"), "{log}");
     assert!(!log.contains("SIGHUP"), "{log}");
+}
+
+#[test]
+fn a_topic_survives_a_restart_unless_the_broker_is_a_throwaway() {
+    for (variable, arguments, directory) in [
+        ("", "", Some("fencepost-data")),
+        ("0", "--set=log.retention.hours=720", Some("fencepost-data")),
+        ("1", "--data-dir=flag", Some("flag")),
+        ("1", "--set=log.dirs=setting", Some("setting")),
+        ("1", "", None),
+        ("", "--temporary", None),
+        ("", "--temporary --set=log.dirs=setting", None),
+        ("", "--orders", None),
+        ("", "--orders --in-memory", None),
+        ("", "--set=listeners=PLAINTEXT://127.0.0.1:0", None),
+    ] {
+        let folder = tempfile::tempdir().expect("a folder");
+        for is_restart in [false, true] {
+            let mut process = Command::new(PROGRAM)
+                .arg("serve")
+                .args(arguments.split_whitespace())
+                .env("FENCEPOST_TEMPORARY", variable)
+                .env(
+                    "FENCEPOST_BROKER_LISTENERS",
+                    format!("PLAINTEXT://{}", free_address()),
+                )
+                .env("TMPDIR", folder.path())
+                .current_dir(&folder)
+                .stdin(Stdio::piped())
+                .stdout(Stdio::piped())
+                .stderr(Stdio::piped())
+                .spawn()
+                .expect("the program runs");
+            let mut ready = String::new();
+            let mut output = BufReader::new(process.stdout.as_mut().expect("a pipe"));
+            output.read_line(&mut ready).expect("a line");
+            let address = ready.trim_start_matches("ready ").trim().parse();
+            let created = Connection::open(address.expect("an address"), Duration::from_secs(60))
+                .and_then(|mut broker| broker.create_topic(&TopicSpec::one_partition("kept")));
+            send("-TERM", &process);
+            assert_eq!(ended(process).0, Some(0));
+            let exists = created.expect("a response").name() == "TOPIC_ALREADY_EXISTS";
+            assert_eq!(
+                exists,
+                is_restart && directory.is_some(),
+                "{variable} {arguments}"
+            );
+        }
+        let entries = fs::read_dir(&folder).expect("a folder");
+        let names = Vec::from_iter(entries.map(|entry| entry.expect("an entry").file_name()));
+        assert_eq!(names, directory.as_slice(), "{variable} {arguments}");
+    }
+    assert_eq!(
+        serve(&["--temporary", "--data-dir=flag"]).status.code(),
+        Some(2)
+    );
 }
 
 fn serve(arguments: &[&str]) -> Output {

@@ -11,10 +11,10 @@ use std::path::PathBuf;
 #[command(mut_args = help::grouped(&[
     ("Settings", "config kafka-env add-scram fsync transaction-version set settings"),
     ("Monitoring", "log log-format metrics"),
-    ("Testing", "nodes shards orders in-memory"),
+    ("Testing", "temporary nodes shards orders in-memory"),
 ]))]
 pub(crate) struct Serve {
-    /// Data directory. Defaults to a temporary directory that is deleted at shutdown.
+    /// Data directory. Defaults to the setting log.dirs, or else ./fencepost-data.
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
     /// Address of the first listener; port 0 picks a free port. Defaults to 127.0.0.1:9092.
@@ -53,10 +53,14 @@ pub(crate) struct Serve {
     /// Serve /metrics for Prometheus, /livez and /readyz on this address; a bare port binds 127.0.0.1. Disabled by default.
     #[arg(long, value_name = "HOST:PORT")]
     pub metrics: Option<String>,
+    /// Use a temporary data directory without fsync, and delete it on exit. If no data directory is set, --orders, port 0 and
+    /// FENCEPOST_TEMPORARY=1 do the same.
+    #[arg(long, conflicts_with = "data_dir")]
+    pub temporary: bool,
     /// Read fault-injection commands from stdin, one per line; `help` lists them. The broker stops when stdin closes.
     #[arg(long)]
     pub orders: bool,
-    /// Use no temporary data directory. This enables the orders that simulate restarts, and disables retention and compaction.
+    /// Use no data directory. This enables the orders that simulate restarts, and disables retention and compaction.
     #[arg(long, requires = "orders", conflicts_with = "data_dir")]
     pub in_memory: bool,
     /// Set a broker setting (repeatable). Overrides FENCEPOST_BROKER_* variables, which override --config.

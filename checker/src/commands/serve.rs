@@ -7,6 +7,7 @@ mod logs;
 use std::env;
 use std::ffi::OsString;
 use std::fs;
+use std::path::PathBuf;
 use std::thread;
 
 use fencepost_broker::settings::{KEYS, SettingError};
@@ -19,6 +20,8 @@ use crate::open_files;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::print_verbatim;
 use fencepost_model::wrap;
+
+const DEFAULT_DATA_DIR: &str = "fencepost-data";
 
 /// Runs the broker until it receives a signal or the disk fails.
 pub(super) fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
@@ -57,7 +60,7 @@ fn serve(args: &Serve, json: bool) -> Result<Exit, Failure> {
     if let Some(folder) = &temporary {
         let folder = folder.path();
         let directory = folder.display();
-        info!(%directory, "using a temporary data directory that is deleted at shutdown; set --data-dir to keep the data");
+        info!(%directory, "using a temporary data directory that is deleted at shutdown");
         settings.data_dir = Some(folder.to_owned());
         settings.is_scratch = true;
     }
@@ -173,8 +176,23 @@ fn apply(
     if errors.is_empty() {
         errors = settings.check();
     }
-    settings.data_dir = args.data_dir.clone().or(settings.data_dir);
+    settings.data_dir = data_dir(args, &settings);
     (settings, errors)
+}
+
+/// `None` for a throwaway broker.
+fn data_dir(args: &Serve, settings: &Settings) -> Option<PathBuf> {
+    if args.temporary {
+        return None;
+    }
+    if let Some(directory) = args.data_dir.as_ref().or(settings.data_dir.as_ref()) {
+        return Some(directory.clone());
+    }
+    // A broker that stops with its parent's pipe, or that has another port at every start, belongs to a test.
+    let is_throwaway = args.orders
+        || settings.listen.port() == 0
+        || env::var_os("FENCEPOST_TEMPORARY").is_some_and(|value| value == "1");
+    (!is_throwaway).then(|| DEFAULT_DATA_DIR.into())
 }
 
 fn list(settings: &Settings, json: bool) -> Result<(), Failure> {

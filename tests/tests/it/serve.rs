@@ -210,7 +210,7 @@ fn an_unusable_data_directory_or_setting_is_rejected() {
 fn the_systemd_unit_retries_a_start_that_fails_on_a_port_in_use() {
     let occupant = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = occupant.local_addr().expect("an address").to_string();
-    let exit = code(&fencepost(&["serve", "--listen", &address]));
+    let exit = code(&fencepost(&["serve", "--temporary", "--listen", &address]));
     let unit = fs::read_to_string(root().join("packaging/fencepost.service")).expect("the unit");
     let values = |key| unit.lines().filter_map(move |line| line.strip_prefix(key));
     assert!(exit != 0 && values("Restart=").eq(["on-failure"]));
