@@ -9,6 +9,9 @@ use crate::protocol::split;
 /// The newest version of ApiVersions in KafkaJS. Other clients use an older one, or one that names their software (KIP-511).
 const KAFKAJS_VERSION: i16 = 2;
 
+/// franz-go's default software name, and its default client ID. An application can replace either.
+const FRANZ_GO: &str = "kgo";
+
 /// What a connection's ApiVersions request reveals about its client.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Software {
@@ -26,11 +29,14 @@ impl Software {
             return None;
         }
         let (head, mut body) = split(frame.clone()).ok()?;
+        if head.client_id == FRANZ_GO {
+            return Some(Self::FranzGo);
+        }
         if head.version == KAFKAJS_VERSION {
             return Some(Self::PossiblyKafkaJs);
         }
         match ApiVersionsRequest::decode(&mut body, head.version) {
-            Ok(request) if request.client_software_name.as_str() == "kgo" => Some(Self::FranzGo),
+            Ok(request) if request.client_software_name.as_str() == FRANZ_GO => Some(Self::FranzGo),
             Ok(_) | Err(_) => Some(Self::Other),
         }
     }
@@ -72,5 +78,14 @@ mod tests {
         ] {
             assert_eq!(Software::of(&request), software, "{request:?}");
         }
+    }
+
+    #[test]
+    fn franz_go_is_recognized_by_its_client_id_under_another_software_name() {
+        // ApiVersions 3, with the software name `app` and the version `1`.
+        let request = |id: &str| format!("\0\x12\0\x03\0\0\0\0\0\x03{id}\0\x04app\x021\0");
+        let software = |id| Software::of(&request(id).into());
+        assert_eq!(software("kgo"), Some(Software::FranzGo));
+        assert_eq!(software("app"), Some(Software::Other));
     }
 }
