@@ -5,7 +5,7 @@ use super::server::{Request, Response};
 use http::{HeaderMap, HeaderValue, StatusCode, header, uri::Authority};
 use std::net::IpAddr;
 
-/// The Content Security Policy: same-origin scripts and styles only.
+/// The default Content Security Policy: same-origin scripts and styles only.
 const CONTENT: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
                        img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; \
                        frame-ancestors 'none'";
@@ -35,8 +35,10 @@ pub(crate) fn guard(request: &Request, respond: impl FnOnce() -> Response) -> Re
         }
     };
     let headers = response.headers_mut();
+    headers
+        .entry(header::CONTENT_SECURITY_POLICY)
+        .or_insert(HeaderValue::from_static(CONTENT));
     for (name, value) in [
-        (header::CONTENT_SECURITY_POLICY, CONTENT),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
         (header::REFERRER_POLICY, "no-referrer"),
         (header::CACHE_CONTROL, "no-cache"),

@@ -7,6 +7,7 @@ mod adapter;
 mod args;
 mod ask;
 mod assets;
+mod backend;
 mod child;
 mod counterexample;
 mod explore;

@@ -2,6 +2,7 @@
 //! fails, and can be terminated by an ill-timed client disconnect.
 
 use super::adapter::Adapter;
+use super::backend::hidden_address;
 use super::child::exit_with_parent;
 use super::presentation::Presentation;
 use fencepost_model::exit::{Exit, Failure};
@@ -9,7 +10,7 @@ use fencepost_model::model::Target;
 use fencepost_model::output::print_text;
 use stateright::Model as _;
 use std::io::{self, Write};
-use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::panic;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
@@ -27,17 +28,16 @@ pub(crate) fn run(target: Target) -> Result<Exit, Failure> {
     exit_with_parent();
     // The server panics if its port is taken, which is expected.
     panic::set_hook(Box::new(|_| {}));
-    let started = start(&Adapter::new(target.model(), target.title()), free_address);
+    let started = start(
+        &Adapter::new(target.model(), target.title()),
+        hidden_address,
+    );
     drop(panic::take_hook());
     let (address, server) = started?;
     print_text(&format!("{address}\n"))?;
     // It returns only by a panic. The front starts another process when it next needs one.
     let _ = server.join();
     Ok(Exit::Finding)
-}
-
-fn free_address() -> io::Result<SocketAddr> {
-    TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()
 }
 
 /// Starts stateright's server on an address from `pick`, retrying if it is in use. Returns once the server is listening.
@@ -89,6 +89,7 @@ mod tests {
     use super::*;
     use fencepost_model::select;
     use fencepost_spec::scenario::RuleSet;
+    use std::net::{Ipv4Addr, TcpListener};
 
     #[test]
     fn startup_retries_on_another_port_if_the_bind_fails() {
@@ -96,8 +97,8 @@ mod tests {
         let shown = || Adapter::new(Target::from(run).model(), String::new());
         let taken = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
         let taken_at = taken.local_addr().expect("a bound socket has an address");
-        let mut choices = vec![free_address().expect("a free port"), taken_at, taken_at];
-        let pick = || choices.pop().map_or_else(free_address, Ok);
+        let mut choices = vec![hidden_address().expect("a free port"), taken_at, taken_at];
+        let pick = || choices.pop().map_or_else(hidden_address, Ok);
         let (address, server) = start(&shown(), pick).expect("the third port is free");
         assert_ne!(address, taken_at);
         assert!(!server.is_finished());

@@ -1,13 +1,14 @@
 //! A bounded pool of model server processes, one per open model. Idle ones are terminated.
 
+use crate::backend::{self, ModelResponse};
 use crate::child::Child;
 use fencepost_model::address::segments;
 use fencepost_model::exit::Failure;
 use fencepost_model::model::Target;
 use fencepost_spec::system::Id;
-use http::StatusCode;
-use std::io::{self, BufRead, BufReader, Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use http::Method;
+use std::io::{BufRead, BufReader};
+use std::net::SocketAddr;
 use std::process::Stdio;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, mpsc};
 use std::thread;
@@ -15,10 +16,6 @@ use std::time::{Duration, Instant};
 
 /// The time limit for a new process to report its address. It may first search for a counterexample.
 const START_TIMEOUT: Duration = Duration::from_secs(180);
-/// The response timeout.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
-/// The maximum response size, in bytes.
-const MAX_RESPONSE_BYTES: u64 = 256 << 20;
 
 /// The open models, the most recently used last.
 pub(crate) struct Models {
@@ -42,14 +39,6 @@ struct Process {
     /// The URL fragment that opens its counterexample, if it searched for one.
     fragment: String,
     _child: Child,
-}
-
-/// A response from a model's server.
-pub(crate) struct ModelResponse {
-    /// Its status.
-    pub status: StatusCode,
-    /// Its body.
-    pub body: Vec<u8>,
 }
 
 impl Models {
@@ -105,7 +94,7 @@ impl Models {
     ) -> Result<(ModelResponse, String), Failure> {
         let cell = self.cell(arguments);
         let response = match cell.get_or_init(|| Process::start(arguments)) {
-            Ok(process) => match process.get(path) {
+            Ok(process) => match backend::request(process.address, &Method::GET, path) {
                 Ok(response) => Ok((response, process.url())),
                 Err(error) => Err(internal("stateright's server", &error)),
             },
@@ -176,34 +165,6 @@ impl Process {
 
     fn url(&self) -> String {
         format!("http://{}/{}", self.address, self.fragment)
-    }
-
-    /// The response is always read to its end, because a client that disconnects early can terminate stateright's server.
-    fn get(&self, path: &str) -> io::Result<ModelResponse> {
-        let mut server = TcpStream::connect(self.address)?;
-        server.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
-        // Under HTTP/1.0 the body is not chunked, and the connection ends with it.
-        server.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes())?;
-        let mut bytes = Vec::new();
-        server.take(MAX_RESPONSE_BYTES).read_to_end(&mut bytes)?;
-        ModelResponse::parse(&bytes).ok_or_else(|| io::Error::other("its response is incomplete"))
-    }
-}
-
-impl ModelResponse {
-    fn parse(bytes: &[u8]) -> Option<Self> {
-        let mut headers = [httparse::EMPTY_HEADER; 16];
-        let mut head = httparse::Response::new(&mut headers);
-        let httparse::Status::Complete(start) = head.parse(bytes).ok()? else {
-            return None;
-        };
-        let mut headers = head.headers.iter();
-        let length = headers.find(|it| it.name.eq_ignore_ascii_case("content-length"))?;
-        let length: usize = str::from_utf8(length.value).ok()?.parse().ok()?;
-        Some(Self {
-            status: StatusCode::from_u16(head.code?).ok()?,
-            body: bytes[start..].get(..length)?.to_vec(),
-        })
     }
 }
 

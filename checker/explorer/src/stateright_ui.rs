@@ -1,8 +1,12 @@
 //! stateright's unmodified Explorer on the actor model of one scenario, or on a trace of any model.
 
 use crate::adapter::{Adapter, label};
+use crate::backend;
 use crate::child::exit_with_parent;
+use crate::guard::guard;
+use crate::pages::Problem;
 use crate::presentation::{Exhibit, Presentation, Standalone};
+use crate::server::{self, Body, Request, Response};
 use fencepost_model::actor_model;
 use fencepost_model::defects::Defect;
 use fencepost_model::exit::{Exit, Failure};
@@ -16,11 +20,12 @@ use fencepost_search::Options;
 use fencepost_spec::actor_model::ActorSystem;
 use fencepost_spec::scenario::Granularity;
 use fencepost_spec::system::Id;
+use http::{Method, StatusCode, header};
 use maud::html;
 use stateright::Model;
 use std::fmt::Debug;
 use std::hash::Hash;
-use std::io::{self, Read, Write};
+use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
@@ -28,6 +33,9 @@ use std::time::Duration;
 const PROBE_INTERVAL: Duration = Duration::from_millis(10);
 /// The limit of distinct states in the search for known violations: a few seconds.
 const BRIEF_SEARCH: u64 = 300_000;
+/// The Content Security Policy of stateright's page, which has inline scripts and evaluates its data bindings.
+const CONTENT: &str =
+    "default-src 'self' 'unsafe-inline' 'unsafe-eval' data:; frame-ancestors 'none'";
 
 /// Serves on a free port for the front-end server. Prints one line: the address and URL fragment, or why it cannot serve.
 pub(crate) fn run_child(target: Target, property: Option<&str>) -> Result<Exit, Failure> {
@@ -148,9 +156,7 @@ impl Server {
         let internal = |error: io::Error| Failure::Internal(error.to_string());
         let opened = exhibits.first().map(|exhibit| exhibit.choices.clone());
         let presentation = Presentation::new(model, exhibits).standalone(page);
-        let address = listener.local_addr().map_err(internal)?;
-        // stateright binds its own socket. The listener has reserved the port during the search.
-        drop(listener);
+        let address = backend::hidden_address().map_err(internal)?;
         let thread = thread::spawn(move || drop(presentation.checker().serve(address)));
         while TcpStream::connect(address).is_err() {
             if thread.is_finished() {
@@ -161,15 +167,19 @@ impl Server {
             thread::sleep(PROBE_INTERVAL);
         }
         if opened.is_some() {
-            request(address, "POST /.runtocompletion").map_err(internal)?;
+            backend::request(address, &Method::POST, "/.runtocompletion").map_err(internal)?;
             // The page would otherwise show "Searching" until its next poll.
-            while request(address, "GET /.status")
-                .map_err(internal)?
-                .contains(r#""done":false"#)
-            {
+            while is_searching(address).map_err(internal)? {
                 thread::sleep(PROBE_INTERVAL);
             }
         }
+        thread::spawn(move || {
+            server::serve(&listener, &|request| {
+                guard(request, || {
+                    forward(request, address).unwrap_or_else(Problem::into_response)
+                })
+            });
+        });
         Ok(Self {
             steps: opened.as_ref().map_or(0, Vec::len),
             fragment: opened.map_or_else(String::new, |choices| {
@@ -186,11 +196,36 @@ impl Server {
     }
 }
 
-fn request(address: SocketAddr, line: &str) -> io::Result<String> {
-    let (mut server, mut response) = (TcpStream::connect(address)?, String::new());
-    server.write_all(format!("{line} HTTP/1.0\r\n\r\n").as_bytes())?;
-    server.read_to_string(&mut response)?;
-    Ok(response)
+fn is_searching(address: SocketAddr) -> io::Result<bool> {
+    let status = backend::request(address, &Method::GET, "/.status")?;
+    Ok(String::from_utf8_lossy(&status.body).contains(r#""done":false"#))
+}
+
+/// Passes a request to stateright's server, whose responses have no content type.
+fn forward(request: &Request, address: SocketAddr) -> Result<Response, Problem> {
+    let (method, path) = (request.method(), request.uri().path());
+    if ![Method::GET, Method::POST].contains(method) {
+        return Err(Problem::new(
+            StatusCode::METHOD_NOT_ALLOWED,
+            "Only GET and POST requests are supported.",
+        ));
+    }
+    let forwarded = backend::request(address, method, path)
+        .map_err(|error| Failure::Internal(format!("stateright's server: {error}")))?;
+    let kind = match path {
+        _ if !forwarded.status.is_success() => "text/plain; charset=utf-8",
+        "/" => "text/html; charset=utf-8",
+        "/app.css" => "text/css; charset=utf-8",
+        script if script.ends_with(".js") => "text/javascript; charset=utf-8",
+        _ => "application/json",
+    };
+    let mut response = server::content(kind, Body::Complete(forwarded.body));
+    *response.status_mut() = forwarded.status;
+    Ok(server::with_header(
+        response,
+        header::CONTENT_SECURITY_POLICY,
+        CONTENT,
+    ))
 }
 
 /// What a brief search finds of these properties. These are the traces that `check` prints, so their steps have the same numbers.

@@ -119,8 +119,7 @@ fn the_hint_opens_the_counterexample_in_the_explorer_of_stateright() {
     let (_, steps) = url.split_once("#/steps").expect("a fragment");
     let (before, last) = steps.rsplit_once('/').expect("a step");
     assert_eq!(explorer.opened["steps"], before.matches('/').count());
-    // HTTP/1.0, because the server would otherwise send a long response in chunks.
-    let response = explorer.ask(format!("GET /.states{before} HTTP/1.0\r\n\r\n").as_bytes());
+    let response = explorer.get(&format!("/.states{before}"));
     let successors: Value = serde_json::from_str(&response.body).expect("JSON");
     let state = &successors[last.parse::<usize>().expect("an index")];
     assert!(
@@ -223,6 +222,32 @@ fn the_path_of_the_actors_has_the_step_numbers_of_the_trace() {
             if let Some((actor @ ("P" | "p0" | "p1" | "log"), _)) = line.split_once(' ') {
                 assert!(label.contains(actor), "{label}: {line}");
             }
+        }
+    }
+}
+
+#[test]
+fn the_explorer_of_stateright_serves_only_a_loopback_host() {
+    let direct = Explorer::start(&["smoke", "--rules", "tv2", "--ui", "stateright"]);
+    let mut linked = Explorer::start(&[]);
+    let link = linked.get("/stateright/smoke/tv2/none");
+    let address = link.location().split('/').nth(2).expect("a URL");
+    linked.address = address.parse().expect("HOST:PORT");
+    for explorer in [direct, linked] {
+        for (path, kind) in [
+            ("/", "text/html"),
+            ("/app.css", "text/css"),
+            ("/app.js", "text/javascript"),
+            ("/.status", "application/json"),
+            ("/.states", "application/json"),
+        ] {
+            let response = explorer.get(path);
+            assert!(
+                response.status == 200 && response.head.contains(kind),
+                "{path}"
+            );
+            let request = format!("GET {path} HTTP/1.0\r\nHost: other.invalid\r\n\r\n");
+            assert_eq!(explorer.ask(request.as_bytes()).status, 403, "{path}");
         }
     }
 }
