@@ -179,7 +179,8 @@ pub(crate) struct Record {
     #[command(flatten)]
     pub client: ClientArgs,
     /// The bootstrap address for clients; port 0 picks a free port. Each further broker gets a free port. Clients
-    /// connect without TLS. With --command-config they act as its principal, so this must be a loopback address.
+    /// connect without TLS. With --command-config this must be a loopback address. Clients act as the principal of
+    /// that file, if it has one, and must then run as your Unix user.
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:0")]
     pub listen: String,
     /// The output file: one JSON event per line, without record keys or values. An existing one is saved as FILE.1, FILE.2 and so on.

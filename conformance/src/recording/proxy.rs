@@ -13,6 +13,7 @@ use fencepost_wire::{Endpoint, Session, Stream};
 use kafka_protocol::protocol::StrBytes;
 
 use super::event::{Event, RecordedRequest, RecordedResponse};
+use super::own_user::is_own_user;
 use super::{TopicNames, decode, rewrite};
 
 /// The largest frame that is passed on, in bytes.
@@ -115,7 +116,7 @@ impl Proxy {
     }
 
     /// Starts the proxy with the endpoint's TLS and SASL settings towards the brokers. Clients connect in plaintext, and
-    /// act as the endpoint's principal.
+    /// act as the endpoint's principal. If it has one, the proxy serves only local processes of its own Unix user.
     ///
     /// # Errors
     /// If the listener has no address or cannot be made non-blocking.
@@ -236,6 +237,9 @@ impl Shared {
     }
 
     fn serve(self: &Arc<Self>, client: TcpStream, broker: &Endpoint) -> io::Result<()> {
+        if broker.config().has_login() {
+            check_user(&client)?;
+        }
         client.set_nodelay(true)?;
         let (broker, session) = broker.open(CONNECT_TIMEOUT)?;
         broker.socket().set_read_timeout(None)?;
@@ -400,6 +404,19 @@ impl Shared {
         *host = StrBytes::from_string(via.to_string());
         Ok(())
     }
+}
+
+/// The proxy's login is for the user who could read its credentials anyway.
+fn check_user(client: &TcpStream) -> io::Result<()> {
+    let cause = match is_own_user(client) {
+        Ok(true) => return Ok(()),
+        Ok(false) => "the client has left, or runs as another Unix user".to_owned(),
+        Err(error) => format!("cannot determine the client's Unix user: {error}"),
+    };
+    Err(io::Error::new(
+        io::ErrorKind::PermissionDenied,
+        format!("{cause}; the proxy's login is only for its own user"),
+    ))
 }
 
 /// The client ID in a request header, with its length.

@@ -111,6 +111,13 @@ impl ClientConfig {
         self.0.credentials.is_some()
     }
 
+    /// Whether connections act as a principal, by SASL or by a client certificate.
+    #[must_use]
+    pub fn has_login(&self) -> bool {
+        let tls = self.0.tls.as_ref();
+        self.uses_sasl() || tls.is_some_and(|tls| tls.client_auth_cert_resolver.has_certs())
+    }
+
     pub(crate) fn tls(&self) -> Option<Arc<rustls::ClientConfig>> {
         self.0.tls.clone()
     }

@@ -104,3 +104,55 @@ fn every_command_with_bootstrap_has_the_option() {
         assert!(options.contains("--command-config"), "{options}");
     }
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn record_lends_its_login_only_to_its_own_user() {
+    use std::io::{BufRead, BufReader};
+    use std::os::unix::process::CommandExt;
+    use std::process::{Command, Stdio};
+
+    use fencepost_broker::{Broker, Settings};
+
+    const NOBODY: u32 = 65534;
+    /// Sends a Metadata request, and prints the length prefix of the response.
+    const CLIENT: &str = r"exec 3<>/dev/tcp/${0/://}; printf '\0\0\0\16\0\3\0\1\0\0\0\1\377\377\377\377\377\377' >&3; head -c4 <&3";
+
+    let mut settings = Settings::default();
+    let properties = format!(
+        "listeners=SASL_PLAINTEXT://127.0.0.1:0\nsasl.enabled.mechanisms=SCRAM-SHA-256\n\
+         sasl.scram.initial.credentials=SCRAM-SHA-256=[name=a,password={SECRET}]"
+    );
+    assert_eq!(settings.take_properties(properties.as_bytes(), "test"), []);
+    let broker = Broker::start(&settings).unwrap();
+    let config = file(&format!(
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\nsasl.username=a\nsasl.password={SECRET}"
+    ));
+    let out = NamedTempFile::new().unwrap();
+    let mut recorder = command(&["record", "--bootstrap", &broker.address().to_string()])
+        .arg("--command-config")
+        .arg(config.path())
+        .arg("--out")
+        .arg(out.path())
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut output = BufReader::new(recorder.stdout.take().unwrap());
+    let mut line = String::new();
+    output.read_line(&mut line).unwrap();
+    let client = || {
+        let mut client = Command::new("bash");
+        let address = line.split(' ').nth(1).unwrap();
+        client.args(["-c", CLIENT, address]).current_dir("/");
+        client
+    };
+    let (own, other) = (client().output(), client().uid(NOBODY).output());
+    recorder.kill().unwrap();
+    recorder.wait().unwrap();
+    assert_eq!(own.unwrap().stdout.len(), 4);
+    // Only root can start another user's process.
+    if let Ok(other) = other {
+        assert_eq!(other.stdout, b"");
+    }
+}
