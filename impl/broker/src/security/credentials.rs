@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::num::NonZeroU32;
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, PoisonError, RwLock};
 
 use ring::{digest, hmac, pbkdf2};
+use tokio::sync::watch;
 
 /// The iteration counts that Kafka accepts.
 pub(crate) const ITERATIONS: RangeInclusive<u32> = 4096..=16384;
@@ -122,15 +123,14 @@ pub(crate) type ScramUsers = BTreeMap<(String, ScramMechanism), ScramCredential>
 /// The credentials that connections authenticate against. Clones share them across threads.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CredentialStore {
-    users: Arc<RwLock<ScramUsers>>,
+    users: watch::Sender<ScramUsers>,
     may_be_stale: Arc<AtomicBool>,
     is_isolated: Arc<AtomicBool>,
 }
 
-// No update can panic half-way, so a poisoned lock is safe to use.
 impl CredentialStore {
     pub(crate) fn get(&self, user: &str, mechanism: ScramMechanism) -> Option<ScramCredential> {
-        let users = self.users.read().unwrap_or_else(PoisonError::into_inner);
+        let users = self.users.borrow();
         users.get(&(user.to_owned(), mechanism)).cloned()
     }
 
@@ -141,16 +141,29 @@ impl CredentialStore {
         mechanism: ScramMechanism,
         credential: Option<ScramCredential>,
     ) {
-        let mut users = self.users.write().unwrap_or_else(PoisonError::into_inner);
         let key = (user.to_owned(), mechanism);
-        match credential {
-            Some(credential) => users.insert(key, credential),
-            None => users.remove(&key),
-        };
+        self.users.send_modify(|users| match credential {
+            Some(credential) => drop(users.insert(key, credential)),
+            None => drop(users.remove(&key)),
+        });
     }
 
     pub(crate) fn replace(&self, users: ScramUsers) {
-        *self.users.write().unwrap_or_else(PoisonError::into_inner) = users;
+        self.users.send_replace(users);
+    }
+
+    /// Follows the credential with which a client has authenticated.
+    pub(crate) fn watch(
+        &self,
+        user: &str,
+        mechanism: ScramMechanism,
+        credential: ScramCredential,
+    ) -> UsedCredential {
+        UsedCredential {
+            users: self.users.subscribe(),
+            key: (user.to_owned(), mechanism),
+            credential,
+        }
     }
 
     /// Whether this is a cluster member that may have missed changes.
@@ -169,6 +182,23 @@ impl CredentialStore {
 
     pub(crate) fn set_isolated(&self, value: bool) {
         self.is_isolated.store(value, Ordering::SeqCst);
+    }
+}
+
+/// The stored credential on which a connection's session rests.
+#[derive(Debug)]
+pub(crate) struct UsedCredential {
+    users: watch::Receiver<ScramUsers>,
+    key: (String, ScramMechanism),
+    credential: ScramCredential,
+}
+
+impl UsedCredential {
+    /// Waits until it is deleted or replaced. A node that catches up cannot tell a new password from a deletion and a new user.
+    pub(crate) async fn revoked(mut self) {
+        let is_revoked = |users: &ScramUsers| users.get(&self.key) != Some(&self.credential);
+        // It fails only once the broker has stopped.
+        let _ = self.users.wait_for(is_revoked).await;
     }
 }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use kafka_protocol::messages::ApiKey;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
@@ -110,6 +111,7 @@ pub(super) async fn serve(
         in_flight,
         permits,
         limits,
+        is_altering_credentials: false,
     };
     // Whichever ends first ends the connection.
     let reason = tokio::select! {
@@ -134,30 +136,59 @@ struct RequestReader<'a> {
     in_flight: UnboundedSender<Exchange>,
     permits: Arc<Semaphore>,
     limits: &'a Limits,
+    /// Whether the only request in flight is an AlterUserScramCredentials.
+    is_altering_credentials: bool,
 }
 
 impl RequestReader<'_> {
     async fn read(&mut self) -> CloseReason {
-        loop {
-            let handled = match self.login.restrictions() {
-                None => self.next(None).await,
-                // A timeout alone would not stop a client that always has another frame ready.
-                Some((_, deadline)) if deadline <= Instant::now() => {
-                    Err(CloseReason::authentication_timeout())
-                }
-                Some((limit, deadline)) => timeout_at(deadline.into(), self.next(Some(limit)))
-                    .await
-                    .unwrap_or_else(|_| Err(CloseReason::authentication_timeout())),
-            };
-            if let Err(reason) = handled {
+        let credential = loop {
+            if let Err(reason) = self.next_in_time().await {
                 return reason;
             }
+            if let Some(credential) = self.login.take_credential() {
+                break credential;
+            }
+        };
+        // A revocation also drops the responses that are due, because a waiting Fetch would deliver later records.
+        tokio::select! {
+            biased;
+            () = credential.revoked() => {}
+            reason = self.read_rest() => return reason,
+        }
+        // An administrator who changes their own password still gets the result.
+        if self.is_altering_credentials {
+            let _ = self.take_permits(1).await;
+        }
+        CloseReason::Revoked
+    }
+
+    async fn read_rest(&mut self) -> CloseReason {
+        loop {
+            if let Err(reason) = self.next_in_time().await {
+                return reason;
+            }
+        }
+    }
+
+    /// Handles one frame, within the limits of an authentication that is in progress.
+    async fn next_in_time(&mut self) -> Result<(), CloseReason> {
+        match self.login.restrictions() {
+            None => self.next(None).await,
+            // A timeout alone would not stop a client that always has another frame ready.
+            Some((_, deadline)) if deadline <= Instant::now() => {
+                Err(CloseReason::authentication_timeout())
+            }
+            Some((limit, deadline)) => timeout_at(deadline.into(), self.next(Some(limit)))
+                .await
+                .unwrap_or_else(|_| Err(CloseReason::authentication_timeout())),
         }
     }
 
     /// Handles one frame. Authentication sees it before anything is decoded or decompressed.
     async fn next(&mut self, login_limit: Option<usize>) -> Result<(), CloseReason> {
         self.take_permits(1).await?;
+        self.is_altering_credentials = false;
         let (frame, memory) = self.stream.frame(login_limit).await?;
         if let Some(metrics) = &self.limits.metrics {
             metrics.record_request(frame.len() + 4);
@@ -192,9 +223,12 @@ impl RequestReader<'_> {
         exchange: Exchange,
         (frame, memory): Frame,
     ) -> Result<(), CloseReason> {
-        // Nothing is pipelined with a Fetch, whose response may be large, or before authentication.
-        let is_alone = exchange.is_fetch() || self.login.restrictions().is_some();
         let (api, received) = (exchange.api(), exchange.began());
+        let alters_credentials = api.key == ApiKey::AlterUserScramCredentials as i16;
+        // Nothing is pipelined with a Fetch, whose response may be large, with a request that may end the session, or before
+        // authentication.
+        let is_alone =
+            exchange.is_fetch() || alters_credentials || self.login.restrictions().is_some();
         self.track(exchange, if is_alone { MAX_PIPELINED } else { 1 })
             .await?;
         let Some(request) = self
@@ -220,6 +254,7 @@ impl RequestReader<'_> {
             // The broker is stopping, and the writer may still have responses to send.
             return future::pending().await;
         }
+        self.is_altering_credentials = alters_credentials;
         Ok(())
     }
 

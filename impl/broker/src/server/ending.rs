@@ -29,6 +29,8 @@ pub(super) enum CloseReason {
     Unauthenticated(String),
     /// A request arrived after the SASL session had expired.
     SessionExpired,
+    /// The credential with which the client authenticated was deleted or replaced.
+    Revoked,
 }
 
 impl CloseReason {
@@ -50,6 +52,7 @@ impl CloseReason {
             Self::Rejected(None, reason) => reason,
             Self::Unauthenticated(reason) => format!("authentication failed: {reason}"),
             Self::SessionExpired => "the SASL session expired without re-authentication".to_owned(),
+            Self::Revoked => "its user's SCRAM credential was deleted or changed".to_owned(),
         };
         if let Some(suppressed) = log.now(Instant::now()) {
             info!(%peer, why, suppressed, "connection closed");

@@ -11,7 +11,7 @@ use tracing::debug;
 use super::ending::CloseReason;
 use crate::clock::Clock;
 use crate::metrics::{Authentication, Metrics};
-use crate::security::credentials::random_text;
+use crate::security::credentials::{UsedCredential, random_text};
 use crate::security::listener::ListenerSecurity;
 use crate::security::sasl::{Authenticator, Step};
 use crate::security::session::{ANONYMOUS, Endpoint, Session};
@@ -99,6 +99,11 @@ impl<'a> Login<'a> {
             sasl.config().max_request_bytes,
             began + self.listener.security.timeout,
         ))
+    }
+
+    /// See [`Authenticator::take_credential`].
+    pub(super) fn take_credential(&mut self) -> Option<UsedCredential> {
+        self.sasl.as_mut()?.take_credential()
     }
 
     pub(super) fn expects_raw(&self) -> bool {

@@ -16,6 +16,7 @@ use super::mechanism::{Exchange, MALFORMED, Progress, Rejection};
 use crate::clock::Clock;
 use crate::protocol::apis::Api;
 use crate::protocol::{Head, split};
+use crate::security::credentials::UsedCredential;
 
 const MIN_REAUTHENTICATION_INTERVAL: Duration = Duration::from_secs(1);
 /// Clients convert the lifetime to nanoseconds, which must not overflow.
@@ -68,6 +69,7 @@ pub(crate) struct Authenticator<'a> {
     /// The mechanism and user of the first authentication, which later ones must repeat.
     established: Option<(&'a str, String)>,
     next_reauthentication: Duration,
+    credential: Option<UsedCredential>,
 }
 
 impl<'a> Authenticator<'a> {
@@ -80,6 +82,7 @@ impl<'a> Authenticator<'a> {
             },
             established: None,
             next_reauthentication: Duration::ZERO,
+            credential: None,
         }
     }
 
@@ -94,6 +97,11 @@ impl<'a> Authenticator<'a> {
 
     pub(crate) fn has_ever_authenticated(&self) -> bool {
         self.established.is_some()
+    }
+
+    /// The stored credential of the last authentication. The connection must end when that is revoked.
+    pub(crate) fn take_credential(&mut self) -> Option<UsedCredential> {
+        self.credential.take()
     }
 
     /// Whether the next frame is a bare SASL message, so that no part of it may be logged as a header.
@@ -214,6 +222,10 @@ impl<'a> Authenticator<'a> {
                 if self.established.get_or_insert((name, user.clone())).1 != user {
                     return rejected(head, name, "re-authentication changed the principal");
                 }
+                self.credential = attempt
+                    .exchange
+                    .ok()
+                    .and_then(|mut it| it.take_credential());
                 // KAFKA-9241: the session expires even if the client's version cannot receive the session lifetime.
                 let lifetime = lifetime
                     .into_iter()

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use crate::security::credentials::UsedCredential;
+
 /// The reason for the broker's log. It is a constant so that it cannot contain a credential. Clients do not receive it.
 pub(super) type Rejection = &'static str;
 
@@ -39,6 +41,11 @@ pub(super) trait Mechanism: Send + Sync {
 pub(super) trait Exchange: Send + Sync {
     /// `now_ms` is the Unix time.
     fn step(&mut self, message: &str, now_ms: i64) -> Result<Progress, Rejection>;
+
+    /// After [`Progress::Complete`], the credential that was proved, if an administrator can revoke it.
+    fn take_credential(&mut self) -> Option<UsedCredential> {
+        None
+    }
 }
 
 /// CVE-2017-12610: a client cannot act as another user.

@@ -7,7 +7,9 @@ use super::gs2;
 use super::mechanism::{
     Exchange, MALFORMED, Mechanism, Progress, Rejection, check_authorization_id,
 };
-use crate::security::credentials::{CredentialStore, ScramCredential, ScramMechanism};
+use crate::security::credentials::{
+    CredentialStore, ScramCredential, ScramMechanism, UsedCredential,
+};
 
 /// The first message is retained and echoed for a client that has proved nothing yet.
 const MAX_FIRST_BYTES: usize = 4096;
@@ -21,6 +23,7 @@ struct ScramExchange<'a> {
     scram: &'a Scram,
     server_nonce: String,
     first: Option<FirstRound>,
+    proved: Option<UsedCredential>,
 }
 
 /// The state established by the first round trip.
@@ -38,6 +41,7 @@ impl Mechanism for Scram {
             scram: self,
             server_nonce: nonce,
             first: None,
+            proved: None,
         })
     }
 
@@ -56,6 +60,10 @@ impl Exchange for ScramExchange<'_> {
             None => self.client_first(message),
             Some(first) => self.client_final(first, message),
         }
+    }
+
+    fn take_credential(&mut self) -> Option<UsedCredential> {
+        self.proved.take()
     }
 }
 
@@ -89,7 +97,7 @@ impl ScramExchange<'_> {
         Ok(Progress::Challenge(challenge))
     }
 
-    fn client_final(&self, first: FirstRound, message: &str) -> Result<Progress, Rejection> {
+    fn client_final(&mut self, first: FirstRound, message: &str) -> Result<Progress, Rejection> {
         let (without_proof, proof) = message.rsplit_once(",p=").ok_or(MALFORMED)?;
         let proof = BASE64_STANDARD.decode(proof).map_err(|_| MALFORMED)?;
         let mut attributes = without_proof.split(',');
@@ -118,6 +126,8 @@ impl ScramExchange<'_> {
             return Err("wrong password");
         }
         let verifier = mechanism.hmac(&credential.server_key, transcript.as_bytes());
+        let store = &self.scram.credentials;
+        self.proved = Some(store.watch(&first.user, mechanism, credential));
         Ok(Progress::Complete {
             message: format!("v={}", BASE64_STANDARD.encode(verifier)),
             user: first.user,
