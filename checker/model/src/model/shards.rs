@@ -201,7 +201,7 @@ impl Model for Shards {
         // This model has no stepwise consumer, so only a write to a deleted topic violates the property in a step.
         if property == Id::S1 && last.world.ghost_broken & property.bit() != 0 {
             return Some(Harm::new(
-                "A shard appends a record to a topic that was deleted before the shard started. The write will be acknowledged, but no consumer can receive it.",
+                "A shard appends a record to a deleted topic, although the shard has started or the name has been reused since. The write will be acknowledged, but no consumer can receive it.",
             ));
         }
         let harm = harm::of_protocol(property, &evidence);

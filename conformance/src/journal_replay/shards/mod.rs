@@ -129,9 +129,26 @@ impl<'a> ShardsPath<'a> {
                 )
             }
             Action::DeleteTopic => self.administer(&layout::delete_topic()),
-            Action::RecreateTopic => self.administer(&layout::create_topic(self.model, step.after)),
+            Action::RecreateTopic => self.recreate_topic(step),
             other => Err(format!("{other} cannot be replayed")),
         }
+    }
+
+    fn recreate_topic(&mut self, step: &Step<'_, State>) -> Result<(), String> {
+        for shard in [0, 1] {
+            // A leader that has inherited the deletion acknowledges it with its first update, which is no step of the model.
+            if step.before.commits_at_once(shard) {
+                self.network.confirm_metadata(shard)?;
+            }
+        }
+        let request = layout::create_topic(self.model, step.after);
+        let frame = Encoder("").encode(5, &request).map_err(text)?;
+        let controller = self.network.controller();
+        let connection = controller.send(frame)?;
+        controller.commit()?;
+        // A creation waits for both shards to copy it, so only a rejection is returned at once.
+        let is_rejected = controller.responses.iter().any(|it| it.0 == connection);
+        same("the topic's name is reserved", false, is_rejected)
     }
 
     fn request(&mut self, shard: usize, request: &Message) -> Result<(), String> {

@@ -64,13 +64,28 @@ impl Network {
         Ok(())
     }
 
-    /// Brings a leader up to date. Earlier updates were lost, so the controller has to time out and send another.
+    /// Brings a leader up to date.
     pub(super) fn copy_metadata(&mut self, shard: usize) -> Result<(), String> {
+        self.resend_updates()?;
+        self.deliver_update(shard)
+    }
+
+    /// A leader that is up to date acknowledges that, unless it has done so already.
+    pub(super) fn confirm_metadata(&mut self, shard: usize) -> Result<(), String> {
+        self.resend_updates()?;
+        if self.updates[shard].is_some() {
+            self.deliver_update(shard)?;
+        }
+        self.shard(shard).commit()?;
+        self.route()
+    }
+
+    /// Earlier updates were lost, so the controller has to time out and send others.
+    fn resend_updates(&mut self) -> Result<(), String> {
         self.controller()
             .advance(4 * engine_config(0).unreachable_after());
         self.send_heartbeats()?;
-        self.publish()?;
-        self.deliver_update(shard)
+        self.publish()
     }
 
     pub(super) fn elect(&mut self, shard: usize, is_up_to_date: bool) -> Result<(), String> {

@@ -202,4 +202,20 @@ pub const MUTANTS: &[Mutant] = &[
         violates: S3,
         edit: |r| r.discard_interrupted_backup = false,
     },
+    Mutant {
+        id: "H23",
+        description: "The controller reuses a topic's name at once, and a shard that has missed the deletion appends a record to the old topic.",
+        scenario: "shards-topic-recreated",
+        rules: &[Tv1, Tv2],
+        violates: S1,
+        edit: |r| r.reuse_awaits_shards = false,
+    },
+    Mutant {
+        id: "H24",
+        description: "A shard acknowledges a topic's deletion before it is committed, and its next leader appends a record to that topic.",
+        scenario: "shards-topic-recreated",
+        rules: &[Tv1, Tv2],
+        violates: S1,
+        edit: |r| r.gate_metadata_responses = false,
+    },
 ];

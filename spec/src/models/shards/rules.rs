@@ -28,6 +28,10 @@ pub(super) struct Rules {
     pub ignore_late_responses: bool,
     /// A shard that has started serves no client until it has the controller's metadata.
     pub hold_after_start: bool,
+    /// The controller reuses a topic's name only after every shard has acknowledged the deletion.
+    pub reuse_awaits_shards: bool,
+    /// A shard acknowledges metadata once it is committed.
+    pub gate_metadata_responses: bool,
     /// A backup releases no leader until all hold. A client could otherwise write to one shard, and commit on another.
     pub release_after_all_hold: bool,
     /// A backup discards its positions if a hold has expired or a term has changed.
@@ -70,6 +74,8 @@ impl Rules {
             resend_markers: true,
             ignore_late_responses: true,
             hold_after_start: true,
+            reuse_awaits_shards: true,
+            gate_metadata_responses: true,
             release_after_all_hold: true,
             discard_interrupted_backup: true,
             hold_while_fencing: true,

@@ -6,6 +6,7 @@ use super::faults::spend;
 use super::leader::{Leader, Observer};
 use super::placement::{COORDINATOR, Position, REMOTE};
 use super::procedures;
+use super::shard::Shard;
 use super::state::State;
 use crate::actors::Out;
 use crate::actors::coordinator::Coordinator;
@@ -37,7 +38,7 @@ impl Shards {
                 _ => actions.push(Action::Step(step)),
             }
         }
-        actions.extend((state.controller == Position::Deleted).then_some(Action::RecreateTopic));
+        actions.extend(self.may_recreate(state).then_some(Action::RecreateTopic));
         for (number, shard) in state.shards.iter().enumerate() {
             // Handling a later message first would drop the earlier ones, which is the same as losing them.
             let receivable = (0..)
@@ -50,6 +51,16 @@ impl Shards {
                     .map(|it| Action::Shard(number as u8, it)),
             );
         }
+    }
+
+    fn may_recreate(&self, state: &State) -> bool {
+        let acknowledged = |shard: &Shard| match &shard.committed {
+            Some(committed) if self.rules.gate_metadata_responses => committed.metadata,
+            Some(_) | None => shard.metadata,
+        };
+        let is_reserved = self.rules.reuse_awaits_shards
+            && (state.shards.iter()).any(|shard| acknowledged(shard) < Position::Deleted);
+        state.controller == Position::Deleted && !is_reserved
     }
 
     fn events(&self, state: &State, number: usize) -> Vec<Event> {
@@ -131,8 +142,11 @@ impl Shards {
         }
         leader.finish();
         // A shard may write to a deleted topic only until it learns of the deletion, and it could have done so at its start.
+        let has_started_since = state.operator.started_at[shard] > Position::Created;
+        // Once the name is reused, the producer means the new topic.
+        let is_reused = state.controller == Position::Recreated;
         if matches!(action, Action::ProduceToDeleted(_) | Action::Receive(..))
-            && state.operator.started_at[shard] > Position::Created
+            && (has_started_since || is_reused)
             && data_records(&next.deleted) > data_records(&state.deleted)
         {
             next.world.ghost_broken |= Id::S1.bit();
