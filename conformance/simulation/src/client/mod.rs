@@ -89,6 +89,8 @@ impl Shared {
         self.leaders = Some(Leaders::new(topology));
         self.monitor
             .assume(|it| (it.is_cluster, it.has_stale_nodes, it.is_fast) = (true, true, false));
+        self.monitor
+            .assume(|it| it.is_sharded = topology.is_sharded());
     }
 
     /// Returns what a connection's event brings to the process that runs at its address, given by its number and its node.

@@ -122,6 +122,7 @@ impl Monitor {
                 fetch_max_bytes: swarm.sizes.map_or(usize::MAX, |it| it.fetch_max_bytes),
                 has_authorizer: swarm.has(Role::SecurityAdministrator),
                 is_cluster: false,
+                is_sharded: false,
                 has_stale_nodes: false,
                 is_fast: false,
                 has_clock_stepped: false,

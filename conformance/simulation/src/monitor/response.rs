@@ -1,6 +1,7 @@
 //! Decodes a response and passes it to its check.
 
 use bytes::Bytes;
+use kafka_protocol::ResponseError::RequestTimedOut;
 use kafka_protocol::messages::*;
 use kafka_protocol::protocol::{Decodable, HeaderVersion};
 
@@ -63,6 +64,17 @@ pub(super) fn check(
                     .map(|it| TopicRef::named(&it.$name)),
             )
         };
+    }
+    // A revocation that some shard has not confirmed promises nothing. Its journal entries are checked all the same.
+    macro_rules! access_change {
+        ($check:path, $change:ident, $type:ty, $results:ident) => {{
+            let response = response!($type);
+            let mut codes = response.$results.iter().map(|it| it.error_code);
+            if view.conditions.is_sharded && codes.any(|code| code == RequestTimedOut.code()) {
+                return Ok(());
+            }
+            $check(view, request, $change, &response)
+        }};
     }
     match &request.body {
         Body::Produce(writes) => {
@@ -141,16 +153,18 @@ pub(super) fn check(
         Body::ListTransactions(it) => {
             transaction_log::listed(view, request, it, &response!(ListTransactionsResponse))
         }
-        Body::CreateAcls(it) => acls::created(view, request, it, &response!(CreateAclsResponse)),
-        Body::DeleteAcls(it) => acls::deleted(view, request, it, &response!(DeleteAclsResponse)),
+        Body::CreateAcls(it) => access_change!(acls::created, it, CreateAclsResponse, results),
+        Body::DeleteAcls(it) => {
+            access_change!(acls::deleted, it, DeleteAclsResponse, filter_results)
+        }
         Body::DescribeAcls(it) => {
             acls::described(view, request, it, &response!(DescribeAclsResponse))
         }
-        Body::AlterCredentials(it) => credentials::altered(
-            view,
-            request,
+        Body::AlterCredentials(it) => access_change!(
+            credentials::altered,
             it,
-            &response!(AlterUserScramCredentialsResponse),
+            AlterUserScramCredentialsResponse,
+            results
         ),
         Body::DescribeCredentials(it) => credentials::described(
             view,

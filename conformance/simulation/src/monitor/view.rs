@@ -48,6 +48,7 @@ pub(crate) struct Conditions {
     pub fetch_max_bytes: usize,
     pub has_authorizer: bool,
     pub is_cluster: bool,
+    pub is_sharded: bool,
     /// Whether a node may respond from outdated metadata.
     pub has_stale_nodes: bool,
     /// Whether responses wait for nothing but a fast disk.

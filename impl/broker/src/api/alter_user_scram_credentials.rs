@@ -48,15 +48,34 @@ pub(super) fn handle(cx: RequestContext<'_>, mut log: MetadataWriter<'_>) -> Han
     if let Err(error) = log.image.check_size(changes.values().flatten()) {
         changes.values_mut().for_each(|it| *it = Err(error.clone()));
     }
+    let users = log.image.users();
+    let may_revoke = changes.values().any(|change| revokes(users, change));
     log.append(&cx.session.principal, changes.values().flatten().cloned());
-    let results = changes.into_iter().map(|(user, change)| {
-        let (code, message) = error_fields(&change);
-        AlterUserScramCredentialsResult::default()
-            .with_user(user.clone())
-            .with_error_code(code)
-            .with_error_message(message)
-    });
-    cx.respond(&AlterUserScramCredentialsResponse::default().with_results(results.collect()))
+    cx.respond_to_access_change(may_revoke, |confirmation| {
+        let results = changes.iter().map(|(user, change)| {
+            let (code, message) = match change {
+                Err(rejection) if rejection.error != ResourceNotFound => error_fields(change),
+                Ok(_) | Err(_) => error_fields(&confirmation.clone().and(change.clone())),
+            };
+            AlterUserScramCredentialsResult::default()
+                .with_user((*user).clone())
+                .with_error_code(code)
+                .with_error_message(message)
+        });
+        AlterUserScramCredentialsResponse::default().with_results(results.collect())
+    })
+}
+
+/// Whether the result tells the client that an earlier password no longer works.
+fn revokes(users: &ScramUsers, change: &Result<Record, ApiError>) -> bool {
+    match change {
+        Ok(Record::Scram {
+            user, mechanism, ..
+        }) => users.contains_key(&(user.clone(), *mechanism)),
+        Ok(_) => false,
+        // It may repeat a deletion that has timed out.
+        Err(rejection) => rejection.error == ResourceNotFound,
+    }
 }
 
 fn validate(

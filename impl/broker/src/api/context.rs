@@ -17,7 +17,7 @@ use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
 
 use crate::protocol::Head;
 use crate::protocol::limits::MAX_RESPONSE_BYTES;
-use crate::protocol::rejection::RequestError;
+use crate::protocol::rejection::{ApiError, RequestError};
 use crate::security::authorization::access::{Access, Verdict};
 use crate::security::session::{Endpoint, Session};
 use crate::state::checks::ValidatedProduce;
@@ -26,7 +26,7 @@ use crate::state::fence::RequestFence;
 use crate::state::fetches::Fetch;
 use crate::state::hooks::{Hooks, Rights};
 use crate::state::lookups::Lookup;
-use crate::state::pending::{Body, Finish, Outcome, Pending, Waiter};
+use crate::state::pending::{Body, Finish, Outcome, Pending, RevocationResponse, Waiter};
 use crate::state::queue::{Queue, Work};
 
 /// How often a request may name the same resource, where each mention is expensive.
@@ -35,6 +35,7 @@ const MAX_REPEATS: usize = 8;
 /// The result of a handler.
 pub(crate) enum Response {
     Ready(Bytes),
+    Revocation(RevocationResponse),
     /// Built when each operation has its outcome.
     Deferred(Vec<Option<Outcome>>, Finish),
     Fetch(Fetch),
@@ -274,6 +275,28 @@ impl RequestContext<'_> {
 
     pub(super) fn respond(self, response: &impl Encodable) -> Handled {
         encode_limited(self.version(), response).map(Response::Ready)
+    }
+
+    /// Responds to a change of ACLs or credentials. `build` gets the error, if any, that replaces each success.
+    ///
+    /// A shard without the controller serves clients from its own copy, so a revocation succeeds only once every shard has it.
+    pub(super) fn respond_to_access_change<R: Encodable>(
+        self,
+        may_revoke: bool,
+        build: impl Fn(Result<(), ApiError>) -> R,
+    ) -> Handled {
+        if !may_revoke {
+            return self.respond(&build(Ok(())));
+        }
+        let timeout = ApiError::new(
+            ResponseError::RequestTimedOut,
+            "The change is stored, but a shard has not confirmed it and may still grant the old access. Repeat the request when \
+             every shard is reachable.",
+        );
+        Ok(Response::Revocation(RevocationResponse {
+            confirmed: encode_limited(self.version(), &build(Ok(())))?,
+            timed_out: encode_limited(self.version(), &build(Err(timeout)))?,
+        }))
     }
 
     /// Responds when all operations are complete.

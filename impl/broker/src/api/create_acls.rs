@@ -59,12 +59,19 @@ pub(super) fn handle(cx: RequestContext<'_>, mut log: MetadataWriter<'_>) -> Han
         Ok(()) => log.append(&cx.session.principal, records),
         Err(error) => acls.fill(Err(error)),
     }
-    let results = acls.iter().map(error_fields).map(|(code, message)| {
-        AclCreationResult::default()
-            .with_error_code(code)
-            .with_error_message(message)
+    // With `allow.everyone.if.no.acl.found`, a resource's first ACL shuts everyone else out.
+    let may_revoke = acls.iter().flatten().any(|acl| {
+        acl.permission == Permission::Deny || log.image.authorizer().allows_without_acl()
     });
-    cx.respond(&CreateAclsResponse::default().with_results(results.collect()))
+    cx.respond_to_access_change(may_revoke, |confirmation| {
+        let results = acls.iter().map(|acl| {
+            let (code, message) = error_fields(&acl.clone().and(confirmation.clone()));
+            AclCreationResult::default()
+                .with_error_code(code)
+                .with_error_message(message)
+        });
+        CreateAclsResponse::default().with_results(results.collect())
+    })
 }
 
 fn validate(creation: &AclCreation) -> Result<Acl, ApiError> {

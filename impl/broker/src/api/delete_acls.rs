@@ -44,14 +44,20 @@ pub(super) fn handle(cx: RequestContext<'_>, mut log: MetadataWriter<'_>) -> Han
             .cloned()
             .map(|acl| Record::Acl { acl, exists: false }),
     );
-    let results = matches.iter().map(|matches| {
-        let (code, message) = error_fields(matches);
-        DeleteAclsFilterResult::default()
-            .with_error_code(code)
-            .with_error_message(message)
-            .with_matching_acls(matches.iter().flatten().map(to_wire).collect())
-    });
-    cx.respond(&DeleteAclsResponse::default().with_filter_results(results.collect()))
+    // A filter without matches counts too: it may repeat a request that has timed out.
+    let may_revoke = matches.iter().any(Result::is_ok);
+    cx.respond_to_access_change(may_revoke, |confirmation| {
+        let results = matches.iter().map(|matches| {
+            let matches = matches.as_ref().map_err(Clone::clone);
+            let matches = matches.and_then(|acls| confirmation.clone().map(|()| acls));
+            let (code, message) = error_fields(&matches);
+            DeleteAclsFilterResult::default()
+                .with_error_code(code)
+                .with_error_message(message)
+                .with_matching_acls(matches.into_iter().flatten().map(to_wire).collect())
+        });
+        DeleteAclsResponse::default().with_filter_results(results.collect())
+    })
 }
 
 fn select(authorizer: &Authorizer, filters: &[DeleteAclsFilter]) -> Result<Vec<Matches>, ApiError> {

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use fencepost_cluster::ShardId;
 use fencepost_storage::Config;
 use itertools::Itertools;
 use kafka_protocol::ResponseError;
@@ -14,7 +13,6 @@ use kafka_protocol::messages::{MetadataRequest, MetadataResponse};
 
 use super::context::{Handled, RequestContext};
 use super::convert::text;
-use crate::metadata_log::{Note, Notes};
 use crate::security::authorization::access::Access;
 use crate::security::authorization::acl::{Operation, Resource};
 use crate::state::controller::Controller;
@@ -58,10 +56,7 @@ pub(super) fn handle(
     }
     // A tool that lists all topics sees an outage. A consumer that subscribes by a pattern sends the same request, but repeats it.
     let may_presume = is_named || cx.lookup.is_repeated;
-    let leaders = Leaders {
-        lookup: may_presume.then_some(cx.lookup),
-        notes: &controller.notes,
-    };
+    let lookup = may_presume.then_some(cx.lookup);
     let may_create = request.allow_auto_topic_creation && admin.config.auto_create_topics;
     let mut creations_left = if may_create { MAX_AUTO_CREATED } else { 0 };
     // A request for an unknown topic stays here only while the controller is unreachable, and that may have created the topic. So
@@ -77,7 +72,7 @@ pub(super) fn handle(
             .topics
             .iter()
             .filter(|(name, _)| cx.access.allows(Resource::Topic(name)))
-            .filter_map(|(name, _)| describe(&admin, name, &leaders))
+            .filter_map(|(name, _)| describe(&admin, name, lookup))
             .collect_vec(),
         // An ID takes precedence over the name beside it.
         Some(topics) => topics
@@ -95,7 +90,7 @@ pub(super) fn handle(
                     it,
                     &mut creations_left,
                     may_deny,
-                    &leaders,
+                    lookup,
                 )
                 .unwrap_or_else(|error| rejected(it, error))
             })
@@ -139,7 +134,7 @@ fn find_or_create(
     requested: &MetadataRequestTopic,
     creations_left: &mut usize,
     may_deny: bool,
-    leaders: &Leaders<'_>,
+    lookup: Option<Lookup>,
 ) -> Result<MetadataResponseTopic, ResponseError> {
     let Some(name) = requested
         .name
@@ -149,7 +144,7 @@ fn find_or_create(
         let name = admin.topics.name(requested.topic_id);
         name.map_or(Ok(()), |it| access.require(Resource::Topic(it)))?;
         return name
-            .and_then(|name| describe(admin, name, leaders))
+            .and_then(|name| describe(admin, name, lookup))
             .ok_or(ResponseError::UnknownTopicId);
     };
     access.require(Resource::Topic(name))?;
@@ -170,7 +165,7 @@ fn find_or_create(
                 .map_err(|it| it.error)?;
         }
     }
-    describe(admin, name, leaders).ok_or(ResponseError::UnknownTopicOrPartition)
+    describe(admin, name, lookup).ok_or(ResponseError::UnknownTopicOrPartition)
 }
 
 fn rejected(requested: &MetadataRequestTopic, error: ResponseError) -> MetadataResponseTopic {
@@ -180,37 +175,19 @@ fn rejected(requested: &MetadataRequestTopic, error: ResponseError) -> MetadataR
         .with_error_code(error.code())
 }
 
-/// Chooses the leaders that one response names.
-struct Leaders<'a> {
-    /// `None` if the response names only leaders that are known to serve.
-    lookup: Option<Lookup>,
-    notes: &'a Notes,
-}
-
-impl Leaders<'_> {
-    fn of(&self, admin: &TopicAdmin<'_>, topic: &str, shard: ShardId) -> Option<i32> {
-        // A shard that is out of touch may still have a deleted topic of this name, and would acknowledge writes to it. Its
-        // listeners are noted only if it has served since the last deletion.
-        let is_safe = || {
-            self.notes.contains_key(&Note::Listeners(shard))
-                || !admin.topics.former_placements.contains(topic)
-        };
-        match self.lookup {
-            Some(lookup) if is_safe() => lookup.presumed_leader(&admin.config.topology, shard),
-            Some(_) | None => admin.config.topology.leader_of(shard),
-        }
-    }
-}
-
+/// Without a `lookup`, the response names only leaders that are known to serve.
 fn describe(
     admin: &TopicAdmin<'_>,
     name: &str,
-    leaders: &Leaders<'_>,
+    lookup: Option<Lookup>,
 ) -> Option<MetadataResponseTopic> {
     let (topic, topology) = (admin.topics.topic(name)?, &admin.config.topology);
     let of_shard = |shard| {
         let it = topology.leadership(shard, admin.topics.leader_epoch);
-        let leader = leaders.of(admin, name, shard);
+        let leader = match lookup {
+            Some(lookup) => lookup.presumed_leader(topology, shard),
+            None => topology.leader_of(shard),
+        };
         MetadataResponsePartition::default()
             .with_error_code(leader.map_or(ResponseError::LeaderNotAvailable.code(), |_| 0))
             .with_leader_id(leader.unwrap_or(-1).into())

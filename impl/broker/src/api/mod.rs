@@ -262,6 +262,7 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         ApiKey::DeleteTopics => delete_topics::handle(
             cx,
             TopicAdmin::new(config, replicas, store, ids, image, now),
+            &mut controller.notes,
         ),
         ApiKey::DeleteRecords => delete_records::handle(
             cx,

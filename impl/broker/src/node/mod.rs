@@ -471,6 +471,11 @@ impl Node {
                 let mut router = Router::new(&mut self.state, &mut self.injector);
                 self.shards.respond(&mut router, origin, body);
             }
+            Ok((origin, api::Response::Revocation(response))) => {
+                let mut router = Router::new(&mut self.state, &mut self.injector);
+                self.shards
+                    .respond_to_revocation(&mut router, origin, response);
+            }
             Ok((origin, api::Response::Deferred(outcomes, finish))) => {
                 self.state.pending.insert(number, origin, outcomes, finish);
                 self.router().run();

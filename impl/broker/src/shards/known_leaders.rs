@@ -4,7 +4,6 @@
 //! shard's leader comes first.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use itertools::Itertools;
 use uuid::Uuid;
@@ -13,74 +12,44 @@ use crate::metadata_log::Note;
 use crate::security::session::Endpoint;
 use crate::state::State;
 
-/// After this many timeouts, a shard that has missed an update no longer appears to serve.
-const TIMEOUTS_AFTER_DELETION: u32 = 3;
-
 type Listeners = Vec<(i32, Vec<Endpoint>)>;
 
-#[derive(Debug, Default)]
-pub(super) struct KnownLeaders {
-    /// The number of deleted topics at the last step.
-    deletions: Option<u64>,
-    paused_until: Duration,
-}
-
-impl KnownLeaders {
-    /// A restarted member does not know which topics were recreated, and a shard that is cut off would append to the old ones.
-    pub(super) fn forget_after_deletion(&mut self, state: &mut State) {
-        let deletions = state.replicas.topics.former_placements.deletions();
-        let previous = self.deletions.replace(deletions);
-        if previous.unwrap_or(0) == deletions {
-            return;
-        }
-        let topology = &state.config.topology;
-        self.paused_until =
-            state.timers.clock().elapsed + topology.shard_timeout * TIMEOUTS_AFTER_DELETION;
-        // The leader that deleted a topic before this term has removed the notes.
-        if previous.is_some() {
-            for shard in Vec::from_iter(topology.others.keys().copied()) {
-                state.note(Note::Listeners(shard), None);
-            }
-        }
+/// Notes the members of each shard that serves, and the members of this shard, which may use the notes.
+pub(super) fn note(state: &mut State) {
+    let topology = &state.config.topology;
+    let (Some(cluster), Some(lineage)) = (&topology.cluster, topology.lineage()) else {
+        return;
+    };
+    let serving = topology.others.iter().filter_map(|(shard, other)| {
+        let members = other.members.iter().map(|member| member.node);
+        let nodes = [other.leader?].into_iter().chain(members).unique();
+        Some((*shard, nodes.collect_vec()))
+    });
+    let mut nodes = BTreeMap::from_iter(serving);
+    // No heartbeats reach a copy, so it never notes its own addresses.
+    if nodes.is_empty() {
+        return;
     }
-
-    /// Notes the members of each shard that serves, and the members of this shard, which may use the notes.
-    pub(super) fn tick(&self, state: &mut State) {
-        let topology = &state.config.topology;
-        let (Some(cluster), Some(lineage)) = (&topology.cluster, topology.lineage()) else {
-            return;
+    // A replaced node is a member twice for a while. Its listeners would double each time that they are read back.
+    let members = cluster.status.replicas.iter().map(|member| member.id.node);
+    nodes.insert(topology.shard(), members.unique().collect());
+    let notes = nodes.into_iter().map(|(shard, nodes)| {
+        // A member that has been away since this process started would otherwise take itself for a copy when it returns.
+        let noted = |node| {
+            let note = state.controller.notes.get(&Note::Listeners(shard))?;
+            BTreeMap::from_iter(from_text(lineage, note)?).remove(&node)
         };
-        let serving = topology.others.iter().filter_map(|(shard, other)| {
-            let members = other.members.iter().map(|member| member.node);
-            let nodes = [other.leader?].into_iter().chain(members).unique();
-            Some((*shard, nodes.collect_vec()))
-        });
-        let mut nodes = BTreeMap::from_iter(serving);
-        // No heartbeats reach a copy, so it never notes its own addresses.
-        if nodes.is_empty() || state.timers.clock().elapsed < self.paused_until {
-            return;
-        }
-        // A replaced node is a member twice for a while. Its listeners would double each time that they are read back.
-        let members = cluster.status.replicas.iter().map(|member| member.id.node);
-        nodes.insert(topology.shard(), members.unique().collect());
-        let notes = nodes.into_iter().map(|(shard, nodes)| {
-            // A member that has been away since this process started would otherwise take itself for a copy when it returns.
-            let noted = |node| {
-                let note = state.controller.notes.get(&Note::Listeners(shard))?;
-                BTreeMap::from_iter(from_text(lineage, note)?).remove(&node)
-            };
-            let listeners = |node| {
-                let seen = cluster.last_seen.get(&node).cloned();
-                Some((node, seen.or_else(|| noted(node))?))
-            };
-            (
-                shard,
-                to_text(lineage, &nodes.into_iter().filter_map(listeners).collect()),
-            )
-        });
-        for (shard, text) in Vec::from_iter(notes) {
-            state.note(Note::Listeners(shard), Some(text));
-        }
+        let listeners = |node| {
+            let seen = cluster.last_seen.get(&node).cloned();
+            Some((node, seen.or_else(|| noted(node))?))
+        };
+        (
+            shard,
+            to_text(lineage, &nodes.into_iter().filter_map(listeners).collect()),
+        )
+    });
+    for (shard, text) in Vec::from_iter(notes) {
+        state.note(Note::Listeners(shard), Some(text));
     }
 }
 

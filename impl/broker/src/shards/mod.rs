@@ -5,12 +5,14 @@
 //! | `transactions` | serves other shards' markers and verifications; `state::router` sends this shard's |
 //! | `registration` | on the controller, admits shards and records their members |
 //! | `publisher`, `copy` | send the controller's metadata, and record it in another shard's journal |
+//! | `confirmations` | on the controller, completes revocations and frees topic names once every shard has the change |
 //! | `known_leaders` | keeps the other shards' brokers across a restart |
 //! | `fencing` | ends all transactions after a shard was recovered |
 //! | `truncations`, `offset_limits` | report where recovered logs ended, and lower the committed offsets that lie beyond |
 //!
 //! `cluster` finds the other shards' leaders, and orders the messages between them.
 
+mod confirmations;
 mod copy;
 mod fencing;
 mod known_leaders;
@@ -28,12 +30,12 @@ use tracing::{info, warn};
 
 use crate::protocol::rejection::response_error;
 use crate::state::State;
-use crate::state::pending::{Origin, Outcome};
+use crate::state::pending::{Origin, Outcome, RevocationResponse};
 use crate::state::router::Router;
 use crate::state::shard_message::{Marker, ShardMessage};
 use crate::state::topology::LeaderId;
+use confirmations::Confirmations;
 use fencing::Fencer;
-use known_leaders::KnownLeaders;
 use publisher::Publisher;
 use transactions::Verifications;
 use truncations::Reporter;
@@ -43,7 +45,7 @@ use truncations::Reporter;
 pub(crate) struct ShardLeader {
     verifications: Verifications,
     publisher: Publisher,
-    known_leaders: KnownLeaders,
+    confirmations: Confirmations,
     fencer: Fencer,
     truncations: Reporter,
     /// The warnings that were logged last, and when to compare them with the current ones.
@@ -93,6 +95,7 @@ impl ShardLeader {
                 }
                 ShardMessage::UpdateMetadataResponse(version, larger) => {
                     self.publisher.acknowledged(from, version);
+                    self.confirmations.acknowledged(from, version);
                     publisher::restore_partitions(router.state, larger);
                 }
                 ShardMessage::Truncations(token, truncations) => {
@@ -114,8 +117,7 @@ impl ShardLeader {
     pub(crate) fn tick(&mut self, router: &mut Router<'_>) {
         if router.state.is_sharded() && router.state.replicas.topics.is_leader {
             self.verifications.retry(router.state);
-            self.known_leaders.forget_after_deletion(router.state);
-            self.known_leaders.tick(router.state);
+            known_leaders::note(router.state);
             self.fencer.tick(router);
             self.report_truncations(router);
             self.log_warnings(router.state);
@@ -167,13 +169,31 @@ impl ShardLeader {
         }
     }
 
+    /// Responds to a request that takes access away, once every shard has the current metadata or the wait times out.
+    pub(crate) fn respond_to_revocation(
+        &mut self,
+        router: &mut Router<'_>,
+        origin: Origin,
+        response: RevocationResponse,
+    ) {
+        if !publishes(router.state) {
+            return router.respond(&origin, Ok(Some(response.confirmed)));
+        }
+        self.publisher.collect(router.state);
+        let version = self.publisher.version();
+        self.confirmations
+            .hold(router.state, version, origin, response);
+    }
+
     /// Ends a step. On the controller, it sends changed metadata, and the responses that have waited for it.
     pub(crate) fn publish(&mut self, router: &mut Router<'_>) {
-        if router.state.replicas.topics.is_leader {
-            self.known_leaders.forget_after_deletion(router.state);
-        }
         if publishes(router.state) {
-            for (origin, body) in self.publisher.poll(router.state) {
+            self.publisher.collect(router.state);
+            let revocations = self
+                .confirmations
+                .poll(router.state, self.publisher.version());
+            let others = self.publisher.poll(router.state);
+            for (origin, body) in revocations.into_iter().chain(others) {
                 router.respond(&origin, Ok(Some(body)));
             }
         }

@@ -71,6 +71,10 @@ impl Publisher {
         count > 0
     }
 
+    pub(super) fn version(&self) -> u64 {
+        self.version
+    }
+
     pub(super) fn hold(&mut self, state: &State, origin: Origin, body: Bytes) {
         let deadline = state.timers.clock().elapsed + state.config.topology.shard_timeout;
         self.held.push_back(HeldResponse {

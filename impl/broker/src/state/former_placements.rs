@@ -14,23 +14,12 @@ const MAX_TOPICS: usize = 1024;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FormerPlacements {
     topics: VecDeque<(Arc<str>, Arc<[ShardId]>)>,
-    deletions: u64,
 }
 
 impl FormerPlacements {
     pub(super) fn insert(&mut self, name: &str, shards: Vec<ShardId>) {
         self.topics.push_front((name.into(), shards.into()));
         self.topics.truncate(MAX_TOPICS);
-        self.deletions += 1;
-    }
-
-    /// Counts those that have been evicted too.
-    pub(crate) fn deletions(&self) -> u64 {
-        self.deletions
-    }
-
-    pub(crate) fn contains(&self, name: &str) -> bool {
-        self.of(name).next().is_some()
     }
 
     /// The shard of each partition, for every deleted topic of this name.

@@ -28,6 +28,7 @@ pub(crate) mod queue;
 pub(crate) mod recovery;
 pub(crate) mod rejections;
 pub(crate) mod replicas;
+mod reserved_names;
 pub(crate) mod router;
 pub(crate) mod shard_message;
 pub(crate) mod shard_outbox;

@@ -133,6 +133,14 @@ pub(crate) type Body = Result<Option<Bytes>, RequestError>;
 /// Builds the response from the outcomes, which are in the order of submission.
 pub(crate) type Finish = Box<dyn FnOnce(Vec<Outcome>) -> Body + Send>;
 
+/// The two bodies of the response to a request that takes access away.
+#[derive(Debug)]
+pub(crate) struct RevocationResponse {
+    /// Every shard has committed the change.
+    pub(crate) confirmed: Bytes,
+    pub(crate) timed_out: Bytes,
+}
+
 /// Where a response goes.
 #[derive(Debug)]
 pub(crate) struct Origin {

@@ -11,11 +11,12 @@ use thiserror::Error;
 use super::State;
 use super::config::NodeConfig;
 use super::replicas::Groups;
+use super::reserved_names::ReservedNames;
 use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use super::txn_log::TxnLog;
-use crate::metadata_log::METADATA_PARTITION;
 use crate::metadata_log::record::Record;
 use crate::metadata_log::shard_record::{Registration, ShardRecord};
+use crate::metadata_log::{METADATA_PARTITION, Note};
 
 /// Why a node cannot start from its data directory.
 #[derive(Debug, Error)]
@@ -72,6 +73,8 @@ pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(),
     state
         .controller
         .recover(&recovered.metadata, state.config.topology.shard());
+    let reserved = state.controller.notes.get(&Note::ReservedNames);
+    state.replicas.topics.reserved_names = ReservedNames::from_note(reserved);
     // The metadata log stays out of the topic catalogue.
     let metadata_topic = recovered.metadata.topics.remove(&METADATA_PARTITION.topic);
     state.metadata.has_topic = metadata_topic.is_some();

@@ -13,10 +13,10 @@ use super::metadata_writer::MetadataWriter;
 use super::replicas::Replicas;
 use super::store::{LogChange, Store};
 use super::topics::{MAX_TOPIC_NAME, Topic, Topics, is_internal, is_valid_name};
-use crate::metadata_log::METADATA_TOPIC;
 use crate::metadata_log::image::Image;
 use crate::metadata_log::record::Record;
 use crate::metadata_log::shard_record::ShardRecord;
+use crate::metadata_log::{METADATA_TOPIC, Note, Notes, config_entry};
 use crate::protocol::ErrorCode;
 use crate::protocol::limits::{check_metadata_size, config_bytes};
 use crate::protocol::rejection::{ApiError, response_error};
@@ -94,6 +94,13 @@ impl<'a> TopicAdmin<'a> {
                 ResponseError::TopicAlreadyExists,
                 format!("Topic '{name}' already exists."),
             ));
+        }
+        if self.topics.reserved_names.contains(name) {
+            // Clients would take TOPIC_ALREADY_EXISTS for a success. They retry this error after an automatic creation.
+            let message = format!(
+                "A shard may still have a deleted topic '{name}'. Try again when every shard is reachable."
+            );
+            return Err(ApiError::new(ResponseError::LeaderNotAvailable, message));
         }
         if let Some(existing) = self.topics.colliding(name) {
             let message = format!(
@@ -348,14 +355,25 @@ impl<'a> TopicAdmin<'a> {
         }
     }
 
-    pub(crate) fn delete(&mut self, name: &str) -> Result<Uuid, ApiError> {
+    /// Checks that a topic exists and may be deleted.
+    pub(crate) fn check_deletion(&self, name: &str) -> Result<(), ResponseError> {
         if !self.config.delete_topics {
-            return Err(ApiError::new(
-                ResponseError::TopicDeletionDisabled,
-                "delete.topic.enable is false.",
-            ));
+            return Err(ResponseError::TopicDeletionDisabled);
         }
-        self.remove(name)
+        self.user_topic(name).map(drop).map_err(|it| it.error)
+    }
+
+    /// Keeps the names of topics from reuse until every shard knows of their deletion. Call it before the deletion, because an
+    /// election can keep the first entries of a step and lose the rest.
+    pub(crate) fn reserve_names(&mut self, names: &[&str], notes: &mut Notes) {
+        if names.is_empty() || !self.log.image.registry().is_sharded() {
+            return;
+        }
+        let reserved = &mut self.topics.reserved_names;
+        reserved.extend(names.iter().copied());
+        notes.extend(reserved.to_note().map(|text| (Note::ReservedNames, text)));
+        let defaults = self.config.dynamic.topic_defaults();
+        self.log.store.record(config_entry(&defaults, notes));
     }
 
     /// Deletes a topic, whatever `delete.topic.enable` says.

@@ -14,6 +14,7 @@ use uuid::Uuid;
 use super::checks::{Checks, ValidatedProduce};
 use super::former_placements::FormerPlacements;
 use super::losses::Losses;
+use super::reserved_names::ReservedNames;
 use crate::metadata_log::registry::Placements;
 use crate::protocol::compression::CompressionConfig;
 use crate::protocol::limits::config_bytes;
@@ -72,6 +73,8 @@ pub(crate) struct Topics {
     /// A copy from the metadata log, which must be renewed before partitions are added.
     pub(crate) placements: Placements,
     pub(crate) former_placements: FormerPlacements,
+    /// Empty except on the controller's leader.
+    pub(crate) reserved_names: ReservedNames,
     /// The affected partitions accept no records.
     pub(crate) losses: Losses,
     /// Each topic's record validation rules, shared with the network threads.
@@ -101,6 +104,7 @@ impl Topics {
             shard: CONTROLLER,
             placements: Placements::default(),
             former_placements: FormerPlacements::default(),
+            reserved_names: ReservedNames::default(),
             losses: Losses::default(),
             checks: Checks::default(),
             partition_config,

@@ -51,6 +51,11 @@ fn connect_with(cluster: &Cluster, node: i32, properties: &str) -> Attempt<Conne
 }
 
 pub(crate) fn set_bobs_password(admin: &mut Connection, password: &str) -> Attempt {
+    expect(try_bobs_password(admin, password)?, 0)
+}
+
+/// Returns the error code.
+pub(crate) fn try_bobs_password(admin: &mut Connection, password: &str) -> Attempt<i16> {
     let mut salted = vec![0; 32];
     pbkdf2::derive(
         pbkdf2::PBKDF2_HMAC_SHA256,
@@ -66,7 +71,7 @@ pub(crate) fn set_bobs_password(admin: &mut Connection, password: &str) -> Attem
         .with_salt("salt".into())
         .with_salted_password(salted.into());
     let request = AlterUserScramCredentialsRequest::default().with_upsertions(vec![user]);
-    expect(call(admin, 0, &request)?.results[0].error_code, 0)
+    Ok(call(admin, 0, &request)?.results[0].error_code)
 }
 
 fn create_bob(admin: &mut Connection) -> Attempt {

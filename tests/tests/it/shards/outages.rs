@@ -6,14 +6,16 @@ use std::time::{Duration, Instant};
 
 use fencepost_broker::test_support::requests::{all_metadata, metadata};
 use fencepost_broker::testing::{Producer, TransactionVersion};
-use fencepost_conformance::suite::wire::{ErrorCode, TopicPartition};
-use fencepost_tests::cluster::eventually;
+use fencepost_conformance::suite::wire::{Connection, ErrorCode, TopicPartition};
+use fencepost_tests::cluster::{Attempt, Cluster, TIMEOUT, eventually};
 use fencepost_tests::program::program;
 use kafka_protocol::messages::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
+use kafka_protocol::messages::create_topics_request::CreatableTopic;
 use kafka_protocol::messages::{
-    AlterPartitionReassignmentsRequest, DescribeClusterRequest, MetadataRequest, TopicName,
+    AlterPartitionReassignmentsRequest, CreateTopicsRequest, DescribeClusterRequest,
+    MetadataRequest, TopicName,
 };
 
 use super::support::{SIX_BROKERS, assert_fails, client, commit_twice, ids, start};
@@ -217,14 +219,59 @@ fn a_shard_that_was_down_learns_that_a_topic_was_recreated_elsewhere() {
         client.connect().delete_topic("orders").unwrap(),
         ErrorCode::NONE
     );
-    client.topic_on("orders", &[1, 2]);
     cluster.process(2).restart().unwrap();
+    eventually(|| expect(validate_creation(&cluster, "orders")?, ErrorCode::NONE));
+    client.topic_on("orders", &[1, 2]);
     client.commit(&ids[1], producers[1]);
     // InitProducerId succeeds only once the previous transaction is complete.
     ids.iter().for_each(|id| _ = client.init(id));
     commit_twice(client, &partitions);
     assert!(!client.markers(&partitions[2]).contains(&false));
     client.expect(0, "hanging");
+}
+
+/// The error that the creation of a topic would get from the controller.
+fn validate_creation(cluster: &Cluster, name: &'static str) -> Attempt<ErrorCode> {
+    let topic = CreatableTopic::default()
+        .with_name(TopicName(name.into()))
+        .with_num_partitions(1)
+        .with_replication_factor(-1);
+    let request = CreateTopicsRequest::default()
+        .with_topics(vec![topic])
+        .with_validate_only(true);
+    let mut controller = Connection::open(cluster.addresses(1).client, TIMEOUT)?;
+    Ok(ErrorCode(
+        controller.call(5, &request)?.topics[0].error_code,
+    ))
+}
+
+#[test]
+fn a_name_is_reused_only_after_every_shard_has_the_deletion() {
+    let mut cluster = start(&[&[1], &[2]], &[]);
+    let client = client(&cluster, 1);
+    let old = client.topic_on("orders", &[2]);
+    commit_twice(client, &old);
+    cluster.process(2).kill().unwrap();
+    let deleted = client.connect().delete_topic("orders").unwrap();
+    assert_eq!(deleted, ErrorCode::NONE);
+    for _ in 0..2 {
+        let error = eventually(|| validate_creation(&cluster, "orders"));
+        assert_eq!(error.name(), "LEADER_NOT_AVAILABLE");
+        let error = eventually(|| validate_creation(&cluster, "stock"));
+        assert_eq!(error, ErrorCode::NONE);
+        cluster.process(1).kill().unwrap();
+        cluster.process(1).restart().unwrap();
+    }
+
+    cluster.process(2).restart().unwrap();
+    eventually(|| expect(validate_creation(&cluster, "orders")?, ErrorCode::NONE));
+    // The shard remembers without the controller.
+    cluster.process(1).kill().unwrap();
+    cluster.process(2).kill().unwrap();
+    cluster.process(2).restart().unwrap();
+    let topics =
+        eventually(|| Ok(Connection::open(cluster.addresses(2).client, TIMEOUT)?.list_topics()?));
+    assert!(!topics.contains(&"orders".to_owned()), "{topics:?}");
 }
 
 /// The duration of the slowest transaction until `is_done`.

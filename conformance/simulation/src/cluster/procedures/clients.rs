@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fencepost_broker::test_support::first_error;
 use kafka_protocol::ResponseError::{
-    ResourceNotFound, TopicAuthorizationFailed, UnknownTopicOrPartition,
+    RequestTimedOut, TopicAuthorizationFailed, UnknownTopicOrPartition,
 };
 use kafka_protocol::messages::*;
 
@@ -163,16 +163,21 @@ impl Clients {
         self.expected.topics.remove(name);
     }
 
-    /// Grants or revokes the right to write to the guarded topic, and creates or deletes the user.
+    /// Grants or revokes the right to write to the guarded topic, and creates or deletes the user, while a shard is away. No
+    /// revocation may succeed, not even when it is repeated.
     pub(super) fn change_access(&mut self, cluster: &mut Deployment) {
         let expected = &mut self.expected;
         expected.is_guarded ^= true;
         expected.has_user ^= true;
         if expected.is_guarded {
-            cluster.administer(2, &allow(TOPIC_RESOURCE, GUARDED, DESCRIBE), None);
-            return cluster.administer(0, &upsert_credential(USER), None);
+            let guard = allow(TOPIC_RESOURCE, GUARDED, DESCRIBE);
+            // The topic's first ACL takes it away from everyone else.
+            match cluster.bed.plan.enforces_acls {
+                true => cluster.administer_in_vain(2, &guard, RequestTimedOut),
+                false => cluster.administer(2, &guard, Some(RequestTimedOut)),
+            }
+            return cluster.administer(0, &upsert_credential(USER), Some(RequestTimedOut));
         }
-        cluster.administer(2, &delete_acls(None, Some(GUARDED)), None);
         let deletion = message!(
             alter_user_scram_credentials_request::ScramCredentialDeletion {
                 name: name(USER),
@@ -180,7 +185,10 @@ impl Clients {
             }
         );
         let request = AlterUserScramCredentialsRequest::default().with_deletions(vec![deletion]);
-        cluster.administer(0, &request, Some(ResourceNotFound));
+        for _ in 0..=cluster.random.below(2) {
+            cluster.administer_in_vain(2, &delete_acls(None, Some(GUARDED)), RequestTimedOut);
+            cluster.administer_in_vain(0, &request, RequestTimedOut);
+        }
     }
 
     /// The first definite response of a founding shard follows the current ACLs.

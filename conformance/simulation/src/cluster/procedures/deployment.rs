@@ -285,6 +285,25 @@ impl Deployment {
         });
     }
 
+    /// Sends a request that the controller must fail with this error, because another shard is away.
+    pub(super) fn administer_in_vain<R: Request<Response: ErrorCodes>>(
+        &mut self,
+        version: i16,
+        request: &R,
+        expected: ResponseError,
+    ) {
+        let name = std::any::type_name::<R>();
+        self.retry(name, |this| {
+            let host = this.any_host(CONTROLLER);
+            let error = first_error(&this.bed.request(host, version, request)?);
+            assert!(
+                error.is_some_and(|error| error.is_retriable()),
+                "{name} returns {error:?} although a shard lacks the change"
+            );
+            (error == Some(expected)).then_some(())
+        });
+    }
+
     /// The first attempts follow each other quickly, so they fall into the first moments after a start.
     pub(super) fn retry<T>(
         &mut self,

@@ -89,9 +89,9 @@ const PROCEDURES: [(&str, usize, Procedure); 23] = [
         lost_changes::lose_added_partition,
     ),
     (
-        "restore after a missed deletion",
+        "restore of a replaced topic",
         1,
-        restores::restore_missed_deletion,
+        restores::restore_replaced_topic,
     ),
     ("cut between shards", 1, bystanders::cut_shard_off),
     ("restart during a cut", 1, outages::restart_during_cut),

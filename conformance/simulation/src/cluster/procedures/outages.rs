@@ -1,5 +1,6 @@
 //! Shards and leaders that are down, paused or cut off, and return with all their data.
 
+use kafka_protocol::ResponseError::LeaderNotAvailable;
 use kafka_protocol::messages::DescribeClusterRequest;
 
 use super::clients::USER;
@@ -7,7 +8,7 @@ use super::deployment::Deployment;
 use super::operator::{LONG, Operator};
 use super::{bystanders, calls};
 use crate::cluster::testbed::Testbed;
-use crate::requests::metadata;
+use crate::requests::{all_metadata, create_topic, metadata};
 use crate::topology::CONTROLLER;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -89,6 +90,8 @@ pub(super) fn change_during_outage(operator: &mut Operator) -> Option<()> {
         cluster.bed.run_for(LONG / 2);
     }
     clients.delete_topic(cluster, &topic);
+    check_name_is_reserved(cluster, &topic);
+    let (deleted, topic) = (topic.clone(), format!("{topic}-{}", clients.last_value()));
     clients.create_topic(cluster, &topic, Some(shard));
     clients.change_access(cluster);
     if stopped.is_empty() {
@@ -100,18 +103,27 @@ pub(super) fn change_during_outage(operator: &mut Operator) -> Option<()> {
             cluster.bed.cut = itertools::iproduct!(controller.clone(), hosts).collect();
             cluster.bed.run_for(1);
             if is_long_cut {
-                check_no_leader(cluster, controller[0], &topic);
+                check_no_leader(cluster, &topic);
             }
         }
         cluster.bed.cut.clear();
         clients.write(cluster, &topic, &controller);
+        recreate(operator, &deleted, &topic);
         return Some(());
     }
     stopped
         .iter()
         .for_each(|host| start(&mut cluster.bed, *host));
     match cluster.variant(&[0, 1, 2]) {
-        0 => clients.write(cluster, &topic, &hosts),
+        0 => {
+            for host in &hosts {
+                assert!(
+                    !clients.try_write(cluster, &deleted, *host),
+                    "shard {shard} appends to the deleted {deleted}"
+                );
+            }
+            clients.write(cluster, &topic, &hosts);
+        }
         1 if cluster.bed.plan.enforces_acls => clients.check_access(cluster, shard),
         _ => {
             let has_user = clients.expected.has_user;
@@ -128,14 +140,35 @@ pub(super) fn change_during_outage(operator: &mut Operator) -> Option<()> {
             assert!(admit, "shard {shard} authenticates nobody");
         }
     }
+    recreate(operator, &deleted, &topic);
     Some(())
 }
 
-/// The topic has been recreated on a shard that cannot know that yet.
-fn check_no_leader(cluster: &mut Deployment, controller: i32, topic: &str) {
+/// A shard that has missed the topic's deletion would acknowledge the new topic's records, and drop them later.
+fn check_name_is_reserved(cluster: &mut Deployment, topic: &str) {
+    cluster.administer_in_vain(4, &create_topic(topic, 1), LeaderNotAvailable);
+}
+
+/// Once its shard is back, a deleted topic takes the place of its substitute.
+fn recreate(operator: &mut Operator, deleted: &str, substitute: &str) {
+    let Operator {
+        cluster, clients, ..
+    } = operator;
+    let shard = clients.expected.topics[substitute].shard;
+    clients.delete_topic(cluster, substitute);
+    clients.create_topic(cluster, deleted, Some(shard));
+    clients.write(cluster, deleted, &cluster.hosts(shard));
+}
+
+/// The topic has been created on a shard that cannot know that yet. A listing of all topics presumes no leader.
+fn check_no_leader(cluster: &mut Deployment, topic: &str) {
+    let leader = cluster.healthy_leader(CONTROLLER);
+    let listing = leader.and_then(|leader| cluster.bed.request(leader, 12, &all_metadata()));
+    let mut topics = listing.iter().flat_map(|listing| &listing.topics);
+    let found = topics.find(|it| it.name.as_ref().is_some_and(|name| name.as_str() == topic));
     assert!(
-        cluster.succeed(controller, 12, &metadata(topic)).is_none(),
-        "the controller sends clients to a shard that has the deleted {topic}"
+        found.is_none_or(|found| found.partitions[0].leader_id == -1),
+        "the controller reports a leader for {topic}, whose shard lacks it"
     );
 }
 
@@ -193,7 +226,7 @@ pub(super) fn isolate_leader(operator: &mut Operator) -> Option<()> {
     Some(())
 }
 
-/// One side of a cut restarts. It must still send clients to the other, except for a topic that has been recreated.
+/// One side of a cut restarts. It must still send clients to the other, and reuse the name of no topic that the other may have.
 pub(super) fn restart_during_cut(operator: &mut Operator) -> Option<()> {
     let founders = operator.cluster.bed.plan.topology.shards;
     let shard = 1 + operator.cluster.random.below(founders as u64 - 1) as usize;
@@ -225,19 +258,17 @@ pub(super) fn restart_during_cut(operator: &mut Operator) -> Option<()> {
     }
     if recreates {
         operator.clients.delete_topic(cluster, &topic);
-        operator.clients.create_topic(cluster, &topic, Some(shard));
     }
     operator.stop_shard(restarted);
     operator.start_shard(restarted);
     let cluster = &mut operator.cluster;
     cluster.bed.run_for(LONG);
     for host in cluster.hosts(restarted) {
-        match recreates {
-            false => calls::locate(cluster, other, &[host]),
-            true => check_no_leader(cluster, host, &topic),
-        }
+        calls::locate(cluster, other, &[host]);
     }
-    if !recreates {
+    if recreates {
+        check_name_is_reserved(cluster, &topic);
+    } else {
         // Without another election, a follower has only the notes in its checkpoint.
         let host = cluster.any_host(restarted);
         cluster.bed.stop(host);
@@ -253,5 +284,8 @@ pub(super) fn restart_during_cut(operator: &mut Operator) -> Option<()> {
     }
     cluster.bed.cut.clear();
     cluster.await_health();
+    if recreates {
+        operator.clients.create_topic(cluster, &topic, Some(shard));
+    }
     Some(())
 }

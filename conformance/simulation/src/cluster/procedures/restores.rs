@@ -175,8 +175,8 @@ pub(super) fn restore_aborted_transaction(operator: &mut Operator) -> Option<()>
     Some(())
 }
 
-/// A topic is recreated on the controller while its shard is down, and returns with a backup. Its leader epoch must not go back.
-pub(super) fn restore_missed_deletion(operator: &mut Operator) -> Option<()> {
+/// A topic is recreated on the controller, and the old one returns with a backup. Its leader epoch must not go back.
+pub(super) fn restore_replaced_topic(operator: &mut Operator) -> Option<()> {
     let shard = Some(operator.cluster.variant_shard()).filter(|shard| *shard != CONTROLLER)?;
     let topic = operator.topic_on(shard)?;
     let backup = operator.back_up_shard(CONTROLLER);
@@ -190,9 +190,8 @@ pub(super) fn restore_missed_deletion(operator: &mut Operator) -> Option<()> {
         operator.start_shard(CONTROLLER);
         operator.cluster.bed.run_for(LONG);
     }
-    operator.note(format!(
-        "recreate {topic} on shard 0 while shard {shard} is down"
-    ));
+    operator.start_shard(shard);
+    operator.note(format!("recreate {topic} on shard 0"));
     let Operator {
         cluster, clients, ..
     } = operator;
@@ -200,7 +199,6 @@ pub(super) fn restore_missed_deletion(operator: &mut Operator) -> Option<()> {
     clients.create_topic(cluster, &topic, Some(CONTROLLER));
     clients.write(cluster, &topic, &cluster.hosts(CONTROLLER));
     operator.stop_shard(CONTROLLER);
-    operator.start_shard(shard);
     operator.recover(&[(CONTROLLER, backup)]);
     Some(())
 }

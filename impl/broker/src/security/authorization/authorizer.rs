@@ -32,6 +32,10 @@ impl Authorizer {
         self.0.config.is_enabled
     }
 
+    pub(crate) fn allows_without_acl(&self) -> bool {
+        self.0.config.allows_without_acl
+    }
+
     // No update can panic half-way, so a poisoned lock is safe to use.
     pub(crate) fn acls(&self) -> RwLockReadGuard<'_, AclIndex> {
         self.0.acls.read().unwrap_or_else(PoisonError::into_inner)
