@@ -38,12 +38,12 @@ pub const ASSUMPTIONS: [&str; 26] = [
     "An application keeps its position in an input partition only while its member owns that partition. After an abort it returns to \
      where the transaction began. After a commit with an unknown outcome, or a takeover, it fetches the committed offset.",
     "If an application continues from its own position, no delayed TxnOffsetCommit of the same transaction replaces that offset with another.",
-    "The coordinator rejects an epoch bump for a transactional ID that has expired. \
-     Kafka 4.4.0 accepts it, as does Fencepost without transaction.protocol.fixes.enable.",
+    "The coordinator rejects an epoch bump for a transactional ID that it has deleted after its expiry. \
+     Kafka 4.4.0 accepts it.",
     "No EndTxn, and no TxnOffsetCommit of a committed transaction, acts on a later transaction with the same epoch. \
      No AddPartitionsToTxn begins a transaction after its EndTxn. Kafka 4.4.0 allows both (KAFKA-17754).",
     "No write of an aborted transaction is appended during a later transaction with the same epoch. \
-     A client that gives up a write must bump its epoch: the connection fence stops only some such writes.",
+     On Kafka 4.4.0, a client that gives up a write must bump its epoch.",
     "No marker arrives after the coordinator that sent it has completed its transaction. Kafka 4.4.0's resent markers can.",
     "A partition verifies a transaction's first write with the coordinator, and a marker voids a verification that is under way.",
     "A partition does not append a batch that it already has.",
@@ -73,9 +73,9 @@ pub const GROUNDS: [&str; ASSUMPTIONS.len()] = [
     "The scenarios `group-plain-commit` and `group.offset-expiry` lift this.",
     "The scenario `inputs-read-on` lifts this.",
     "One call of `KafkaProducer.sendOffsetsToTransaction` per transaction ensures that, as does the connection fence under TV1.",
-    "The setting turns on `repair.bump_needs_mapping`. Without it, only fencing is lost: the bump (KIP-360) acts as a new instance would.",
+    "Fencepost rejects it (`repair.bump_needs_mapping`). Without that, only fencing is lost: the bump (KIP-360) acts as a new instance would.",
     "Fencepost's connection fence ensures that, as `check connections-retry` shows. The scenario `retry` lifts this.",
-    "The Java client and librdkafka bump it after a timeout (KIP-360), but not always for a write that an abort overtakes. The scenario `connections-unprotected` lifts this.",
+    "Fencepost's connection fence ensures that, as `check connections-unprotected` shows. The scenario `librdkafka-late-write` lifts this.",
     "Fencepost delivers markers and verifications in order. The scenario `markers` lifts this.",
     "That is the default (KIP-890). The scenario `hanging` lifts this.",
     "Sequence numbers ensure that (KIP-98) while the partition has the producer's state.",

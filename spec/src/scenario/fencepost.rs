@@ -12,7 +12,7 @@ use crate::protocol::fault::Fault::{
 };
 use crate::protocol::types::TransactionVersion::Tv2;
 use crate::rules::{ProtocolRules, Setting};
-use Scope::{Adapted, DefaultFix, Node, Optional, Producer, StateMachines};
+use Scope::{Adapted, DefaultFix, Node, Producer, StateMachines};
 
 /// A rule that our broker has instead of Kafka's.
 #[derive(Clone, Copy, Debug)]
@@ -34,10 +34,8 @@ pub enum Scope {
     StateMachines(fn(&Scenario, &ProtocolRules) -> bool),
     /// Our own producer has it, in the runs that the function selects. Only lockstep runs that producer, so `--rules fencepost` lacks it.
     Producer(fn(&Scenario, &ProtocolRules) -> bool),
-    /// The broker always turns it on, but the state machines can follow a trace of Kafka without it.
+    /// The broker always has it, but the state machines can follow a trace of Kafka without it.
     DefaultFix,
-    /// `transaction.protocol.fixes.enable` turns it on.
-    Optional,
     /// The node around the state machines has it, so lockstep does not.
     Node,
     /// Lockstep adapts or excludes the steps that it affects. These rules have the same effect.
@@ -45,11 +43,11 @@ pub enum Scope {
 }
 
 impl Difference {
-    /// Its rules for a broker with the default settings.
+    /// Its rules in `--rules fencepost`.
     pub fn default_rules(&'static self) -> &'static [&'static str] {
         match self.scope {
             StateMachines(_) | DefaultFix | Node => std::slice::from_ref(&self.rule),
-            Optional | Producer(_) => &[],
+            Producer(_) => &[],
             Adapted(rules) => rules,
         }
     }
@@ -141,13 +139,10 @@ pub const FENCED_MARKER: Difference = Difference {
 
 const CONNECTION_FENCE: Difference = Difference {
     rule: "repair.connection_fence=on",
-    reason: "our broker rejects a TV1 request whose retry it has served on another connection",
+    reason: "our broker rejects a request that its producer has retried or aborted on another connection",
     scope: Node,
     findings: &[],
 };
-
-const NO_GUARD: &str =
-    "our broker handles verifications and markers in order, so it needs no verification guard";
 
 /// Every difference that a model can show.
 pub const DIFFERENCES: &[Difference] = &[
@@ -214,22 +209,16 @@ pub const DIFFERENCES: &[Difference] = &[
     },
     CONNECTION_FENCE,
     Difference {
+        rule: "repair.first_batch_goes_first=on",
+        reason: "Kafka lets a new producer's second batch overtake a rejected first one, and our broker does not",
+        scope: Node,
+        findings: &[],
+    },
+    Difference {
         rule: "assume.no_late_marker=on",
         reason: "our node writes its own markers at once, and a shard discards one that others have overtaken",
         scope: Node,
         findings: &["duplicate_marker"],
-    },
-    Difference {
-        rule: "repair.guard_only_for_tv1=on",
-        reason: NO_GUARD,
-        scope: Node,
-        findings: &["expired_batch"],
-    },
-    Difference {
-        rule: "repair.entry_version_follows_epoch=on",
-        reason: NO_GUARD,
-        scope: Node,
-        findings: &["mixed_versions"],
     },
     Difference {
         rule: "repair.operator_marker_asks_coordinator=on",
@@ -249,14 +238,24 @@ pub const DIFFERENCES: &[Difference] = &[
         scope: Node,
         findings: &[],
     },
-    optional("repair.bump_needs_mapping=on", &["expired_id"]),
-    optional("repair.entry_version_follows_epoch=on", &[]),
-    optional(
+    Difference {
+        rule: "repair.bump_needs_mapping=on",
+        reason: "Kafka lets a fenced producer resume once its transactional ID is deleted, and Fencepost does not",
+        scope: DefaultFix,
+        findings: &["expired_id"],
+    },
+    Difference {
+        rule: "repair.entry_version_follows_epoch=on",
+        reason: "Kafka can keep a TV1 verification valid across a marker, and Fencepost cannot",
+        scope: DefaultFix,
+        findings: &["mixed_versions"],
+    },
+    default_fix(
         "end_txn.cell=tv2:complete_abort:commit:retry:TRANSACTION_ABORTABLE",
         &["late_commit"],
     ),
-    optional("log.refused_completion_clears_pending=off", &[]),
-    optional("repair.guard_only_for_tv1=on", &[]),
+    default_fix("log.refused_completion_clears_pending=off", &[]),
+    default_fix("repair.guard_only_for_tv1=on", &["expired_batch"]),
     default_fix("init.ongoing_compares_epoch=on", &["late_bump"]),
     default_fix("log.log_last_epoch=on", &["retried_bump"]),
     default_fix("repair.aborting_bump_can_be_retried=on", &["aborting_bump"]),
@@ -286,15 +285,6 @@ const fn default_fix(rule: &'static str, findings: &'static [&'static str]) -> D
         rule,
         reason: "Kafka rejects a healthy producer without these, and Fencepost does not",
         scope: DefaultFix,
-        findings,
-    }
-}
-
-const fn optional(rule: &'static str, findings: &'static [&'static str]) -> Difference {
-    Difference {
-        rule,
-        reason: "`transaction.protocol.fixes.enable` selects it",
-        scope: Optional,
         findings,
     }
 }
@@ -331,14 +321,10 @@ pub enum Limit {
     RecreatedTopic,
     /// The operator has traded durability for speed.
     NoFsync,
-    /// As on Kafka (KAFKA-12671).
-    NoVerification,
-    /// The connection fence cannot tell it from a healthy write.
-    AbandonedWrite,
 }
 
 /// Each limit, the built-in scenario that shows it, and a sentence for reports.
-pub const LIMITS: [(Limit, &str, &str); 4] = [
+pub const LIMITS: [(Limit, &str, &str); 2] = [
     (
         Limit::RecreatedTopic,
         "group-deleted-topic-by-name",
@@ -348,16 +334,6 @@ pub const LIMITS: [(Limit, &str, &str); 4] = [
         Limit::NoFsync,
         "fsync-never-power-cut",
         "With fsync=never, a power loss discards acknowledged writes",
-    ),
-    (
-        Limit::NoVerification,
-        "hanging",
-        "With transaction.partition.verification.enable=false, a late TV1 batch opens a hanging transaction",
-    ),
-    (
-        Limit::AbandonedWrite,
-        "connections-unprotected",
-        "A TV1 client abandons a write on a separate connection and keeps its epoch, so the write joins its next transaction",
     ),
 ];
 

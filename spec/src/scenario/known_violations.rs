@@ -387,11 +387,9 @@ fn is_repaired(entry: &Entry, rules: RuleSet) -> bool {
         "faults: operator-marker 0" => true,
         // The errors that our coordinator does not retry cannot occur: a record that is too large, and a fenced marker.
         "repair.errors_are_retried=on" => true,
-        // The connection fence stops the late copy of any request but Produce, and no write that its client has given up.
+        // The connection fence stops every late request but the copy of a committed batch.
         "assume.no_late_coordinator_request=on" => true,
-        "assume.no_late_write=on" => {
-            !budgets.has(Fault::GiveUp) && !budgets.has(Fault::ResendBatch)
-        }
+        "assume.no_late_write=on" => !budgets.has(Fault::ResendBatch),
         line => fencepost::default_rules().any(|rule| rule == line),
     };
     let remedy = entry.remedy(rules);

@@ -3,23 +3,20 @@
 use std::collections::BTreeSet;
 
 use fencepost_broker::test_support::{self, Client, requests};
-use fencepost_conformance::suite::wire::TransactionResult::{Abort, Commit};
-use fencepost_conformance::suite::wire::{
-    Batch, Connection, ErrorCode, GroupMember, IsolationLevel, Producer, TopicPartition,
-    TxnOffsetCommit,
-};
+use fencepost_conformance::suite::wire::TransactionResult::Abort;
+use fencepost_conformance::suite::wire::{ErrorCode, GroupMember, TopicPartition, TxnOffsetCommit};
 use fencepost_model::args::RulesArg;
 use fencepost_model::defects::KNOWN;
 use fencepost_model::model::{SCENARIOS, Target};
 use fencepost_spec::scenario::Profile;
-use fencepost_spec::scenario::fencepost::{DIFFERENCES, LIMITS, Limit, Scope};
+use fencepost_spec::scenario::fencepost::{DIFFERENCES, LIMITS, Limit};
 use fencepost_storage::{Fsync, Options, SimDisk};
 use fencepost_tests::cpu;
 use fencepost_tests::program::program;
 use fencepost_tests::serve::Serve;
 
 use crate::support::{code, fencepost, root, stderr};
-use crate::txn::fixture::{Fixture, eventually};
+use crate::txn::fixture::Fixture;
 
 const ID: &str = "shop";
 
@@ -38,9 +35,10 @@ fn the_manual_has_the_entries_that_follow_from_the_list() {
         };
         let finding = evidence.split(['=', '`']).nth(2).expect(line);
         let difference = DIFFERENCES.iter().find(|it| it.findings.contains(&finding));
-        let expected = match difference.map(|it| it.scope) {
+        let expected = match difference {
             None => "as Kafka.",
-            Some(Scope::Optional) => "as Kafka; with the setting, ",
+            // The transaction has timed out, so only the error can differ.
+            Some(_) if finding == "late_commit" => "TRANSACTION_ABORTABLE.",
             Some(_) => "unaffected.",
         };
         assert!(entry.starts_with(expected), "{finding}: {entry}");
@@ -107,7 +105,6 @@ fn the_limits_are_the_known_violations_of_our_rules() {
         "idempotent",
         "java-abort",
         "librdkafka-early-abort",
-        "librdkafka-late-write",
         "sender-race",
     ]);
     assert_eq!(
@@ -129,27 +126,8 @@ fn the_broker_has_each_limit() {
             Limit::NoFsync => {
                 assert!(loses_a_write(Fsync::Never) && !loses_a_write(Options::default().fsync))
             }
-            Limit::NoVerification => on_broker(
-                Some("--set=transaction.partition.verification.enable=false"),
-                late_batch,
-            ),
-            Limit::AbandonedWrite => on_broker(None, abandoned_write),
         }
     }
-}
-
-fn add(coordinator: &mut Connection, producer: Producer, at: &TopicPartition) {
-    eventually(|| {
-        let added = coordinator.add_partitions_to_txn(3, ID, producer, std::slice::from_ref(at));
-        (added.unwrap()[0].1 == ErrorCode::NONE).then_some(())
-    });
-}
-
-/// Aborts a transaction whose batch has not arrived.
-fn abort_without_batch(coordinator: &mut Connection, producer: Producer, at: &TopicPartition) {
-    add(coordinator, producer, at);
-    let ended = coordinator.end_txn(3, ID, producer, Abort);
-    assert_eq!(ended.unwrap().error, ErrorCode::NONE);
 }
 
 fn recreated_topic(cluster: Fixture, orders: TopicPartition) {
@@ -187,27 +165,4 @@ fn loses_a_write(fsync: Fsync) -> bool {
         let end = broker.succeed(7, &requests::list_offsets("orders", -1));
         end.topics[0].partitions[0].offset == 0
     })
-}
-
-fn late_batch(cluster: Fixture, orders: TopicPartition) {
-    let producer = cluster.init(ID);
-    abort_without_batch(&mut cluster.connect(), producer, &orders);
-    cluster.write(ID, producer, &orders);
-    let report = cluster.expect(1, "hanging");
-    assert_eq!(report["hanging"][0]["state"], "CompleteAbort");
-}
-
-fn abandoned_write(cluster: Fixture, orders: TopicPartition) {
-    let producer = cluster.init(ID);
-    let (mut stalled, mut coordinator) = (cluster.connect(), cluster.connect());
-    stalled.brokers().unwrap();
-    abort_without_batch(&mut coordinator, producer, &orders);
-    add(&mut coordinator, producer, &orders);
-    let batch = Batch::transactional(producer, 0, "abandoned");
-    stalled.produce(9, Some(ID), &orders, &batch).unwrap();
-    coordinator.end_txn(3, ID, producer, Commit).unwrap();
-    let log = coordinator.fetch(&orders, 0, IsolationLevel::ReadCommitted);
-    let batches = log.unwrap().batches;
-    let markers = batches.iter().map(|it| Some(it.control?.committed));
-    assert_eq!(Vec::from_iter(markers), [Some(false), None, Some(true)]);
 }

@@ -29,6 +29,7 @@ pub(crate) mod queue;
 pub(crate) mod recovery;
 pub(crate) mod rejections;
 pub(crate) mod replicas;
+mod reserved_names;
 pub(crate) mod router;
 pub(crate) mod shard_message;
 pub(crate) mod shard_outbox;
@@ -47,6 +48,7 @@ mod write_budget;
 
 use fencepost::coordinator::TransactionState::{PrepareAbort, PrepareCommit};
 use fencepost::coordinator::{Coordinator, Ownership, Slot};
+use fencepost::first_batch::FirstBatches;
 use fencepost_cluster::ShardId;
 
 use crate::clock::Clock;
@@ -92,6 +94,7 @@ pub(crate) struct State {
     pub(crate) outbox: ShardOutbox,
     pub(crate) fetches: Fetches,
     pub(crate) connections: Connections,
+    pub(crate) first_batches: FirstBatches,
     pub(crate) regexes: RegexResolver,
     pub(crate) visible_matches: VisibleMatches,
     pub(crate) metadata: Image,
@@ -128,6 +131,7 @@ impl State {
             outbox: ShardOutbox::default(),
             fetches: Fetches::new(config.fetch_session_slots, config.fetch_max_bytes),
             connections: Connections::default(),
+            first_batches: FirstBatches::default(),
             regexes: RegexResolver::default(),
             visible_matches: VisibleMatches::default(),
             metadata,

@@ -11,7 +11,7 @@ use fencepost::error_code::ErrorCode;
 use fencepost::group;
 use fencepost::partition::{self, BatchAccess, Log, Partition, WriteTxnMarker};
 use fencepost::types::{
-    Offset, ProducerId, ProducerIdAndEpoch, RequestId, Timestamp, TopicName, TopicPartition,
+    Offset, ProducerIdAndEpoch, RequestId, Timestamp, TopicName, TopicPartition,
 };
 use fencepost_storage::Position;
 use kafka_protocol::ResponseError;
@@ -72,6 +72,7 @@ impl<'a> Router<'a> {
         self.stop_waiting_for_shards();
         let State {
             connections,
+            first_batches,
             queue,
             replicas,
             timers,
@@ -81,6 +82,7 @@ impl<'a> Router<'a> {
             queue.push(Input::AbortTimedOutTransactions);
         }
         queue.push(Input::RetryCompletions);
+        first_batches.expire(timers.now());
         if due.transactional_id_expiry {
             queue.push(Input::RemoveExpiredTransactionalIds);
             connections.fence.expire(fence::MAX_IDLE_MS, timers.now());
@@ -158,9 +160,6 @@ impl<'a> Router<'a> {
     }
 
     pub(crate) fn step_coordinator(&mut self, input: Input, now: Timestamp) {
-        self.state
-            .coordinator
-            .set_protocol_fixes(self.state.config.protocol_fixes);
         let logs_additions = self.state.config.topology.members_load_additions();
         self.state.coordinator.set_logs_additions(logs_additions);
         for effect in self.state.coordinator.step(input, now) {
@@ -209,14 +208,7 @@ impl<'a> Router<'a> {
                 self.complete(token, Outcome::Coordinator(response))
             }
             Effect::AllocateProducerIds => {
-                let mut block = self.state.controller.allocate_block(&mut self.state.store);
-                // InitProducerId takes a claim to producer ID 0 for a placeholder, so an instance with that ID could evade its fencing.
-                if let Some(block) = &mut block
-                    && block.first.get() == 0
-                    && self.state.config.protocol_fixes
-                {
-                    (block.first, block.len) = (ProducerId::new(1), block.len - 1);
-                }
+                let block = self.state.controller.allocate_block(&mut self.state.store);
                 self.state.queue.push(Input::ProducerIdBlockArrived(block));
             }
             Effect::LoadFailed {
@@ -326,12 +318,6 @@ impl<'a> Router<'a> {
             }
             return;
         };
-        if let Event::WriteTxnMarker(marker) = &event
-            && self.state.config.connection_fence
-        {
-            fence::record_marker(&mut self.state.connections.fence, marker, now);
-        }
-        replica.set_protocol_fixes(self.state.config.protocol_fixes);
         replica.set_ordered_verifications(is_sharded);
         let access = BatchAccess {
             read_evicted: &|offset| self.state.store.read_batch(id?, offset),
@@ -340,6 +326,9 @@ impl<'a> Router<'a> {
         for effect in replica.handle_with(event, now, access) {
             match self.hooks.partition_effect(effect) {
                 Effect::Append(batch) => {
+                    if let Some(producer) = batch.producer() {
+                        self.state.first_batches.appended(at, producer);
+                    }
                     let result = match self.append(at, batch) {
                         Ok(up_to) => Event::Replicated { up_to },
                         Err(from) => Event::AppendFailed { from },
@@ -381,7 +370,6 @@ impl<'a> Router<'a> {
         let Some(coordinator) = self.state.replicas.groups.get_mut(partition) else {
             return;
         };
-        coordinator.set_protocol_fixes(self.state.config.protocol_fixes);
         coordinator.set_ordered_verifications(is_sharded);
         let before = group_log::Before::of(coordinator, &event);
         let outputs = if matches!(event, Event::Tick) {

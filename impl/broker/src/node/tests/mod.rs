@@ -3,8 +3,10 @@ mod admin;
 mod authorization;
 mod connection_fence;
 mod cost;
+mod expired_ids;
 mod false_duplicates;
 mod fetches;
+mod first_batches;
 #[path = "../../../tests/largest_requests/generate.rs"]
 mod generate;
 mod groups;
