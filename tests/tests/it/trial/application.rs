@@ -39,8 +39,6 @@ pub(super) struct Application {
     pub lifetime: Lifetime,
     /// The longest pause between a transaction's last send and its end. An abort finds the batches queued, in flight or acknowledged.
     pub max_pause_ms: u64,
-    /// Only the Python programs can.
-    pub flushes_before_abort: bool,
     /// A call that takes longer hangs, and the producer is replaced.
     pub call_deadline: Duration,
     commits: AtomicU64,
@@ -56,7 +54,6 @@ impl Application {
             name: format!("trial-{number}"),
             lifetime: Lifetime::Long,
             max_pause_ms: 60,
-            flushes_before_abort: false,
             call_deadline: CALL_DEADLINE,
             commits: AtomicU64::new(0),
             limit: AtomicU64::new(u64::MAX),
@@ -157,9 +154,6 @@ impl Application {
         }
         sleep(Duration::from_millis(fastrand::u64(0..=self.max_pause_ms)));
         if fastrand::u8(0..3) == 0 {
-            if self.flushes_before_abort {
-                producer.call("flush")?;
-            }
             return Ok(());
         }
         // A commit that fails may still have taken effect.

@@ -190,13 +190,10 @@ fn the_manual_lists_each_assumption_that_a_client_violates() {
     let mut clients = selected();
     // The test program is its producer.
     clients.retain(|it| it.name != KAFKA_GO.name);
-    let flushing = clients.len();
-    clients.extend(installed(&["confluent-kafka"]));
     let mut applications = applications(&clients);
-    for (number, application) in applications.iter_mut().enumerate() {
+    for application in &mut applications {
         // Behind the proxy, a batch takes longer to be sent and retried.
         application.max_pause_ms = 300;
-        application.flushes_before_abort = number == flushing;
     }
     let faults = [[Fault::None; 25].as_slice(), &[Kill]]
         .concat()
@@ -212,12 +209,7 @@ fn the_manual_lists_each_assumption_that_a_client_violates() {
     for application in &applications {
         let findings = monitor::check(&events, &application.name);
         let [version, theorems] = findings.cells();
-        let variant = if application.flushes_before_abort {
-            ", flushing before each abort"
-        } else {
-            ""
-        };
-        let start = format!("| {}{variant} | {version} |", application.client.name);
+        let start = format!("| {} | {version} |", application.client.name);
         println!("{start} {theorems} | {findings:?}");
         let row = page.lines().find(|line| line.starts_with(&start));
         if !row.is_some_and(|row| {

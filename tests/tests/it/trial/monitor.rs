@@ -15,7 +15,6 @@ const DUPLICATE_SEQUENCE_NUMBER: i16 = 46;
 /// The names of the monitored assumptions in the proof.
 const CLIENTS: &str = "clients";
 const FLUSH: &str = "flush";
-const ABANDONED_WRITES: &str = "abandoned-writes";
 const REGISTRATION: &str = "registration";
 
 /// What a recording shows about the producers of one transactional ID.
@@ -33,7 +32,7 @@ impl Findings {
     pub(super) fn cells(&self) -> [String; 2] {
         let version = if self.uses_tv2 { "TV2" } else { "TV1" };
         let names = Vec::from_iter(self.violated.keys().map(|it| format!("`{it}`")));
-        let is_tested = [CLIENTS, FLUSH, ABANDONED_WRITES]
+        let is_tested = [CLIENTS, FLUSH]
             .iter()
             .all(|it| self.occasions.contains_key(it));
         let theorems = if !names.is_empty() {
@@ -63,13 +62,6 @@ struct Batch {
     is_acknowledged: bool,
 }
 
-impl Batch {
-    /// Whether it may still be on its way, and would then be appended.
-    fn is_in_doubt(&self) -> bool {
-        !self.is_acknowledged && !self.unanswered.is_empty()
-    }
-}
-
 /// The requests of one producer ID and epoch between two successful EndTxn requests.
 #[derive(Debug, Default)]
 struct Transaction {
@@ -89,8 +81,6 @@ impl Transaction {
 #[derive(Default)]
 struct Monitor {
     open: BTreeMap<Pair, Transaction>,
-    /// Each producer's previous transaction, until its next begins with the same epoch.
-    ended: BTreeMap<Pair, Transaction>,
     findings: Findings,
 }
 
@@ -102,12 +92,12 @@ pub(super) fn check(events: &[Event], transactional_id: &str) -> Findings {
         if let Event::Asked { exchange, request } = event
             && let Some(producer) = sender(request, transactional_id)
         {
-            pending.insert(exchange, (producer, request));
+            pending.insert(exchange, producer);
             monitor.on_request(*exchange, producer, request);
         } else if let Event::Answered { exchange, answer } = event
-            && let Some((producer, request)) = pending.remove(exchange)
+            && let Some(producer) = pending.remove(exchange)
         {
-            monitor.on_response(*exchange, producer, request, answer);
+            monitor.on_response(*exchange, producer, answer);
         }
     }
     // A producer that was replaced after a failed EndTxn had that occasion too.
@@ -136,11 +126,6 @@ impl Monitor {
     fn on_request(&mut self, exchange: u64, producer: Pair, request: &RecordedRequest) {
         if let RecordedRequest::EndTxn { commit, .. } = request {
             return self.end(producer, *commit);
-        }
-        if let Some(previous) = self.ended.remove(&producer)
-            && previous.batches.values().any(Batch::is_in_doubt)
-        {
-            self.findings.note(ABANDONED_WRITES, true);
         }
         if let RecordedRequest::Produce {
             version, batches, ..
@@ -179,26 +164,12 @@ impl Monitor {
         if is_commit && (!is_flushed || transaction.has_unanswered_write()) {
             self.findings.note(FLUSH, !is_flushed);
         }
-        if !is_commit && transaction.has_unanswered_write() {
-            // The violation would be to continue with this epoch.
-            self.findings.note(ABANDONED_WRITES, false);
-        }
     }
 
-    fn on_response(
-        &mut self,
-        exchange: u64,
-        producer: Pair,
-        request: &RecordedRequest,
-        response: &RecordedResponse,
-    ) {
+    fn on_response(&mut self, exchange: u64, producer: Pair, response: &RecordedResponse) {
         match response {
             RecordedResponse::Identity { error: 0, .. } => {
-                let transaction = self.open.remove(&producer).unwrap_or_default();
-                if matches!(request, RecordedRequest::EndTxn { commit: false, .. }) {
-                    // The response to a second copy of EndTxn ends no transaction.
-                    self.ended.entry(producer).or_insert(transaction);
-                }
+                self.open.remove(&producer);
             }
             RecordedResponse::Plain { error: 0 } => {
                 self.open.entry(producer).or_default().has_added = true
@@ -207,12 +178,7 @@ impl Monitor {
                 self.open.entry(producer).or_default().has_added = true;
             }
             RecordedResponse::Produce { written } => {
-                let transactions = self
-                    .open
-                    .get_mut(&producer)
-                    .into_iter()
-                    .chain(self.ended.get_mut(&producer));
-                for ((partition, _), batch) in transactions.flat_map(|it| &mut it.batches) {
+                for ((partition, _), batch) in &mut self.open.entry(producer).or_default().batches {
                     let result = written.iter().find(|it| it.at == *partition);
                     let has_succeeded =
                         result.is_some_and(|it| [0, DUPLICATE_SEQUENCE_NUMBER].contains(&it.error));
@@ -305,15 +271,8 @@ fn each_assumption_is_violated_only_beyond_its_boundary() {
         ("add ok write0 write0 ok commit", None),
         ("add ok write0 commit", Some(FLUSH)),
         ("add ok write0 error commit", Some(FLUSH)),
-        ("add ok write0 abort ok add", Some(ABANDONED_WRITES)),
-        (
-            "add ok write0 write0 error abort ok add",
-            Some(ABANDONED_WRITES),
-        ),
-        ("add ok write0 abort ok bump add", None),
-        ("add ok write0 abort ok ok add", None),
-        ("add ok write0 error abort ok add", None),
-        ("add ok write0 write0 ok abort ok add", None),
+        // The connection fence stops the abandoned write.
+        ("add ok write0 abort ok add", None),
     ];
     for (script, expected) in cases {
         let events = recording(script);
@@ -326,9 +285,9 @@ fn each_assumption_is_violated_only_beyond_its_boundary() {
 
 #[test]
 fn a_client_is_covered_only_if_it_had_occasion_to_violate_each_assumption() {
-    let retries = "add ok write0 write0 ok commit commit ok";
+    let retry = "add ok write0 ok commit commit ok";
     let theorems = |script: &str| check(&recording(script), "id").cells()[1].clone();
-    assert_eq!(theorems(retries), "Inconclusive");
-    let both = format!("{retries} add ok write1 write1 ok abort ok");
+    assert_eq!(theorems(retry), "Inconclusive");
+    let both = format!("{retry} add ok write1 write1 ok commit ok");
     assert_eq!(theorems(&both), "All, with the connection fence");
 }

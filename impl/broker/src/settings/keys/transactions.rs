@@ -29,7 +29,7 @@ pub(super) const ALL: &[Definition] = &[
         "transaction.connection.fence.enable",
         BOOLEAN,
         connection_fence,
-        "whether a TV1 request that may belong to an earlier transaction gets a retriable error; Kafka applies such a request"
+        "whether a TV1 request or an InitProducerId that may be late gets a retriable error; Kafka applies such a request"
     ),
     field!(
         "transaction.max.timeout.ms",
