@@ -14,7 +14,6 @@ mod journal;
 mod log;
 mod offsets;
 mod outcomes;
-mod own_user;
 mod proxy;
 mod request;
 mod response;

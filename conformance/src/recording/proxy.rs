@@ -8,12 +8,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::time::Duration;
 
 use bytes::Bytes;
+use fencepost_broker::own_user::is_own_user;
 use fencepost_harness::relay;
 use fencepost_wire::{Endpoint, Session, Stream};
 use kafka_protocol::protocol::StrBytes;
 
 use super::event::{Event, RecordedRequest, RecordedResponse};
-use super::own_user::is_own_user;
 use super::{TopicNames, decode, rewrite};
 
 /// The largest frame that is passed on, in bytes.
@@ -408,7 +408,10 @@ impl Shared {
 
 /// The proxy's login is for the user who could read its credentials anyway.
 fn check_user(client: &TcpStream) -> io::Result<()> {
-    let cause = match is_own_user(client) {
+    let ends = client
+        .local_addr()
+        .and_then(|local| Ok((local, client.peer_addr()?)));
+    let cause = match ends.and_then(|(local, peer)| is_own_user(local, peer)) {
         Ok(true) => return Ok(()),
         Ok(false) => "the client has left, or runs as another Unix user".to_owned(),
         Err(error) => format!("cannot determine the client's Unix user: {error}"),

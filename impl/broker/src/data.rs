@@ -221,14 +221,9 @@ fn listen_for_peers(
         Some(tls) => PeerSecurity::Tls(tls),
         // Kafka's examples have no security at all. Their peer port then grants no more than their client port.
         None if follows_kafka && !is_secured => PeerSecurity::Plaintext,
-        None => {
-            if is_secured {
-                warn!(
-                    "peers do not use TLS, so any process on this machine can bypass authentication and ACLs"
-                );
-            }
-            PeerSecurity::Loopback
-        }
+        // A peer has full access, so any other local user could bypass authentication and ACLs.
+        None if is_secured => PeerSecurity::OwnUser,
+        None => PeerSecurity::Loopback,
     };
     let listener = PeerListener::bind(&address, security)?;
     Ok((address, listener))

@@ -54,7 +54,7 @@ mod shards;
 mod state;
 pub mod testing;
 
-// Public for the simulator only, and not covered by the compatibility promise.
+// Public for the simulator and the test tools only, and not covered by the compatibility promise.
 #[doc(hidden)]
 pub mod backup;
 #[doc(hidden)]
@@ -63,6 +63,8 @@ pub mod cluster;
 pub mod commit;
 #[doc(hidden)]
 pub mod maintenance;
+#[doc(hidden)]
+pub mod own_user;
 #[doc(hidden)]
 pub mod test_support;
 

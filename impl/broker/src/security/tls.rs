@@ -62,11 +62,11 @@ pub(crate) fn for_peers(
             "set {key}: a peer has full access, so its trust store must not accept client certificates"
         ));
     }
-    for listener in listeners_that_trust_peers(settings) {
-        warn!(
-            "THE CLIENTS OF LISTENER {listener} CAN ACT AS CLUSTER MEMBERS, with full access: its trust store shares a certificate \
-             with that of listener {name}. Give the nodes a certificate authority of their own"
-        );
+    if let Some(listener) = listeners_that_trust_peers(settings).first() {
+        return Err(format!(
+            "the clients of listener {listener} could act as cluster members, with full access, because its trust store shares a \
+             certificate with that of listener {name}; give the nodes a certificate authority of their own"
+        ));
     }
     let host = host_of(address).to_owned();
     let configs = watch(name, &scope, move |ssl| {
@@ -84,7 +84,7 @@ pub(crate) fn for_peers(
 }
 
 /// The listeners that accept client certificates from an issuer that peers trust too.
-pub(super) fn listeners_that_trust_peers(settings: &Settings) -> Vec<String> {
+fn listeners_that_trust_peers(settings: &Settings) -> Vec<String> {
     // Starting the listener reports an invalid store.
     let trusted = |name: &str| {
         let ssl = ssl_config(&settings.security.of_listener(name)).ok();

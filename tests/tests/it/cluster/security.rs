@@ -411,3 +411,31 @@ fn peers_outside_loopback_need_tls() {
     assert_eq!(output.status.code(), Some(2));
     assert!(String::from_utf8_lossy(&output.stderr).contains("need mutual TLS"));
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn without_peer_tls_a_secured_cluster_disconnects_peers_of_other_users() {
+    use std::os::unix::process::CommandExt;
+
+    const NOBODY: u32 = 65534;
+    const TIMED_OUT: i32 = 124;
+    /// Greets a node as a member does, and waits for it to close the connection.
+    const PEER: &str =
+        r"exec 3<>/dev/tcp/${0/://} || exit 124; printf 'FPRAFT\0\1' >&3; timeout 60 cat <&3";
+
+    let settings = [
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "super.users=User:ANONYMOUS",
+        SLOW_ELECTIONS,
+    ];
+    let cluster = Cluster::start(3, &settings);
+    let address = cluster.addresses(cluster.leader()).peer.to_string();
+    let mut peer = Command::new("bash");
+    peer.args(["-c", PEER, &address])
+        .current_dir("/")
+        .uid(NOBODY);
+    // Only root can start another user's process.
+    if let Ok(output) = peer.output() {
+        assert_ne!(output.status.code(), Some(TIMED_OUT));
+    }
+}

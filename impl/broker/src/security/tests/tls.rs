@@ -256,7 +256,7 @@ fn peers_never_inherit_the_trust_store_of_clients() {
 }
 
 #[test]
-fn a_trust_store_that_peers_share_with_clients_is_noticed() {
+fn a_trust_store_that_peers_share_with_clients_is_rejected() {
     for (client_auth, of_peers, is_shared) in [
         ("required", "ca.pem", true),
         ("none", "ca.pem", false),
@@ -266,7 +266,12 @@ fn a_trust_store_that_peers_share_with_clients_is_noticed() {
             "listener.security.protocol.map=A:SSL,CONTROLLER:SSL\nssl.client.auth={client_auth}\n\
              listener.name.controller.ssl.truststore.location={STORES}/{of_peers}"
         );
-        let listeners = crate::security::tls::listeners_that_trust_peers(&settings(&file(&more)));
-        assert_eq!(listeners, ["A"][..usize::from(is_shared)], "{more}");
+        let result = crate::security::tls::for_peers(&settings(&file(&more)), "localhost:9093");
+        let error = result.err().unwrap_or_default();
+        assert_eq!(
+            error.contains("could act as cluster members"),
+            is_shared,
+            "{more}: {error}"
+        );
     }
 }

@@ -12,12 +12,14 @@ use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream, lookup_host};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 use tracing::warn;
 
 use super::dial::{Resolver, first_success};
 use crate::descriptors::Priority;
+use crate::own_user::is_own_user;
 use crate::security::refreshed::Refreshed;
 use crate::security::tls::{PeerTls, host_of};
 use crate::server::ending::RateLimit;
@@ -39,9 +41,14 @@ const MAX_PREALLOCATED: usize = 8 << 20;
 const NEEDS_TLS: &str = "peers outside the loopback interface need mutual TLS: map CONTROLLER to SSL in listener.security.protocol.map \
                          and set listener.name.controller.ssl.*";
 
+const NEEDS_OWN_USER: &str =
+    "without mutual TLS, the members of a secured cluster must run as one Unix user";
+
 /// What keeps others from posing as a member.
 pub(crate) enum PeerSecurity {
     Tls(Refreshed<PeerTls>),
+    /// Only loopback addresses are used, and only with processes of this Unix user.
+    OwnUser,
     /// Only loopback addresses are used.
     Loopback,
     /// Nothing.
@@ -51,11 +58,31 @@ pub(crate) enum PeerSecurity {
 impl PeerSecurity {
     fn check(&self, addresses: &[SocketAddr]) -> io::Result<()> {
         match self {
-            Self::Loopback if !is_loopback(addresses) => {
+            Self::OwnUser | Self::Loopback if !is_loopback(addresses) => {
                 Err(io::Error::new(io::ErrorKind::PermissionDenied, NEEDS_TLS))
             }
-            Self::Tls(_) | Self::Loopback | Self::Plaintext => Ok(()),
+            Self::Tls(_) | Self::OwnUser | Self::Loopback | Self::Plaintext => Ok(()),
         }
+    }
+
+    /// It covers outgoing connections too, because another user can listen on the port of a stopped member.
+    async fn check_user(&self, stream: &TcpStream) -> io::Result<()> {
+        if !matches!(self, Self::OwnUser) {
+            return Ok(());
+        }
+        let (local, peer) = (stream.local_addr()?, stream.peer_addr()?);
+        let deadline = Instant::now() + TIMEOUT;
+        // The other end has no owner until its process has accepted the connection.
+        while !spawn_blocking(move || is_own_user(local, peer)).await?? {
+            if Instant::now() >= deadline {
+                return Err(io::Error::new(
+                    io::ErrorKind::PermissionDenied,
+                    NEEDS_OWN_USER,
+                ));
+            }
+            sleep(Duration::from_millis(50)).await;
+        }
+        Ok(())
     }
 }
 
@@ -233,6 +260,7 @@ async fn connect(
     #[cfg(target_os = "linux")]
     socket2::SockRef::from(&stream).set_tcp_user_timeout(Some(TIMEOUT))?;
     let PeerSecurity::Tls(tls) = &shared.security else {
+        shared.security.check_user(&stream).await?;
         return write_messages(stream, queued).await;
     };
     let name = ServerName::try_from(host_of(address).to_owned()).map_err(io::Error::other)?;
@@ -310,6 +338,7 @@ async fn serve(
     received: mpsc::Sender<Bytes>,
 ) -> io::Result<()> {
     let PeerSecurity::Tls(tls) = &shared.security else {
+        shared.security.check_user(&stream).await?;
         return read_messages(stream, permit, received).await;
     };
     let stream = timeout(

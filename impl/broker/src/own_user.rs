@@ -1,13 +1,13 @@
-//! Finds out whether a local TCP client runs as this process's Unix user. Only Unix domain sockets report their peer's user.
+//! Finds out whether the other end of a local TCP connection runs as this process's Unix user. Only Unix domain sockets report their peer's user.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::process::Command;
 use std::{fs, io};
 
 /// Linux can skip a socket while its table changes.
 const ATTEMPTS: usize = 3;
 
-/// A client's end of a connection.
+/// The other process's end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Socket {
     local: SocketAddr,
@@ -25,9 +25,9 @@ impl Socket {
     }
 }
 
-/// Whether this user has the other end of an accepted connection open.
-pub(super) fn is_own_user(accepted: &TcpStream) -> io::Result<bool> {
-    let socket = Socket::new(accepted.peer_addr()?, accepted.local_addr()?);
+/// Whether this user has the other end of a connection open. A server has it open only once it has accepted the connection.
+pub fn is_own_user(local: SocketAddr, peer: SocketAddr) -> io::Result<bool> {
+    let socket = Socket::new(peer, local);
     let user = rustix::process::geteuid().as_raw();
     match cfg!(target_os = "linux") {
         true => Ok(owner_in_proc(socket)? == Some(user)),
@@ -92,7 +92,7 @@ fn is_listed_by_lsof(socket: Socket, user: u32) -> io::Result<bool> {
 
 #[cfg(test)]
 mod tests {
-    use std::net::TcpListener;
+    use std::net::{TcpListener, TcpStream};
 
     use super::*;
 
@@ -113,7 +113,12 @@ mod tests {
                 Err(_) if connect.contains(':') => continue,
                 Err(error) => panic!("{error}"),
             };
-            assert!(is_own_user(&accepted).unwrap(), "{connect}");
+            let (server, peer) = (
+                accepted.local_addr().unwrap(),
+                accepted.peer_addr().unwrap(),
+            );
+            assert!(is_own_user(server, peer).unwrap(), "{connect}");
+            assert!(is_own_user(peer, server).unwrap(), "{connect}");
             let socket = Socket::new(client.local_addr().unwrap(), client.peer_addr().unwrap());
             let user = rustix::process::geteuid().as_raw();
             // Linux need not have lsof.
@@ -124,7 +129,7 @@ mod tests {
             drop(client);
             // A child process that another test is starting may have a copy of the socket.
             assert_eq!(io::copy(&mut &accepted, &mut io::sink()).unwrap(), 0);
-            assert!(!is_own_user(&accepted).unwrap(), "{connect}");
+            assert!(!is_own_user(server, peer).unwrap(), "{connect}");
         }
     }
 }
