@@ -8,7 +8,7 @@ use fencepost::batch::scan;
 use fencepost_storage::{Config, Disk, Position, SimDisk};
 use itertools::Itertools;
 
-use crate::monitor::{Failure, ensure};
+use crate::monitor::{Failure, RETENTION_DELAY_MS, ensure};
 use crate::reference::{Batch, Log, Reference, Topic, number};
 
 /// A file differs from the committed journal, or violates a topic config.
@@ -162,7 +162,7 @@ impl StoredLog<'_> {
             check_time_index(segment, at + 1 < self.segments.len())?;
         }
         if is_fixed && is_intact {
-            self.check_rolls(config)?;
+            self.check_rolls(config, defaults)?;
         }
         let bounds = self.log.bounds.latest();
         if bounds.stable < bounds.end {
@@ -215,13 +215,24 @@ impl StoredLog<'_> {
     }
 
     /// As in Kafka's `LogSegment.shouldRoll`, a batch begins a new segment if and only if it exceeds a limit.
-    fn check_rolls(&self, config: &Config) -> Verdict {
+    fn check_rolls(&self, config: &Config, defaults: &Config) -> Verdict {
         let limit = |name, default| number(config, name).unwrap_or(default);
         let bytes = limit("internal.segment.bytes", self.limits.segment_bytes);
         let (ms, index_bytes) = (
             limit("segment.ms", i64::MAX),
             limit("segment.index.bytes", i64::MAX),
         );
+        let retention = number(config, "retention.ms").or_else(|| number(defaults, "retention.ms"));
+        // A segment whose timestamps are past retention rolls too, or each append would make it young again.
+        let is_past_retention = |batches: &[Batch], next: &Batch| {
+            let appended = self
+                .log
+                .bounds
+                .at(self.log.from(next.base())[0].position)
+                .time;
+            let newest = batches.iter().map(Batch::max_timestamp).max().unwrap_or(0);
+            retention.is_some_and(|ms| ms >= 0 && appended + RETENTION_DELAY_MS - newest > ms)
+        };
         let fits = |before: &[Batch], batch: &Batch| {
             before.first().is_none_or(|first| {
                 let size: usize = before.iter().chain([batch]).map(Batch::bytes).sum();
@@ -241,7 +252,8 @@ impl StoredLog<'_> {
             let has_full_index =
                 segment.index.len().max(segment.time_index.len() + 16) as i64 + 8 > index_bytes;
             ensure!(
-                has_full_index || next.is_none_or(|it| !fits(batches, it)),
+                has_full_index
+                    || next.is_none_or(|it| !fits(batches, it) || is_past_retention(batches, it)),
                 WRONG_FILE,
                 "{} has rolled early under {config:?}",
                 segment.path

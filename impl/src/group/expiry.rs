@@ -16,7 +16,7 @@ enum Retention {
     Kept,
     /// At each commit, except for subscribed topics.
     SinceCommit { read: BTreeSet<TopicName> },
-    /// When the group became empty, even for offsets committed later.
+    /// When the group became empty, or at a later commit, such as one from a consumer that assigns its own partitions.
     SinceEmpty(Timestamp),
 }
 
@@ -49,7 +49,7 @@ impl Retention {
             Self::Kept => return false,
             Self::SinceCommit { read } if read.contains(&key.partition.topic) => return false,
             Self::SinceCommit { .. } => offset.value.commit_timestamp,
-            Self::SinceEmpty(since) => *since,
+            Self::SinceEmpty(since) => offset.value.commit_timestamp.max(*since),
         };
         match offset.value.expire_timestamp {
             Some(expiry) => {

@@ -6,6 +6,7 @@
 
 mod aborted_index;
 mod append;
+mod append_times;
 mod checked_records;
 mod checkpoint;
 mod compat;
@@ -33,6 +34,8 @@ use im::OrdMap;
 
 pub use aborted_index::{AbortedIndex, AbortedTxn, ENTRY_LEN, IndexError};
 pub(crate) use append::{CoordinatorAppend, Verified};
+#[doc(hidden)]
+pub use append_times::AppendTimes;
 pub use checked_records::{
     BatchRejection, CheckedRecords, CompressionRules, RecordRules, RecordsRefused, TimestampType,
     rejected_records,
@@ -99,6 +102,7 @@ pub struct Partition {
     log: Log,
     high_watermark: Offset,
     producers: ProducerHistory,
+    append_times: AppendTimes,
     /// Transactions that a marker at or above the high watermark has ended, by first offset.
     unreplicated: OrdMap<Offset, CompletedTxn>,
     aborted: AbortedIndex,
@@ -121,6 +125,7 @@ impl Partition {
             log: Log::default(),
             high_watermark: Offset::ZERO,
             producers: ProducerHistory::new(ProducerStates::default()),
+            append_times: AppendTimes::default(),
             unreplicated: OrdMap::new(),
             aborted: AbortedIndex::default(),
             compactions: 0,
@@ -180,7 +185,7 @@ impl Partition {
         if self.protocol_fixes.reused_sequence_is_rejected {
             self.reject_false_duplicate(&mut event, access);
         }
-        match event {
+        let effects = match event {
             Event::Produce(produce) => self.produce(produce, now),
             Event::CoordinatorAnswered { request, answer } => {
                 self.on_coordinator_response(request, answer)
@@ -199,7 +204,9 @@ impl Partition {
                 self.expire(now);
                 Vec::new()
             }
-        }
+        };
+        self.date_appends(&effects, now);
+        effects
     }
 
     /// The replica's role.

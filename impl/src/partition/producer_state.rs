@@ -46,7 +46,7 @@ pub struct ProducerState {
     pub epoch: ProducerEpoch,
     /// The coordinator epoch of its last marker.
     pub coordinator_epoch: Option<CoordinatorEpoch>,
-    /// The time of its last batch or marker: expiry counts from here.
+    /// The timestamp of its last batch or marker.
     pub last_timestamp: Timestamp,
     /// Where its open transaction begins.
     pub current_txn_first_offset: Option<Offset>,
@@ -263,11 +263,6 @@ impl ProducerStates {
     /// Restores a producer from a snapshot.
     pub(super) fn restore(&mut self, id: ProducerId, state: ProducerState) {
         self.put_back(id, Some(Arc::new(state)));
-    }
-
-    /// Expires the producers that have no open transaction and have been idle for `limit_ms`.
-    pub fn forget_silent(&mut self, now: Timestamp, limit_ms: i64) {
-        self.expire_if(|state| now.millis_since(state.last_timestamp) >= limit_ms);
     }
 
     /// Expires the selected producers, except those with an open transaction.

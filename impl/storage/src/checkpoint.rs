@@ -17,13 +17,18 @@
 //! checksums   since format 3, and absent from snapshots: for each segment above that has a transaction index, whether its
 //!             checksum is known (u8), and its CRC-32C (u32)
 //! ```
+//!
+//! One metadata record is the config of a topic that does not exist, so releases that do not know it ignore it. It has the
+//! [`AppendTimes`] of each log, under the name of the log's directory.
 
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
 use bytes::{Buf, BufMut, Bytes};
+use fencepost::partition::AppendTimes;
 use fencepost::types::{LeaderEpoch, Offset};
+use uuid::Uuid;
 
 use crate::codec::{
     FormatError, finish, put_bytes, put_length, take_bytes, take_count, take_offset,
@@ -31,7 +36,9 @@ use crate::codec::{
 use crate::disk::{Disk, read_file};
 use crate::error::OpenError;
 use crate::journal::{self, FileName, Location, Position, Start};
-use crate::metadata::{Metadata, MetadataImage, PartitionId, put_partition, take_partition};
+use crate::metadata::{
+    Config, Metadata, MetadataImage, PartitionId, put_partition, take_partition,
+};
 use crate::segments::{self, Segment, StoredLog};
 
 pub(crate) const NAME: &str = "checkpoint";
@@ -42,6 +49,8 @@ const HEADER_LEN: usize = 8;
 /// The minimum encoded sizes of a segment and of a leader epoch entry, in bytes.
 const SEGMENT_LEN: usize = 89;
 const EPOCH_LEN: usize = 12;
+/// The topic ID of the record that has the append times. No topic has the nil ID.
+const APPEND_TIMES: Uuid = Uuid::nil();
 
 /// The state up to one journal position.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -141,7 +150,7 @@ impl Checkpoint {
         for number in [at.file.first.0, at.offset, next.0, applied.0] {
             out.put_u64(number);
         }
-        let records: Vec<Metadata> = self.metadata.records().collect();
+        let records: Vec<Metadata> = self.metadata.records().chain(self.append_times()).collect();
         put_length(out, records.len());
         for record in &records {
             let mut bytes = Vec::new();
@@ -153,6 +162,19 @@ impl Checkpoint {
             put_partition(out, *at);
             put_log(out, log);
         }
+    }
+
+    fn append_times(&self) -> Option<Metadata> {
+        let config: Config = self
+            .partitions
+            .iter()
+            .filter(|(_, log)| log.append_times != AppendTimes::default())
+            .map(|(at, log)| (segments::dir(*at), log.append_times.to_string()))
+            .collect();
+        (!config.is_empty()).then_some(Metadata::TopicConfigured {
+            id: APPEND_TIMES,
+            config,
+        })
     }
 
     fn take(from: &mut Bytes) -> Result<Self, FormatError> {
@@ -167,12 +189,25 @@ impl Checkpoint {
             applied: Position(from.try_get_u64()?),
         };
         let mut metadata = MetadataImage::default();
+        let mut append_times = Config::new();
         for _ in 0..take_count(from, 4)? {
-            metadata.apply(&Metadata::take(take_bytes(from)?)?);
+            match Metadata::take(take_bytes(from)?)? {
+                Metadata::TopicConfigured {
+                    id: APPEND_TIMES,
+                    config,
+                } => append_times = config,
+                record => metadata.apply(&record),
+            }
         }
         let mut partitions = BTreeMap::new();
         for _ in 0..take_count(from, 20)? {
-            partitions.insert(take_partition(from)?, take_log(from)?);
+            let at = take_partition(from)?;
+            let mut log = take_log(from)?;
+            if let Some(text) = append_times.get(&segments::dir(at)) {
+                log.append_times =
+                    AppendTimes::parse(text).ok_or(FormatError::Field("append times"))?;
+            }
+            partitions.insert(at, log);
         }
         let has_checksums = from.has_remaining();
         for segment in partitions.values_mut().flat_map(|it| &mut it.segments) {

@@ -5,7 +5,7 @@ use std::io;
 use std::sync::Arc;
 
 use fencepost::batch::RecordBatch;
-use fencepost::partition::{AbortedIndex, AbortedTxn, ProducerStates, Snapshot};
+use fencepost::partition::{AbortedIndex, AbortedTxn, AppendTimes, ProducerStates, Snapshot};
 use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 
 use crate::bulk_sync::BulkSync;
@@ -108,9 +108,11 @@ impl PartitionLog {
         self.end = Some(self.end().max(to));
     }
 
-    /// Whether the log has changes that only the journal holds.
+    /// Whether the log has changes that only the journal holds, or records that a checkpoint must date.
     pub(crate) fn is_dirty(&self) -> bool {
-        self.has_file_changes() || self.start() != self.stored.start
+        self.has_file_changes()
+            || self.start() != self.stored.start
+            || self.stored.append_times.is_undated()
     }
 
     fn has_file_changes(&self) -> bool {
@@ -126,6 +128,10 @@ impl PartitionLog {
         now: Timestamp,
     ) -> io::Result<StoredLog> {
         let mut log = StoredLog::clone(&self.stored);
+        // Recovery has no clock.
+        if now.as_millis() >= 0 {
+            log.append_times.date(now);
+        }
         if self.has_file_changes() {
             let producers = match &self.cut {
                 Some(producers) => producers.clone(),
@@ -239,6 +245,13 @@ impl PartitionLog {
             epochs.extend(new.map(|epoch| (epoch, batch.base_offset())));
         }
         epochs
+    }
+
+    /// See [`crate::Reader::append_times`].
+    pub(crate) fn append_times(&self) -> AppendTimes {
+        let mut times = self.stored.append_times.clone();
+        times.record(self.stored.end..self.end(), AppendTimes::UNDATED);
+        times
     }
 
     /// See [`crate::Reader::find_time`].

@@ -4,6 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use fencepost::batch::RecordBatch;
+use fencepost::partition::AppendTimes;
 use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 
 use crate::findings::Finding;
@@ -147,6 +148,14 @@ impl Reader {
     pub fn leader_epochs(&self, at: PartitionId) -> Vec<(LeaderEpoch, Offset)> {
         let log = self.logs.get(at);
         log.map_or_else(Vec::new, |log| read(&log).leader_epochs())
+    }
+
+    /// When a partition's records were appended. Those that are only in the journal are undated. This reads no file.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn append_times(&self, at: PartitionId) -> AppendTimes {
+        let log = self.logs.get(at);
+        log.map_or_else(AppendTimes::default, |log| read(&log).append_times())
     }
 
     /// The size in bytes and the end offset of a partition's segments.

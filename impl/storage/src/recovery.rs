@@ -1,4 +1,4 @@
-//! Recovery at startup: accepts intact logs, rejects invalid ones, and detects logs whose files were removed externally.
+//! Recovery at startup: accepts intact logs, and rejects those with invalid or missing files.
 
 use std::collections::{BTreeMap, HashSet};
 use std::io;
@@ -8,11 +8,10 @@ use fencepost::types::{Offset, Timestamp};
 
 use crate::background::{Background, Scope};
 use crate::error::OpenError;
-use crate::findings::Finding;
 use crate::journal::Entry;
 use crate::logs::{SharedLog, read, write};
 use crate::metadata::{Metadata, PartitionId};
-use crate::partition_log::{PartitionLog, RecoveredPartition};
+use crate::partition_log::RecoveredPartition;
 use crate::segments::{self, LogFiles};
 
 /// Data that the journal deletes. It may or may not still be in segments, because [`Background::free_space`] does not wait for a
@@ -77,21 +76,12 @@ impl Background {
         let mut log = write(log);
         let stored = log.stored().clone();
         let mut names = files.names()?;
-        // A replica must not continue without a partition: as leader it would spread the loss.
+        // The directory may only have been moved or unmounted. A start without it would delete its files when they return.
+        // A replica fails the check of its segments below.
         if !self.is_replica && stored.end > below && LogFiles::are_gone(&stored, &names) {
-            let (start, end) = (stored.start.max(below), stored.end);
-            if start < end {
-                let dir = self.logs.disk.display(&segments::dir(at));
-                let last = end.get() - 1;
-                let says = format!(
-                    "the files in {dir} are missing, so the records from offset {start} to {last} are lost. The partition \
-                     resumes at offset {end}"
-                );
-                self.logs.findings.add(Finding::new(at, says));
-            }
-            *log = PartitionLog::new(Arc::new(stored.emptied()));
-            self.saved = None;
-            return Ok(());
+            let dir = self.logs.disk.display(&segments::dir(at));
+            let why = format!("the files in {dir} are missing");
+            return Err(io::Error::new(io::ErrorKind::NotFound, why));
         }
         if log.stored().segments.iter().any(|it| it.is_swapping) {
             let swapped = self.logs.files(at).swap(log.stored())?;
@@ -156,10 +146,10 @@ impl Background {
         let name = format!("{name}-{}", at.partition);
         let says = match segments::is_unusable(error) && !self.is_replica {
             true => format!(
-                "the partition {name} cannot be recovered: {error}. Restore the data directory \
-                 from a backup, or give up the unreadable records with `fencepost cluster recover \
-                 --drop-corrupt-records`. To discard all records of {name}, move {dir} out of the \
-                 data directory and restart the broker"
+                "the partition {name} cannot be recovered: {error}. Put its files back, restore the \
+                 data directory from a backup, or give up the unreadable records with `fencepost \
+                 cluster recover --drop-corrupt-records`. To discard all records of {name}, first \
+                 move {dir} out of the data directory"
             ),
             false => format!("the partition {name} cannot be opened: {error}"),
         };

@@ -133,6 +133,7 @@ impl Settings<'_> {
         SegmentLimits {
             bytes: bytes.unwrap_or(options.segment_bytes),
             ms,
+            retention_ms: self.retention_ms().filter(|_| self.deletes()),
             jitter_ms: self.get("segment.jitter.ms").unwrap_or(0),
             index_bytes: self.get("segment.index.bytes").unwrap_or(10 << 20),
             index_interval: self.get("index.interval.bytes").unwrap_or(4096),

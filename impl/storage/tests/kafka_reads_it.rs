@@ -341,6 +341,7 @@ fn dump_log_segments_reads_what_compaction_has_left() {
     // Producers have expired by then.
     let now = 100 * 86_400_000;
     let disk = &mut broker.storage.background;
+    disk.checkpoint(Timestamp::from_millis(74)).unwrap();
     disk.compact(Timestamp::from_millis(now)).unwrap();
 
     let logs = files(dir.path(), at, "log");

@@ -344,7 +344,7 @@ pub const LIMITS: [(Limit, &str, &str); 6] = [
     (
         Limit::RecreatedTopic,
         "group-deleted-topic-by-name",
-        "An operator recreates a topic, and TxnOffsetCommit before v6 commits the old topic's offset for it",
+        "An operator recreates a topic, and a client commits the old topic's offset for it with neither a topic ID nor a leader epoch",
     ),
     (
         Limit::NoFsync,

@@ -57,7 +57,9 @@ fn is_true(shared: &Shared, topic: &MetadataResponseTopic) -> bool {
                     .leaders
                     .as_ref()
                     .is_some_and(|it| it.newest(number).1 == partition.leader_id.0)
-                    && partition.leader_epoch == shard.conditions.leader_epoch
+                    && shard.reference.log(at).is_some_and(|(topic, _)| {
+                        partition.leader_epoch == topic.leader_epoch(shard.conditions.leader_epoch)
+                    })
                     && replicas.clone().eq(shared.topology.members(number))
             })
     })

@@ -211,7 +211,7 @@ impl Fetch<'_> {
         let Some((topic, log)) = view.partition(&key.0, key.1, since, code)? else {
             return Ok(Available::default());
         };
-        view.check_leader_epoch(self.request, wanted.current_leader_epoch, code)?;
+        view.check_leader_epoch(self.request, topic, wanted.current_leader_epoch, code)?;
         let (before, after) = (log.bounds.at(since), log.bounds.latest());
         let is_right = match ResponseError::try_from_code(code) {
             None if data.diverging_epoch.epoch >= 0 => {

@@ -48,7 +48,12 @@ pub(super) fn listed(
             request.since,
             result.error_code,
         )? {
-            view.check_leader_epoch(request, query.current_leader_epoch, result.error_code)?;
+            view.check_leader_epoch(
+                request,
+                topic,
+                query.current_leader_epoch,
+                result.error_code,
+            )?;
             let is_right = result.error_code != 0
                 || is_offset(
                     view,
@@ -80,8 +85,8 @@ fn is_offset(
 ) -> bool {
     let (mut states, conditions) = (log.bounds.since(request.since), &view.conditions);
     let has_epoch = |epoch| request.version < 4 || result.leader_epoch == epoch;
-    let has_current_epoch =
-        has_epoch(conditions.leader_epoch) || conditions.stable_since >= request.arrived;
+    let has_current_epoch = has_epoch(topic.leader_epoch(conditions.leader_epoch))
+        || conditions.stable_since >= request.arrived;
     let has_epoch_of = |offset| {
         log.from(offset)
             .first()
@@ -166,16 +171,16 @@ pub(super) fn epoch_ends(
             request.since,
             result.error_code,
         )?;
-        let Some((_, log)) = found.filter(|_| result.error_code == 0) else {
+        let Some((topic, log)) = found.filter(|_| result.error_code == 0) else {
             continue;
         };
-        view.check_leader_epoch(request, query.current_leader_epoch, 0)?;
+        view.check_leader_epoch(request, topic, query.current_leader_epoch, 0)?;
         let last = log.batches.iter().rfind(|it| {
             it.position <= request.since && it.batch.leader_epoch() <= query.leader_epoch
         });
         let least = last.map_or(-1, |it| it.batch.next());
         let is_right = (least..=log.bounds.latest().end).contains(&result.end_offset)
-            || query.leader_epoch > view.conditions.leader_epoch
+            || query.leader_epoch > topic.leader_epoch(view.conditions.leader_epoch)
             || view.conditions.stable_since >= request.arrived;
         ensure!(
             is_right,

@@ -43,6 +43,7 @@ pub(crate) use journal::{History, Proposal, proposal};
 use journal::{JOURNAL_ENTRIES, Journal, Proposed, entry_type};
 pub(crate) use request::INVALID_CLIENT;
 use request::{Body, Request};
+pub(crate) use retention::RETENTION_DELAY_MS;
 use transactions::Transactions;
 pub(crate) use view::{
     Conditions, EARLY, Failure, HEALTHY_REJECTED, LATE, SLACK, Shard, WRONG_RESPONSE, ensure,

@@ -40,7 +40,24 @@ fn is_deleted(view: &View<'_>, topic: &str, position: fencepost_storage::Positio
 /// Whether `stored` is what a commit of `sent` may store. A position from before a recovery may be lowered, and then loses its epoch.
 fn is_stored_form(view: &View<'_>, stored: &Committed, sent: &Committed) -> bool {
     let may_be_lost = view.conditions.recovery != Recovery::Ended(0) && sent.leader_epoch >= 0;
-    stored == sent || may_be_lost && stored.offset < sent.offset && stored.leader_epoch < 0
+    // A position in a deleted topic is replaced by the group's own in the new one.
+    let mut recreated = view
+        .reference
+        .topics
+        .iter()
+        .filter(|it| it.leader_epoch(0) > 0);
+    let is_replaced = sent.leader_epoch > 0
+        && stored.leader_epoch < 0
+        && stored.metadata == sent.metadata
+        && recreated.any(|it| sent.leader_epoch < it.leader_epoch(latest_epoch(view)));
+    stored == sent
+        || is_replaced
+        || may_be_lost && stored.offset < sent.offset && stored.leader_epoch < 0
+}
+
+fn latest_epoch(view: &View<'_>) -> i32 {
+    let epochs = view.shards.iter().map(|it| it.conditions.leader_epoch);
+    epochs.fold(view.conditions.leader_epoch, i32::max)
 }
 
 /// Whichever request sends it, no position in records that a recovery has lost is stored. Its group would skip their successors.
@@ -73,7 +90,7 @@ fn check_position(view: &View<'_>, key: &OffsetKey, value: &Committed) -> Verdic
     {
         let end = log.bounds.at(kept).end;
         ensure!(
-            value.offset <= end || !(0..=epoch).contains(&value.leader_epoch),
+            value.offset <= end || !(0..=topic.leader_epoch(epoch)).contains(&value.leader_epoch),
             "lost-position-stored",
             "{key:?} gets {value:?}, but a recovery after epoch {epoch} has truncated the log to {end}"
         );

@@ -319,9 +319,10 @@ pub(super) fn described(
                     .iter()
                     .any(|it| it.producer_id.0 == *id)
                 {
-                    let deadline = state
-                        .last_time
-                        .max(state.last_timestamp + view.conditions.expiry.producer_ms);
+                    // Recovery dates a batch from the journal anew, and one from a segment by its checkpoint.
+                    let appended = state.last_time.max(view.conditions.stable_since);
+                    let limit = view.conditions.expiry.producer_ms;
+                    let deadline = appended.max(state.last_timestamp) + limit + limit / 16;
                     ensure!(
                         !state.open.is_empty() || !view.is_overdue(deadline, request.arrived),
                         LATE,

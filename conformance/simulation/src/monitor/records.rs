@@ -42,6 +42,7 @@ impl<'a> Comparison<'a> {
         }
         has_passed(record.timestamp, "min.compaction.lag.ms", 0)
             && (appended.is_aborted()
+                || record.key.is_none()
                 || self.log.is_superseded(record)
                 || record.value.is_none() && is_expired)
     }

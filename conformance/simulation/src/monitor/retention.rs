@@ -4,11 +4,11 @@ use fencepost_storage::{Config, Position};
 use kafka_protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
 
 use super::request::{Body, Request};
-use super::view::{EARLY, LATE, UNREQUESTED, UNWRITTEN, Verdict, View, ensure, same_parts};
+use super::view::{EARLY, LATE, SLACK, UNREQUESTED, UNWRITTEN, Verdict, View, ensure, same_parts};
 use crate::reference::{Log, Topic, TopicRef, number};
 
 /// The longest that a batch takes to reach a segment and the retention check after it, in milliseconds.
-const RETENTION_DELAY_MS: i64 = 4000;
+pub(crate) const RETENTION_DELAY_MS: i64 = 4000;
 
 /// The limits of a topic that retention applies to.
 struct Limits {
@@ -71,6 +71,8 @@ pub(super) fn advanced(
         limits(config, defaults).is_some_and(|limits| {
             deleted.iter().all(|it| {
                 let batch = &it.batch;
+                // A checkpoint can have the batch slightly before the monitor learns of its commit.
+                let appended = log.bounds.at(it.position).time - SLACK;
                 let later: usize = log
                     .from(batch.next())
                     .iter()
@@ -79,7 +81,8 @@ pub(super) fn advanced(
                 // Compaction may have removed the latest records of a segment, or made its batches slightly larger.
                 topic.was_compacted() && limits.ms.or(limits.bytes).is_some()
                     || limits.ms.is_some_and(|it| {
-                        view.now - batch.max_timestamp() > it || view.conditions.has_clock_stepped
+                        view.now - batch.max_timestamp().max(appended) > it
+                            || view.conditions.has_clock_stepped
                     })
                     || limits.bytes.is_some_and(|it| later as i64 >= it)
             })
@@ -167,11 +170,9 @@ pub(super) fn check_deadlines(view: &View<'_>, quiet_since: i64) -> Verdict {
                 .map(|it| it.batch.max_timestamp() + limit)
                 .max()
                 .unwrap_or(0);
-            let deadline = newest
-                .max(bounds.time)
-                .max(quiet_since)
-                .max(view.conditions.stable_since)
-                + RETENTION_DELAY_MS;
+            // Records age from the checkpoint that stores them, which a restart or an election may have delayed.
+            let appended = bounds.time.max(view.conditions.stable_since);
+            let deadline = newest.max(appended + limit).max(quiet_since) + RETENTION_DELAY_MS;
             ensure!(
                 bounds.start == bounds.end || !view.is_overdue(deadline, view.now),
                 LATE,

@@ -11,7 +11,7 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::request::{Body, Request};
 use super::view::{UNREQUESTED, UNWRITTEN, Verdict, View, WRONG_RESPONSE, ensure};
-use crate::reference::{TopicRef, defaults_in};
+use crate::reference::{TopicRef, defaults_in, epoch_offset, public};
 
 const TOPIC_RESOURCE: i8 = 2;
 const DELETE: i8 = 1;
@@ -76,7 +76,7 @@ pub(super) fn changed(view: &View<'_>, change: &Metadata) -> Verdict {
             let is_new = view.reference.topics.iter().all(|it| it.id != *id && (it.name != *name || it.deleted.is_some()));
             is_new && view.is_requested(|body| {
                 matches!(body, Body::CreateTopics(request) if !request.validate_only && request.topics.iter().any(|it| {
-                    (it.name.as_str(), it.num_partitions.max(it.assignments.len() as i32)) == (name, *partitions) && config(it.configs.iter().map(|it| (&it.name, &it.value))) == *created
+                    (it.name.as_str(), it.num_partitions.max(it.assignments.len() as i32)) == (name, *partitions) && config(it.configs.iter().map(|it| (&it.name, &it.value))) == public(created)
                 }))
             })
         }
@@ -99,7 +99,8 @@ pub(super) fn changed(view: &View<'_>, change: &Metadata) -> Verdict {
             defaults == *current || view.is_requested(|it| requested_config(it, "", current).as_ref() == Some(&defaults))
         }
         Metadata::TopicConfigured { id, config } => topic(*id).is_some_and(|topic| {
-            topic.is_internal() || view.is_requested(|it| requested_config(it, &topic.name, topic.configs.latest()).as_ref() == Some(config))
+            let current = topic.configs.latest();
+            topic.is_internal() || epoch_offset(config) == epoch_offset(current) && view.is_requested(|it| requested_config(it, &topic.name, &public(current)) == Some(public(config)))
         }),
         Metadata::NextProducerId(next) => *next > view.reference.next_producer_id,
         Metadata::Truncated { .. } => false,
@@ -123,7 +124,8 @@ pub(super) fn acknowledged(
     for target in succeeded {
         let mut topics = view.reference.incarnations(&target, since);
         let has_effect = |name: &str, it: &Config| {
-            requested_config(&request.body, name, it).is_none_or(|requested| requested == *it)
+            let it = public(it);
+            requested_config(&request.body, name, &it).is_none_or(|requested| requested == it)
         };
         let is_done = match &request.body {
             Body::CreateTopics(it) => it.validate_only || topics.any(|it| it.created > since),
@@ -178,7 +180,11 @@ pub(super) fn configs_described(
                 .map(|it| (&it.name, &it.value)),
         );
         ensure!(
-            result.error_code != 0 || topic.configs.since(request.since).any(|it| *it == own),
+            result.error_code != 0
+                || topic
+                    .configs
+                    .since(request.since)
+                    .any(|it| public(it) == own),
             WRONG_RESPONSE,
             "{} has {:?}, not {own:?}",
             topic.name,

@@ -202,8 +202,14 @@ impl<'a> View<'a> {
     }
 
     /// KIP-320: checks the error code for a request's `current_leader_epoch`.
-    pub(super) fn check_leader_epoch(&self, request: &Request, epoch: i32, code: i16) -> Verdict {
-        let current = self.conditions.leader_epoch;
+    pub(super) fn check_leader_epoch(
+        &self,
+        request: &Request,
+        topic: &Topic,
+        epoch: i32,
+        code: i16,
+    ) -> Verdict {
+        let current = topic.leader_epoch(self.conditions.leader_epoch);
         let is_current = epoch < 0 || epoch == current;
         let is_right = match ResponseError::try_from_code(code) {
             None => is_current,

@@ -61,6 +61,11 @@ impl Topic {
         self.name.starts_with("__")
     }
 
+    /// The leader epoch of its partitions in an epoch of their shard.
+    pub(crate) fn leader_epoch(&self, shard_epoch: i32) -> i32 {
+        shard_epoch + epoch_offset(self.configs.latest())
+    }
+
     pub(crate) fn matches(&self, topic: &TopicRef) -> bool {
         match topic {
             TopicRef::Name(name) => *name == self.name,
@@ -85,6 +90,22 @@ impl Topic {
 
 pub(crate) fn number(config: &Config, name: &str) -> Option<i64> {
     config.get(name)?.parse().ok()
+}
+
+/// The config in which the broker notes that a topic has had predecessors.
+const RECREATED: &str = "fencepost.recreated";
+
+/// By how much a topic's leader epochs exceed those of its shards.
+pub(crate) fn epoch_offset(config: &Config) -> i32 {
+    let offset = config.get(RECREATED).and_then(|it| it.split(':').next());
+    offset.map_or(0, |it| it.parse().expect("the offset is a number"))
+}
+
+/// The configs that clients have set.
+pub(crate) fn public(config: &Config) -> Config {
+    let mut public = config.clone();
+    public.retain(|name, _| !name.starts_with("fencepost."));
+    public
 }
 
 /// The key of a record of the transaction log.

@@ -96,6 +96,18 @@ pub(super) const ALLOWED: &[Allowed] = &[
         },
     },
     Allowed {
+        case: "The leader epoch of a recreated topic",
+        kind: Kind::ValidRequest,
+        kafka: "0",
+        fencepost: "higher than the deleted topic's",
+        reason: "A consumer with a position in the deleted topic would otherwise skip records of the new one.",
+        covers: |it| {
+            let is_epoch =
+                it.is("Metadata", "LeaderEpoch") || it.is("DescribeTopicPartitions", "LeaderEpoch");
+            is_epoch && !it.is_after_restart && it.kafka == 0 && int(&it.fencepost) > 0
+        },
+    },
+    Allowed {
         case: "A request lists a topic without partitions, or repeats an entry",
         kind: Kind::ValidRequest,
         kafka: "echoes, merges or omits the entry, depending on the API; Produce appends only a partition's last entry",
@@ -558,7 +570,7 @@ const AVOIDED: &[[&str; 4]] = &[
     [
         "A clean restart while a producer's record timestamps are older than `producer.id.expiration.ms`",
         "expires the producer when it loads the snapshot",
-        "keeps it until the next periodic check",
+        "keeps it for that time after its last append",
         "A retry across the restart is still deduplicated.",
     ],
     [

@@ -9,12 +9,11 @@ use kafka_protocol::messages::describe_topic_partitions_response::{
     DescribeTopicPartitionsResponseTopic as Topic,
 };
 use kafka_protocol::messages::{DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse};
-use uuid::Uuid;
 
 use super::context::{Handled, RequestContext};
 use super::convert::text;
 use crate::security::authorization::acl::Resource;
-use crate::state::topics::{Topics, is_internal, is_valid_name};
+use crate::state::topics::{self, Topics, is_internal, is_valid_name};
 use crate::state::topology::Topology;
 
 /// Kafka's default `max.request.partition.size.limit`.
@@ -64,7 +63,7 @@ pub(super) fn handle(cx: RequestContext<'_>, topics: &Topics, topology: &Topolog
                 topic(name, 0)
                     .with_topic_id(found.id)
                     .with_is_internal(is_internal(name))
-                    .with_partitions(partitions(topics, topology, found.id, start..end))
+                    .with_partitions(partitions(topics, topology, found, start..end))
             }
             None if is_valid_name(name) => {
                 topic(name, ResponseError::UnknownTopicOrPartition.code())
@@ -93,15 +92,18 @@ fn topic(name: &str, error_code: i16) -> Topic {
 fn partitions(
     topics: &Topics,
     topology: &Topology,
-    topic: Uuid,
+    topic: &topics::Topic,
     indexes: Range<i32>,
 ) -> Vec<Partition> {
     let partitions = indexes.map(|index| {
-        let it = topology.leadership(topics.placements.shard(topic, index), topics.leader_epoch);
+        let it = topology.leadership(
+            topics.placements.shard(topic.id, index),
+            topics.leader_epoch,
+        );
         Partition::default()
             .with_partition_index(index)
             .with_leader_id(it.leader)
-            .with_leader_epoch(it.epoch)
+            .with_leader_epoch(topic.recreation.epoch(it.epoch))
             .with_replica_nodes(it.replicas)
             .with_isr_nodes(it.online)
             .with_offline_replicas(it.offline)

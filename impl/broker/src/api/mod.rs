@@ -104,7 +104,7 @@ pub(crate) fn handle(
     hooks: &mut dyn Hooks,
     connection: ConnectionId,
     number: u64,
-    request: Request,
+    mut request: Request,
 ) -> Result<(Origin, Response), RequestError> {
     let (head, body) = split(request.frame.clone())?;
     if (head.api_key, head.version) == (API_KEY, API_VERSION) {
@@ -126,6 +126,9 @@ pub(crate) fn handle(
         Some(api) => {
             if request.writes.is_none() {
                 api.check(head.version, &body)?;
+            }
+            if let Some(software) = state.connections.track_software(connection, &request.frame) {
+                request.lookup.software = software;
             }
             let offsets_partitions = state.replicas.groups.partition_count();
             // A follower applies no transactional request, and its client needs the redirect.

@@ -34,7 +34,13 @@ pub(super) fn handle(
                 it.committed_leader_epoch,
                 it.committed_metadata.as_deref(),
             );
-            before_lost_records(commit, &request.group_id, replicas, registry)
+            before_lost_records(
+                commit,
+                &request.group_id,
+                cx.lookup.software,
+                replicas,
+                registry,
+            )
         }));
         topics.push((
             topic.name,

@@ -216,7 +216,8 @@ fn notes(recovered: &Recovered, point: &Point, now: Timestamp) -> impl Iterator<
     let mut config = topic.map_or_else(metadata_log::topic_config, |topic| topic.config.clone());
     let mut downtime = Downtime::parse(config.get(Downtime::KEY));
     downtime.0.push(point.unix_ms..now.as_millis());
-    for note in metadata_log::notes(&config).into_keys() {
+    let notes = metadata_log::notes(&config).into_keys();
+    for note in notes.filter(|note| *note != Note::DeletedTopics) {
         config.remove(&note.key());
     }
     config.extend([

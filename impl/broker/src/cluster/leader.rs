@@ -307,7 +307,8 @@ impl Leader {
             | Note::Listeners(_)
             | Note::Restoring
             | Note::Downtime
-            | Note::LastBackup => None,
+            | Note::LastBackup
+            | Note::DeletedTopics => None,
         })
     }
 

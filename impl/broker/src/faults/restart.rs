@@ -39,8 +39,7 @@ pub(super) fn restart(state: &mut State, injector: &mut Injector, is_clean: bool
         .iter()
         .map(|it| recover(config, stored(it, is_clean)));
     *txn_log = TxnLog::new(replicas, txn_log.coordinator_epoch);
-    let leader_epoch = topics.leader_epoch;
-    for replica in topics.partitions_mut() {
+    for (replica, leader_epoch) in topics.partitions_with_epochs() {
         *replica = match replica.log().start_offset() == Offset::ZERO {
             true => recover(config, stored(replica, is_clean)),
             false => recover_truncated(config, replica),
@@ -59,8 +58,7 @@ pub(super) fn restart(state: &mut State, injector: &mut Injector, is_clean: bool
 /// Reopens each idle partition from a snapshot with a flipped bit, which it must discard together with its transaction index.
 pub(super) fn reopen_with_corrupt_snapshots(state: &mut State) {
     let (config, topics) = (state.config.partition, &mut state.replicas.topics);
-    let leader_epoch = topics.leader_epoch;
-    for replica in topics.partitions_mut() {
+    for (replica, leader_epoch) in topics.partitions_with_epochs() {
         // Deleted records cannot be replayed, and a waiting request would be lost.
         if replica.log().start_offset() != Offset::ZERO || replica.parked().next().is_some() {
             continue;

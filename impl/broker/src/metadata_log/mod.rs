@@ -37,6 +37,8 @@ pub(crate) enum Note {
     Downtime,
     /// The instant of the last complete backup, in Unix milliseconds.
     LastBackup,
+    /// See [`crate::state::recreation::DeletedTopics`].
+    DeletedTopics,
 }
 
 pub(crate) type Notes = BTreeMap<Note, String>;
@@ -50,6 +52,7 @@ impl Note {
             Self::Restoring => "restore.pending".to_owned(),
             Self::Downtime => Downtime::KEY.to_owned(),
             Self::LastBackup => "backup.last".to_owned(),
+            Self::DeletedTopics => "deleted.topics".to_owned(),
             Self::Unreported => "unreported.since".to_owned(),
         }
     }
@@ -64,6 +67,7 @@ pub(crate) fn notes(config: &Config) -> Notes {
             Note::Restoring,
             Note::Downtime,
             Note::LastBackup,
+            Note::DeletedTopics,
         ]);
     all.filter_map(|note| Some((note, config.get(&note.key())?.clone())))
         .collect()

@@ -61,7 +61,7 @@ pub(super) fn apply(
     append_records(state, records);
     for at in moved {
         warn!(partition = %at, "a recovered controller has added this partition again on another shard, without its earlier records");
-        let leader_epoch = state.replicas.topics.leader_epoch;
+        let leader_epoch = state.replicas.topics.epoch_of(&at);
         // The former owner needs no new role, because every request is first checked against the placement.
         if state.replicas.topics.other_shard(&at).is_none() {
             let role = Event::BecomeLeader { leader_epoch };

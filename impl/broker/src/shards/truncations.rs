@@ -187,7 +187,9 @@ fn own_truncations(state: &State) -> Truncations {
 /// The log end offset just after a loss. Abort markers may have followed, at offsets where another backup has records.
 fn end_after(topics: &Topics, at: &TopicPartition, loss: &Loss) -> Offset {
     let end = match loss {
-        Loss::Recovery(Some(terms)) => topics.next_epoch_start(at, epoch_of_term(terms.recovery)),
+        Loss::Recovery(Some(terms)) => {
+            topics.next_epoch_start(at, topics.epoch_in(at, epoch_of_term(terms.recovery)))
+        }
         Loss::Recovery(None) => topics.epoch_start(at),
         Loss::Topics(..) => None,
     };

@@ -9,6 +9,7 @@ use fencepost::types::Timestamp;
 use fencepost_storage::Position;
 
 use super::checks::Request;
+use super::software::Software;
 use crate::protocol::ResponseFrame;
 use crate::protocol::rejection::RequestError;
 
@@ -87,6 +88,7 @@ impl From<Output> for Outgoing {
 #[derive(Debug, Default)]
 struct Connection {
     host: Option<IpAddr>,
+    software: Option<Software>,
     in_fence: connection_fence::Connection,
     is_busy: bool,
     /// Requests that still arrive are discarded.
@@ -114,6 +116,13 @@ impl Connections {
 
     pub(crate) fn closed(&mut self, id: ConnectionId) {
         self.open.remove(&id);
+    }
+
+    /// Notes a request, and returns the client's software if this node has seen its ApiVersions request.
+    pub(crate) fn track_software(&mut self, id: ConnectionId, frame: &Bytes) -> Option<Software> {
+        let connection = self.open.get_mut(&id)?;
+        connection.software = Software::of(frame).or(connection.software);
+        connection.software
     }
 
     pub(crate) fn host(&self, id: ConnectionId) -> Option<IpAddr> {

@@ -26,6 +26,7 @@ pub(crate) mod offset_search;
 pub(crate) mod pending;
 pub(crate) mod queue;
 pub(crate) mod recovery;
+pub(crate) mod recreation;
 pub(crate) mod rejections;
 pub(crate) mod replicas;
 pub(crate) mod router;
@@ -236,12 +237,24 @@ impl State {
 
     /// Records the time of a complete backup.
     pub(crate) fn note_backup(&mut self, unix_ms: i64) {
+        self.ensure_metadata_topic();
+        self.note(Note::LastBackup, Some(unix_ms.to_string()));
+    }
+
+    /// Records the topics that were deleted since the last call, for the next leader.
+    pub(crate) fn note_deleted_topics(&mut self) {
+        if let Some(text) = self.replicas.topics.deleted_topics.take_unsaved() {
+            self.ensure_metadata_topic();
+            self.note(Note::DeletedTopics, Some(text));
+        }
+    }
+
+    fn ensure_metadata_topic(&mut self) {
         // Notes are configs of the metadata topic, which a cluster without ACLs, credentials or shards does not have yet.
         if self.metadata.is_empty() && !self.metadata.has_topic {
             self.store.record(crate::metadata_log::creation());
             self.metadata.has_topic = true;
         }
-        self.note(Note::LastBackup, Some(unix_ms.to_string()));
     }
 
     pub(crate) fn config_admin(&mut self) -> ConfigAdmin<'_> {

@@ -79,7 +79,7 @@ impl OffsetQuery {
             .zip(replicas.topics.partition_id(&self.at))
             .ok_or(ResponseError::UnknownTopicOrPartition)?;
         let bound = replica.fetch_bound(self.isolation);
-        let (log, current) = (replica.log(), replicas.topics.leader_epoch);
+        let (log, current) = (replica.log(), replicas.topics.epoch_of(&self.at));
         let found = |offset, epoch| Lookup::Found(FoundOffset::at(offset, Some(epoch)));
         let start = log.start_offset();
         Ok(match self.timestamp {

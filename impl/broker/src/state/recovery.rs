@@ -10,12 +10,14 @@ use thiserror::Error;
 
 use super::State;
 use super::config::NodeConfig;
+use super::recreation::DeletedTopics;
 use super::replicas::Groups;
+use super::topic_admin::ALTERED;
 use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use super::txn_log::TxnLog;
-use crate::metadata_log::METADATA_PARTITION;
 use crate::metadata_log::record::Record;
 use crate::metadata_log::shard_record::{Registration, ShardRecord};
+use crate::metadata_log::{METADATA_PARTITION, Note};
 
 /// Why a node cannot start from its data directory.
 #[derive(Debug, Error)]
@@ -72,6 +74,8 @@ pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(),
     state
         .controller
         .recover(&recovered.metadata, state.config.topology.shard());
+    state.replicas.topics.deleted_topics =
+        DeletedTopics::parse(state.controller.notes.get(&Note::DeletedTopics));
     // The metadata log stays out of the topic catalogue.
     let metadata_topic = recovered.metadata.topics.remove(&METADATA_PARTITION.topic);
     state.metadata.has_topic = metadata_topic.is_some();
@@ -140,6 +144,7 @@ fn size_internal_segments(state: &mut State) {
         (TRANSACTIONS_TOPIC, &config.transactions_topic),
     ] {
         if let Some((topic, bytes)) = admin.topics.topic(name).zip(initial.get(KEY))
+            && !topic.config.contains_key(ALTERED)
             && topic
                 .config
                 .get(KEY)
@@ -176,7 +181,11 @@ fn recover_partition(
             why,
         })?;
     }
-    Ok(recovery.finish())
+    let mut partition = recovery.finish();
+    if let Some(reader) = state.store.reader() {
+        partition.restore_append_times(reader.append_times(id), state.timers.now());
+    }
+    Ok(partition)
 }
 
 /// Appends the first entries of a new data directory.

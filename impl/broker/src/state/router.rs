@@ -48,6 +48,7 @@ impl<'a> Router<'a> {
                 Outcome::Rejected(ResponseError::NotLeaderOrFollower),
             );
         }
+        self.state.note_deleted_topics();
         for event in self.state.replicas.topics.take_group_events() {
             self.broadcast(&event);
         }

@@ -1,4 +1,4 @@
-//! Recognizes the client libraries whose needs in a fail-over conflict with those of the others.
+//! Recognizes the client libraries whose needs conflict with those of the others.
 
 use bytes::Bytes;
 use kafka_protocol::messages::{ApiKey, ApiVersionsRequest};
@@ -16,6 +16,8 @@ pub(crate) enum Software {
     #[default]
     PossiblyKafkaJs,
     FranzGo,
+    /// The Java client, or librdkafka under one of its own names.
+    JavaOrLibrdkafka,
     Other,
 }
 
@@ -31,6 +33,9 @@ impl Software {
         }
         match ApiVersionsRequest::decode(&mut body, head.version) {
             Ok(request) if request.client_software_name.as_str() == "kgo" => Some(Self::FranzGo),
+            Ok(request) if is_java_or_librdkafka(&request.client_software_name) => {
+                Some(Self::JavaOrLibrdkafka)
+            }
             Ok(_) | Err(_) => Some(Self::Other),
         }
     }
@@ -39,7 +44,7 @@ impl Software {
     pub(crate) fn retries_end_txn(self) -> bool {
         match self {
             Self::PossiblyKafkaJs => false,
-            Self::FranzGo | Self::Other => true,
+            Self::FranzGo | Self::JavaOrLibrdkafka | Self::Other => true,
         }
     }
 
@@ -47,10 +52,23 @@ impl Software {
     /// transaction coordinator only once its own has left Metadata.
     pub(crate) fn tolerates_former_leaders(self) -> bool {
         match self {
-            Self::PossiblyKafkaJs | Self::Other => true,
+            Self::PossiblyKafkaJs | Self::JavaOrLibrdkafka | Self::Other => true,
             Self::FranzGo => false,
         }
     }
+
+    /// Whether a committed leader epoch of 0 is a real one. In Go, it is also the value of a field that was never set: sarama's
+    /// `AddBlock` commits it for every offset.
+    pub(crate) fn means_leader_epoch_zero(self) -> bool {
+        match self {
+            Self::JavaOrLibrdkafka => true,
+            Self::PossiblyKafkaJs | Self::FranzGo | Self::Other => false,
+        }
+    }
+}
+
+fn is_java_or_librdkafka(name: &str) -> bool {
+    matches!(name, "apache-kafka-java" | "librdkafka") || name.starts_with("confluent-kafka-")
 }
 
 #[cfg(test)]
@@ -65,7 +83,11 @@ mod tests {
         for (request, software) in [
             (frame(0, &unnamed), Some(Software::Other)),
             (frame(2, &unnamed), Some(Software::PossiblyKafkaJs)),
-            (frame(3, &api_versions("librdkafka")), Some(Software::Other)),
+            (
+                frame(3, &api_versions("librdkafka")),
+                Some(Software::JavaOrLibrdkafka),
+            ),
+            (frame(3, &api_versions("sarama")), Some(Software::Other)),
             (frame(3, &api_versions("kgo")), Some(Software::FranzGo)),
             (frame(4, &api_versions("kgo")), Some(Software::FranzGo)),
             (frame(4, &all_metadata()), None),

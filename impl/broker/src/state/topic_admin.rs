@@ -10,6 +10,7 @@ use uuid::Uuid;
 use super::config::NodeConfig;
 use super::ids::IdGenerator;
 use super::metadata_writer::MetadataWriter;
+use super::recreation::Recreation;
 use super::replicas::Replicas;
 use super::store::{LogChange, Store};
 use super::topics::{MAX_TOPIC_NAME, Topic, Topics, is_internal, is_valid_name};
@@ -27,6 +28,11 @@ use crate::settings::topic;
 
 /// The most partitions in one topic.
 const MAX_TOPIC_PARTITIONS: i32 = 10_000;
+
+/// The prefix of the topic configs that the broker keeps for itself. Clients can neither see nor change them.
+const PRIVATE_PREFIX: &str = "fencepost.";
+/// The private config of an internal topic whose configs an operator has chosen, so that no start migrates them.
+pub(crate) const ALTERED: &str = "fencepost.altered";
 
 /// The most rejected topic creations that one request logs.
 const MAX_LOGGED_REJECTIONS: usize = 10;
@@ -203,13 +209,16 @@ impl<'a> TopicAdmin<'a> {
         &mut self,
         name: &str,
         partitions: i32,
-        config: Config,
+        mut config: Config,
         assigned: Option<Vec<ShardId>>,
     ) -> Result<Uuid, ApiError> {
         self.check_name(name)
             .and_then(|()| self.check_count(0, partitions))
             .inspect_err(|error| self.log_rejection(name, error))?;
         let id = self.ids.uuid();
+        if let Some(recreation) = self.recreation(name) {
+            recreation.store_in(&mut config);
+        }
         self.place(
             (id, name),
             Vec::new(),
@@ -227,6 +236,22 @@ impl<'a> TopicAdmin<'a> {
         self.topics.add_empty_partitions(name, partitions);
         info!(topic = name, partitions, "topic created");
         Ok(id)
+    }
+
+    /// `None` unless a deleted topic had this name.
+    fn recreation(&self, name: &str) -> Option<Recreation> {
+        let previous = self.topics.deleted_topics.epoch_offset(name)?;
+        let topology = &self.config.topology;
+        let last_shard = topology
+            .others
+            .keys()
+            .copied()
+            .fold(topology.shard(), ShardId::max);
+        let epoch = |shard| topology.epoch_of(shard, self.topics.leader_epoch).max(0);
+        Some(Recreation {
+            epoch_offset: previous.saturating_add(1),
+            shard_epochs: (0..=last_shard).map(epoch).collect(),
+        })
     }
 
     /// Raises the partition count of a topic to `partitions`.
@@ -329,8 +354,15 @@ impl<'a> TopicAdmin<'a> {
         validate_only: bool,
     ) -> Result<(), ApiError> {
         check_legal_name(name)?;
-        let config = self.check_config(name, config)?;
-        self.topics.topic(name).ok_or_else(unknown_topic)?;
+        let mut config = self.check_config(name, config)?;
+        let current = &self.topics.topic(name).ok_or_else(unknown_topic)?.config;
+        let private = current
+            .iter()
+            .filter(|(key, _)| key.starts_with(PRIVATE_PREFIX));
+        config.extend(private.map(|(key, value)| (key.clone(), value.clone())));
+        if is_internal(name) {
+            config.insert(ALTERED.to_owned(), true.to_string());
+        }
         if !validate_only {
             self.configure(name, config);
         }
@@ -355,6 +387,8 @@ impl<'a> TopicAdmin<'a> {
                 "delete.topic.enable is false.",
             ));
         }
+        let epoch_offset = self.user_topic(name)?.recreation.epoch_offset;
+        self.topics.deleted_topics.insert(name, epoch_offset);
         self.remove(name)
     }
 

@@ -14,6 +14,7 @@ use uuid::Uuid;
 use super::checks::{Checks, ValidatedProduce};
 use super::former_placements::FormerPlacements;
 use super::losses::Losses;
+use super::recreation::{DeletedTopics, Recreation};
 use crate::metadata_log::registry::Placements;
 use crate::protocol::compression::CompressionConfig;
 use crate::protocol::limits::config_bytes;
@@ -46,6 +47,8 @@ pub(crate) struct Topic {
     pub(crate) id: Uuid,
     /// The configs that are set on the topic itself.
     pub(crate) config: Config,
+    /// Read from `config`.
+    pub(crate) recreation: Recreation,
     /// Empty for an internal topic, whose replicas belong to its coordinator. Those of other shards are empty followers.
     pub(crate) partitions: Vec<Partition>,
     /// The start offset of the current leader epoch in each partition.
@@ -63,7 +66,7 @@ impl Topic {
 /// All topics, by name and by ID.
 #[derive(Debug)]
 pub(crate) struct Topics {
-    /// The leader epoch of every partition. Only a restart or an election changes it.
+    /// The leader epoch of this shard, from which [`Recreation`] derives that of a partition. Only a restart or an election changes it.
     pub(crate) leader_epoch: LeaderEpoch,
     /// False on a follower.
     pub(crate) is_leader: bool,
@@ -72,6 +75,8 @@ pub(crate) struct Topics {
     /// A copy from the metadata log, which must be renewed before partitions are added.
     pub(crate) placements: Placements,
     pub(crate) former_placements: FormerPlacements,
+    /// Only the leader of the controller has these.
+    pub(crate) deleted_topics: DeletedTopics,
     /// The affected partitions accept no records.
     pub(crate) losses: Losses,
     /// Each topic's record validation rules, shared with the network threads.
@@ -101,6 +106,7 @@ impl Topics {
             shard: CONTROLLER,
             placements: Placements::default(),
             former_placements: FormerPlacements::default(),
+            deleted_topics: DeletedTopics::default(),
             losses: Losses::default(),
             checks: Checks::default(),
             partition_config,
@@ -123,6 +129,7 @@ impl Topics {
         let topic = Topic {
             id,
             config: Config::new(),
+            recreation: Recreation::default(),
             partitions: Vec::new(),
             epoch_starts: Vec::new(),
             earlier_epochs: BTreeMap::new(),
@@ -143,7 +150,7 @@ impl Topics {
         let Some(topic) = self.by_name.get_mut(name) else {
             return;
         };
-        let leader_epoch = self.leader_epoch;
+        let leader_epoch = topic.recreation.leader_epoch(self.leader_epoch);
         for mut replica in replicas {
             if self.is_leader
                 && self.placements.shard(topic.id, topic.partition_count()) == self.shard
@@ -188,6 +195,7 @@ impl Topics {
             self.checks.set_rules(name, topic.id, rules, compression);
             self.config_bytes =
                 self.config_bytes - config_bytes(&topic.config) + config_bytes(&config);
+            topic.recreation = Recreation::of(&config);
             topic.config = config;
         }
     }
@@ -342,9 +350,36 @@ impl Topics {
             .get_mut(usize::try_from(at.partition).ok()?)
     }
 
+    /// The partitions of all user topics, each with its leader epoch.
+    pub(crate) fn partitions_with_epochs(
+        &mut self,
+    ) -> impl Iterator<Item = (&mut Partition, LeaderEpoch)> {
+        let shard_epoch = self.leader_epoch;
+        self.by_name.values_mut().flat_map(move |topic| {
+            let epoch = topic.recreation.leader_epoch(shard_epoch);
+            topic
+                .partitions
+                .iter_mut()
+                .map(move |partition| (partition, epoch))
+        })
+    }
+
     /// The partitions of all user topics.
     pub(crate) fn partitions_mut(&mut self) -> impl Iterator<Item = &mut Partition> {
         self.by_name.values_mut().flat_map(|it| &mut it.partitions)
+    }
+
+    /// The leader epoch of a partition of this shard, in an epoch of the shard.
+    pub(crate) fn epoch_in(&self, at: &TopicPartition, shard_epoch: LeaderEpoch) -> LeaderEpoch {
+        let topic = self.topic(at.topic.as_str());
+        topic.map_or(shard_epoch, |topic| {
+            topic.recreation.leader_epoch(shard_epoch)
+        })
+    }
+
+    /// The current leader epoch of a partition of this shard.
+    pub(crate) fn epoch_of(&self, at: &TopicPartition) -> LeaderEpoch {
+        self.epoch_in(at, self.leader_epoch)
     }
 
     /// The Raft term of the current leader epoch.
@@ -429,9 +464,10 @@ impl Topics {
         requested: i32,
     ) -> Result<(), ResponseError> {
         self.check_leader(at)?;
+        let current = self.epoch_of(at);
         match LeaderEpoch::from_wire(requested) {
-            Some(epoch) if epoch < self.leader_epoch => Err(ResponseError::FencedLeaderEpoch),
-            Some(epoch) if epoch > self.leader_epoch => Err(ResponseError::UnknownLeaderEpoch),
+            Some(epoch) if epoch < current => Err(ResponseError::FencedLeaderEpoch),
+            Some(epoch) if epoch > current => Err(ResponseError::UnknownLeaderEpoch),
             Some(_) | None => Ok(()),
         }
     }

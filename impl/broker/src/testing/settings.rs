@@ -110,7 +110,11 @@ fn segment_roll_and_retention_follow_the_broker_settings() -> Result<(), Error> 
     // Shutdown moves everything into segments.
     drop(broker);
     assert_eq!(segments(data.path())?[..2], [3, 3]);
-    let settings = ["log.retention.hours=1", "log.retention.check.interval.ms=1"];
+    let settings = [
+        "log.retention.hours=1",
+        "log.retention.check.interval.ms=1",
+        "clock.offset.ms=7200000",
+    ];
     let (_broker, mut connection) = start(data.path(), &settings)?;
     let began = Instant::now();
     while log_start_offset(&mut connection, "old") < 3 {

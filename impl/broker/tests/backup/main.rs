@@ -268,6 +268,8 @@ fn records_and_offsets_age_only_while_a_broker_runs() {
             let batch = requests::new_batch(0, vec![record]).write().unwrap();
             broker.succeed(9, &requests::produce(&name, 0, &batch));
             broker.succeed(8, &requests::commit_offset(&name, &name, 0));
+            // A record ages from the checkpoint that stores it.
+            broker.checkpoint();
             ages.push(0);
 
             let downtime = hours();

@@ -332,19 +332,26 @@ fn session_expiry_does_not_expire_offsets() {
 }
 
 #[test]
-fn offset_retention_starts_when_the_group_becomes_empty() {
+fn offset_retention_starts_when_the_group_becomes_empty_or_at_a_later_commit() {
     const WEEK: i64 = 7 * 24 * 60 * 60 * 1000;
     let mut host = Host::stable();
+    host.commit_as(member(Some(1), "a", None), &[(0, 5)])
+        .unwrap();
+    host.now = 10;
     host.leave("a");
     host.now = WEEK / 2;
-    // Only an admin tool has committed offsets: the group was already empty.
-    host.commit(&[(0, 5)]);
-    host.now = WEEK - 1;
-    host.step(Input::Tick);
-    assert_eq!(host.committed(), [(0, 5)]);
-    host.now = WEEK;
-    host.step(Input::Tick);
-    assert_eq!(host.committed(), []);
+    // An admin tool commits when the group is already empty.
+    host.commit(&[(1, 6)]);
+    for (now, expected) in [
+        (WEEK + 9, &[(0, 5), (1, 6)][..]),
+        (WEEK + 10, &[(1, 6)]),
+        (WEEK / 2 + WEEK - 1, &[(1, 6)]),
+        (WEEK / 2 + WEEK, &[]),
+    ] {
+        host.now = now;
+        host.step(Input::Tick);
+        assert_eq!(host.committed(), expected, "at {now}");
+    }
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::io;
 
 use fencepost::batch::RecordBatch;
-use fencepost::partition::{AbortedTxn, ProducerStates};
+use fencepost::partition::{AbortedTxn, AppendTimes, ProducerStates};
 use fencepost::types::{Offset, Timestamp};
 
 use super::files::LogFiles;
@@ -19,6 +19,23 @@ pub(crate) struct Appender<'a> {
     producers: ProducerStates,
     limits: SegmentLimits,
     now: Timestamp,
+    /// The first offset that it has appended.
+    first: Option<Offset>,
+    /// Whether the first batch needs a new segment, whatever its size and timestamp.
+    is_overdue: bool,
+}
+
+/// Whether the active segment holds back retention. Segments roll as their timestamps advance, so a client that repeats an old
+/// timestamp would keep one open, and young, until it is full. Such a segment takes the appends of one retention period.
+fn is_overdue(log: &StoredLog, limits: &SegmentLimits, now: Timestamp) -> bool {
+    let active = log.segments.last().filter(|it| it.has_timestamps());
+    let Some((active, retention_ms)) = active.zip(limits.retention_ms) else {
+        return false;
+    };
+    let period = |time: Timestamp| time.as_millis() / retention_ms.max(1);
+    let appended = log.append_times.latest(active.base..active.end);
+    now.millis_since(Timestamp::from_millis(active.max_timestamp)) > retention_ms
+        && appended.is_some_and(|time| period(time) < period(now))
 }
 
 impl<'a> Appender<'a> {
@@ -30,8 +47,11 @@ impl<'a> Appender<'a> {
         limits: SegmentLimits,
         now: Timestamp,
     ) -> Self {
+        let is_overdue = is_overdue(&log, &limits, now);
         let segments = std::mem::take(&mut log.segments);
         Self {
+            first: None,
+            is_overdue,
             now,
             log,
             writer: SegmentWriter::new(files, limits, segments, false),
@@ -41,7 +61,9 @@ impl<'a> Appender<'a> {
     }
 
     pub(crate) fn append(&mut self, batch: &RecordBatch) -> io::Result<()> {
-        if self.writer.is_full(batch, self.now) {
+        self.first
+            .get_or_insert(self.log.end.min(batch.base_offset()));
+        if std::mem::take(&mut self.is_overdue) || self.writer.is_full(batch, self.now) {
             // The first batch may begin below the end of the log, where DeleteRecords has cut into it.
             self.roll(self.log.end.min(batch.base_offset()))?;
         }
@@ -76,33 +98,24 @@ impl<'a> Appender<'a> {
         self.writer.roll(base)
     }
 
-    /// Drops producers that the partition has expired too.
-    ///
-    /// Expiry goes by record timestamps, so a producer of old records qualifies at once, but the partition keeps it until its
-    /// next periodic check. Dropping it earlier would lose sequence numbers in a restart. So a producer must have qualified
-    /// two check intervals ago, and have written nothing since.
-    fn expire_producers(&mut self) {
-        // Recovery has no clock.
-        if self.now.as_millis() < 0 {
-            return;
-        }
-        if let Some((then, end)) = self.log.last_expiry {
-            if self.now.millis_since(then) / 2 < self.limits.producer_check_ms {
-                return;
-            }
-            self.producers.expire_if(|state| {
-                then.millis_since(state.last_timestamp) >= self.limits.producer_expiration_ms
-                    && state.batches.iter().all(|it| it.last_offset < end)
-            });
-        }
-        self.log.last_expiry = Some((self.now, self.log.end));
-    }
-
     /// Writes a snapshot of the unexpired producers, and fsyncs everything unless that is deferred.
     pub(crate) fn finish(mut self) -> io::Result<StoredLog> {
-        self.expire_producers();
         let files = self.writer.files.clone();
         self.log.segments = self.writer.finish()?;
+        // Recovery has no clock.
+        let now = Some(self.now).filter(|now| now.as_millis() >= 0);
+        if let Some(first) = self.first {
+            self.log
+                .date_from(first, now.unwrap_or(AppendTimes::UNDATED));
+        }
+        if let Some(now) = now {
+            let expiration_ms = self.limits.producer_expiration_ms;
+            self.log.merge_append_times(now, expiration_ms);
+            // The partition keeps a producer until its next periodic check, and a restart must not lose its sequence before that.
+            let checks_ms = self.limits.producer_check_ms.saturating_mul(2);
+            let limit_ms = expiration_ms.saturating_add(checks_ms);
+            self.log.expire(&mut self.producers, now, limit_ms);
+        }
         let has_producers = self.producers.iter().next().is_some();
         if has_producers {
             files.update_snapshot(&self.log, self.log.end, &self.producers)?;

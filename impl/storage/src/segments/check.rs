@@ -16,7 +16,7 @@ use crate::error::OpenError;
 use crate::metadata::PartitionId;
 
 impl LogFiles<'_> {
-    /// Whether the operator has removed all of the log's files. Uncheckpointed files beyond the log end are ignored.
+    /// Whether all of the log's files are missing. Uncheckpointed files beyond the log end are ignored.
     pub(crate) fn are_gone(log: &StoredLog, names: &BTreeSet<String>) -> bool {
         if log.segments.is_empty() {
             return log.snapshot.is_some() && names.is_empty();
@@ -69,7 +69,7 @@ pub(crate) fn claim_root(
         // A directory that an earlier release has written has no marker, but some of its partitions.
         let found = partitions(disk)?;
         if expected.peek().is_some() && !expected.any(|at| found.contains(at)) {
-            return Err(nothing_there(&disk.display(DIR)));
+            return Err(nothing_there());
         }
         disk.create_dir(DIR)?;
         disk.sync_dir("")?;
@@ -80,11 +80,9 @@ pub(crate) fn claim_root(
     claimed.map_err(|it| OpenError::io(disk, DIR, it))
 }
 
-fn nothing_there(dir: &str) -> io::Error {
-    let why = format!(
-        "all topic data is missing. If this directory is on a separate disk, mount it and restart the \
+fn nothing_there() -> io::Error {
+    let why = "all topic data is missing. If this directory is on a separate disk, mount it and restart the \
          broker. Otherwise restore the data directory from a backup. To start with empty topics, run \
-         `mkdir -p {dir} && touch {dir}/{MARKER}` and restart the broker"
-    );
+         `fencepost cluster recover --drop-corrupt-records`";
     io::Error::new(io::ErrorKind::NotFound, why)
 }

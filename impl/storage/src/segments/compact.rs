@@ -45,7 +45,7 @@ fn cleanable(log: &StoredLog, below: Offset, limits: &CompactionLimits) -> Optio
     let stable = &closed[..closed.partition_point(|it| it.end <= below)];
     let (clean, dirty) = stable.split_at(stable.partition_point(|it| it.end <= log.compacted_to));
     let is_young = |segment: &Segment| {
-        let latest = segment.latest().filter(|_| limits.min_lag_ms > 0);
+        let latest = log.aging_since(segment).filter(|_| limits.min_lag_ms > 0);
         latest.is_some_and(|time| limits.now.millis_since(time) < limits.min_lag_ms)
     };
     let dirty = &dirty[..dirty.iter().position(is_young).unwrap_or(dirty.len())];
@@ -194,7 +194,11 @@ impl Compaction {
         let aborted = files.aborted(log)?;
         let mut producers = files.producers(log)?;
         // Snapshots keep expired producers for a while.
-        producers.forget_silent(limits.now, limits.segments.producer_expiration_ms);
+        log.expire(
+            &mut producers,
+            limits.now,
+            limits.segments.producer_expiration_ms,
+        );
         Ok(Some(Self {
             filter: Filter::new(end, log.end, &aborted, producers, &limits),
             markers: aborted.iter().map(|it| (it.last_offset, *it)).collect(),

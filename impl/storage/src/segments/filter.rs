@@ -1,7 +1,7 @@
 //! Decides which records survive compaction.
 //!
 //! - Each key keeps its latest record, at its original offset.
-//! - Records of aborted transactions are removed.
+//! - Records of aborted transactions are removed, and so are records without a key, which predate `cleanup.policy=compact`.
 //! - A tombstone outlives the values it deletes, and a transaction marker outlives its records, by `delete.retention.ms`
 //!   (KIP-534), so that a consumer that saw one also sees the other.
 //! - The last batch of each known producer and of the log keeps its header.
@@ -155,9 +155,10 @@ impl Filter {
             horizon.is_some_and(|it| it <= self.now) && !self.has_passed_undecodable;
         let (mut retained, mut has_tombstones) = (Vec::new(), false);
         let is_decodable = visit_keys(batch, |record, key| {
-            let indexed = key.zip(record.offset.filter(|offset| *offset < self.end()));
-            let stays = indexed.is_none_or(|(key, offset)| {
-                self.offsets.is_latest(key, offset) && (record.has_value || !drops_tombstones)
+            let cleaned = record.offset.filter(|offset| *offset < self.end());
+            let stays = cleaned.is_none_or(|offset| {
+                key.is_some_and(|key| self.offsets.is_latest(key, offset))
+                    && (record.has_value || !drops_tombstones)
             });
             has_tombstones |= stays && record.has_key && !record.has_value;
             retained.push(stays);

@@ -9,6 +9,8 @@ pub(crate) struct SegmentLimits {
     pub(crate) bytes: u64,
     /// `segment.ms`, or `max.compaction.lag.ms` if that is lower in a compacted topic.
     pub(crate) ms: i64,
+    /// `retention.ms`, if the topic deletes records by their age.
+    pub(crate) retention_ms: Option<i64>,
     /// `segment.jitter.ms`.
     pub(crate) jitter_ms: i64,
     /// `segment.index.bytes`.

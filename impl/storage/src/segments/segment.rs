@@ -97,7 +97,7 @@ impl Segment {
         }
     }
 
-    /// The timestamp that retention uses.
+    /// Its latest timestamp. Where no record has one, the time of the last write.
     pub(super) fn latest(&self) -> Option<Timestamp> {
         let mut times = [self.max_timestamp, self.first_timestamp].into_iter();
         times.find(|it| *it >= 0).map(Timestamp::from_millis)

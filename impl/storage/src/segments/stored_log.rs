@@ -1,5 +1,6 @@
 //! The checkpointed state of one partition's files.
 
+use fencepost::partition::{AppendTimes, ProducerStates};
 use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 
 use super::layout::{EPOCHS, Kind, PARTITION_METADATA};
@@ -21,8 +22,8 @@ pub(crate) struct StoredLog {
     pub(crate) snapshot: Option<Offset>,
     /// Below it each key has one record.
     pub(crate) compacted_to: Offset,
-    /// The time and log end offset when producers were last expired. It is not persisted.
-    pub(crate) last_expiry: Option<(Timestamp, Offset)>,
+    /// When checkpoints stored the records. Earlier releases have not recorded that.
+    pub(crate) append_times: AppendTimes,
 }
 
 impl Default for StoredLog {
@@ -34,7 +35,7 @@ impl Default for StoredLog {
             epochs: Vec::new(),
             snapshot: None,
             compacted_to: Offset::ZERO,
-            last_expiry: None,
+            append_times: AppendTimes::default(),
         }
     }
 }
@@ -58,6 +59,39 @@ impl StoredLog {
         self.segments.retain(|segment| segment.end > to);
     }
 
+    /// The time from which a segment ages: its last append, or its latest timestamp if that is later.
+    pub(super) fn aging_since(&self, segment: &Segment) -> Option<Timestamp> {
+        let appended = self.append_times.latest(segment.base..segment.end);
+        appended.max(segment.latest())
+    }
+
+    /// Records that the records from `from` on were appended at `time`.
+    pub(super) fn date_from(&mut self, from: Offset, time: Timestamp) {
+        let first = self.segments.partition_point(|segment| segment.end <= from);
+        for segment in &self.segments[first..] {
+            self.append_times
+                .record(segment.base.max(from)..segment.end, time);
+        }
+    }
+
+    /// Keeps only the append times that retention and the expiry of producers need.
+    pub(super) fn merge_append_times(&mut self, now: Timestamp, producer_expiration_ms: i64) {
+        let begins_segment = |offset| {
+            let found = self
+                .segments
+                .binary_search_by_key(&offset, |segment| segment.base);
+            found.is_ok()
+        };
+        self.append_times
+            .merge(now, producer_expiration_ms, begins_segment);
+    }
+
+    /// Drops the producers that have no open transaction, and have written nothing to this log for `limit_ms`.
+    pub(super) fn expire(&self, producers: &mut ProducerStates, now: Timestamp, limit_ms: i64) {
+        let idle_ms = |state: &_| now.millis_since(self.append_times.idle_since(state));
+        producers.expire_if(|state| idle_ms(state) >= limit_ms);
+    }
+
     /// The new log start offset, if retention by time or size removes segments. It may remove the active one too.
     pub(crate) fn expired(
         &self,
@@ -70,8 +104,9 @@ impl StoredLog {
         let mut start = self.start;
         for (number, segment) in self.segments.iter().enumerate() {
             bytes -= segment.log_bytes;
-            // A segment without a timestamp is at least as old as its successors.
-            let time = self.segments[number..].iter().find_map(Segment::latest);
+            // A segment without a time is at least as old as its successors.
+            let mut successors = self.segments[number..].iter();
+            let time = successors.find_map(|segment| self.aging_since(segment));
             let age = time.map(|time| now.millis_since(time).saturating_sub(downtime.since(time)));
             let is_old = age
                 .zip(retention_ms)
@@ -105,7 +140,7 @@ impl StoredLog {
             epochs: self.epochs.clone(),
             snapshot: None,
             compacted_to: self.compacted_to,
-            last_expiry: None,
+            append_times: AppendTimes::default(),
         }
     }
 }

@@ -19,7 +19,6 @@ impl LogFiles<'_> {
     ) -> io::Result<(StoredLog, ProducerStates)> {
         let mut cut = log.clone();
         cut.end = to;
-        cut.last_expiry = None;
         // A log whose files were removed starts at its end.
         cut.start = cut.start.min(to);
         cut.compacted_to = cut.compacted_to.min(to);

@@ -63,6 +63,7 @@ fn left_with(
         storage.journal.append(Entry::Batch { at, batch });
     }
     write(&mut storage).unwrap();
+    storage.checkpoint(0);
     drop(storage);
     let end = batches[batches.len() - 1].next_offset().get();
     let round = |number| {

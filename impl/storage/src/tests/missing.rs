@@ -6,6 +6,7 @@ use fencepost::batch::{BatchProducer, NewBatch, RecordBatch};
 use fencepost::types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 
 use super::support::{at, create_topic, open, read_all, records, small, write};
+use crate::replica::drop_corrupt_records;
 use crate::{Disk, Entry, Fsync, Metadata, Recovered, SimDisk, Storage};
 
 pub(super) const NOW: Timestamp = Timestamp::from_millis(0);
@@ -118,13 +119,14 @@ fn a_log_with_missing_records_fails_recovery_with_its_partition_name() {
             for says in [
                 format!("{dir}: the partition t-0"),
                 path,
-                format!("discard all records of t-0, move {dir} out of"),
+                format!("discard all records of t-0, first move {dir} out of"),
             ] {
                 assert!(error.contains(&says), "{error}");
             }
             disk.kill();
             // The repair that the message suggests works.
             disk.remove_dir(&dir).unwrap();
+            drop_corrupt_records(&disk).unwrap();
             let (_, recovered) = open(&disk, small(Fsync::Group)).unwrap();
             assert_eq!(
                 recovered.partitions[&at(0)].log_end_offset,
@@ -152,9 +154,38 @@ fn taken_away(disk: &SimDisk) -> Vec<RecordBatch> {
 }
 
 #[test]
-fn a_partition_whose_directory_was_removed_resumes_at_its_log_end_offset() {
+fn a_start_without_a_partitions_directory_fails_and_loses_nothing() {
+    let disk = SimDisk::new(1);
+    let before = stored(&disk);
+    let dir = format!("topics/{}-0", at(0).topic);
+    let names = disk.list(&dir).unwrap();
+    let move_files = |from: &str, to: &str| {
+        disk.create_dir(to).unwrap();
+        for name in &names {
+            let bytes = crate::disk::read_file(&disk, &format!("{from}/{name}")).unwrap();
+            let file = disk.create(&format!("{to}/{name}")).unwrap();
+            file.write_at(&bytes, 0).unwrap();
+        }
+        disk.remove_dir(from).unwrap();
+    };
+    move_files(&dir, "topics/aside");
+    let error = open(&disk, small(Fsync::Group)).unwrap_err().to_string();
+    for part in ["the partition t-0", "are missing", "--drop-corrupt-records"] {
+        assert!(error.contains(part), "{error}");
+    }
+    disk.kill();
+    move_files("topics/aside", &dir);
+    let (_, recovered) = open(&disk, small(Fsync::Group)).unwrap();
+    assert_eq!(recovered.partitions, before.partitions);
+}
+
+#[test]
+fn a_partition_whose_directory_is_given_up_resumes_at_its_log_end_offset() {
     let disk = SimDisk::new(1);
     let left = taken_away(&disk);
+    let dropped = drop_corrupt_records(&disk).unwrap();
+    assert_eq!(dropped.len(), 1);
+    assert_eq!(dropped[0].1.offsets, Offset::ZERO..Offset::new(240));
     for _ in 0..2 {
         let (storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
         let log = &recovered.partitions[&at(0)];
@@ -165,12 +196,6 @@ fn a_partition_whose_directory_was_removed_resumes_at_its_log_end_offset() {
         assert_eq!(
             read_all(&storage, &recovered).unwrap(),
             BTreeMap::from([(at(0), left.clone())])
-        );
-        let findings = finding_texts(&storage);
-        assert_eq!(findings.len(), 1);
-        assert!(
-            findings[0].contains("the records from offset 0 to 239"),
-            "{findings:?}"
         );
         disk.kill();
     }
@@ -198,6 +223,8 @@ fn offsets_are_not_reused_if_that_recovery_is_interrupted() {
             } else {
                 disk.lose_power();
             }
+            // The operator repeats the command, which may not have finished.
+            drop_corrupt_records(&disk).unwrap();
             let (storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
             let found = read_all(&storage, &recovered)
                 .unwrap()
@@ -218,8 +245,9 @@ fn offsets_are_not_reused_if_that_recovery_is_interrupted() {
     }
 }
 
-/// Opens the directory, appends a batch and makes checkpoints. An error where the batch may not be durable.
+/// Gives up the missing records, opens the directory, appends a batch and makes checkpoints. An error where the batch may not be durable.
 fn open_and_append(disk: &SimDisk) -> Result<(), String> {
+    drop_corrupt_records(disk).map_err(|it| it.to_string())?;
     let (mut storage, _) = open(disk, small(Fsync::Group)).map_err(|it| it.to_string())?;
     let _ = storage.background.checkpoint(NOW);
     let (at, batch) = (at(0), produced(130));
@@ -248,15 +276,14 @@ fn an_unmounted_topics_volume_is_not_treated_as_deleted_data() {
             for says in [
                 "topics: all topic data is missing",
                 "mount it",
-                "`mkdir -p topics && touch topics/mounted`",
+                "--drop-corrupt-records",
             ] {
                 assert!(error.contains(says), "{error}");
             }
             disk.kill();
         }
         // The repair that the message suggests works.
-        disk.create_dir("topics").unwrap();
-        disk.create("topics/mounted").unwrap();
+        drop_corrupt_records(&disk).unwrap();
         let (_, recovered) = open(&disk, small(Fsync::Group)).unwrap();
         let log = &recovered.partitions[&at(0)];
         assert_eq!(
@@ -274,10 +301,11 @@ fn startup_creates_a_missing_mount_marker_if_it_finds_partitions() {
     let (_, recovered) = open(&disk, small(Fsync::Group)).unwrap();
     assert_eq!(recovered.partitions, before.partitions);
     disk.lose_power();
-    // From now on an operator may remove all partitions.
+    // From now on a missing partition is not taken for an unmounted disk.
     disk.remove_dir(&format!("topics/{}-0", at(0).topic))
         .unwrap();
-    open(&disk, small(Fsync::Group)).unwrap();
+    let error = open(&disk, small(Fsync::Group)).unwrap_err().to_string();
+    assert!(error.contains("the partition t-0"), "{error}");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use crate::Fsync;
 
 const YEAR: i64 = 365 * 86_400_000;
 
-/// Checkpoints a batch at each minute: a year-old one from the producer, or else another client's.
+/// Checkpoints a batch and restarts, at each minute: a year-old one from the producer, or else another client's.
 fn is_recovered(writes: &[(i64, bool)]) -> bool {
     let mut topic = Topic::new(Fsync::Group, &[]);
     for &(minute, is_producer) in writes {
@@ -20,6 +20,7 @@ fn is_recovered(writes: &[(i64, bool)]) -> bool {
             batch(0, "a=1")
         });
         topic.checkpoint(YEAR + minute * 60_000);
+        topic.restart();
     }
     topic.disk.lose_power();
     let (_, recovered) = open(&topic.disk, small(Fsync::Group)).unwrap();
@@ -32,15 +33,20 @@ fn is_recovered(writes: &[(i64, bool)]) -> bool {
 }
 
 #[test]
-fn a_producer_of_old_records_expires_after_two_idle_check_intervals() {
+fn a_producer_of_old_records_expires_a_day_and_two_check_intervals_after_its_last_append() {
+    const LIMIT: i64 = 24 * 60 + 20;
     assert!(is_recovered(&[(0, true)]));
-    assert!(is_recovered(&[(0, true), (19, false)]));
-    assert!(!is_recovered(&[(0, true), (20, false)]));
-    assert!(is_recovered(&[(0, true), (19, true), (20, false)]));
+    assert!(is_recovered(&[(0, true), (LIMIT - 1, false)]));
+    assert!(!is_recovered(&[(0, true), (LIMIT, false)]));
+    assert!(is_recovered(&[
+        (0, true),
+        (200, true),
+        (LIMIT + 199, false)
+    ]));
     assert!(!is_recovered(&[
         (0, true),
-        (19, true),
-        (20, false),
-        (40, false)
+        (200, true),
+        (400, false),
+        (LIMIT + 200, false)
     ]));
 }

@@ -4,7 +4,8 @@ use fencepost::batch::{NewBatch, NewRecord};
 use fencepost::types::{Offset, Timestamp};
 
 use super::support::{TOPIC, at, open, read_all, records, small, write};
-use crate::{Config, Entry, Fsync, Metadata, SimDisk, Storage};
+use super::topic::{Topic, batch};
+use crate::{Config, Entry, Fsync, Metadata, Random, SimDisk, Storage};
 
 /// An empty log.
 fn created(disk: &SimDisk, config: &[(&str, &str)]) -> Storage {
@@ -131,9 +132,100 @@ fn records_without_timestamps_expire_by_their_last_write_time() {
     assert_eq!(expired_of(&[-1, -1], 15, 115), None);
     assert_eq!(expired_of(&[-1, -1], 15, 116), Some(2));
     assert_eq!(expired_of(&[-1, 10, 20], 15, 116), Some(2));
-    // The write time of that segment is unknown, so the next segment decides.
-    assert_eq!(expired_of(&[-1, 10, 20], i64::MIN, 110), None);
-    assert_eq!(expired_of(&[-1, 10, 20], i64::MIN, 111), Some(2));
+}
+
+#[test]
+fn records_that_recovery_has_stored_age_from_the_next_checkpoint() {
+    let mut topic = Topic::new(Fsync::Group, &[("retention.ms", "100")]);
+    topic.append(batch(0, "a=1"));
+    topic.checkpoint(i64::MIN);
+    topic.restart();
+    assert_eq!(expired_at(&topic, 5000), None);
+    topic.checkpoint(5000);
+    assert_eq!(expired_at(&topic, 5100), None);
+    assert_eq!(expired_at(&topic, 5101), Some(1));
+}
+
+fn expired_at(topic: &Topic, now: i64) -> Option<i64> {
+    let expired = topic
+        .storage
+        .background
+        .expired(Timestamp::from_millis(now));
+    expired.first().map(|(_, start)| start.get())
+}
+
+/// Against the exact time of every append, for clients whose timestamps are current, late, constant or absent.
+#[test]
+fn records_outlive_their_append_by_the_retention_time_and_restarts_do_not_prolong_that() {
+    const RETENTION_MS: i64 = 100;
+    for seed in 0..16 {
+        let mut random = Random::new(seed);
+        let mut topic = Topic::new(
+            Fsync::Group,
+            &[("retention.ms", "100"), ("segment.ms", "100")],
+        );
+        let (mut now, mut start, mut appended) = (10_000, 0, Vec::new());
+        for _ in 0..40 {
+            now += random.below(40) as i64;
+            let timestamp = [now, now - 5000, 7, -1][seed as usize % 4];
+            topic.append(batch(timestamp, "a=1"));
+            topic.checkpoint(now);
+            appended.push(now);
+            // A segment without timestamps rolls by the time since the start.
+            if timestamp >= 0 && random.chance(50) {
+                topic.restart();
+            }
+            if let Some(offset) = expired_at(&topic, now) {
+                start = offset as usize;
+                let (at, offset) = (at(0), Offset::new(offset));
+                topic.change(Metadata::LogStart { at, offset });
+            }
+            let (deleted, kept) = appended.split_at(start);
+            assert!(
+                deleted.iter().all(|time| now - time > RETENTION_MS),
+                "seed {seed}"
+            );
+            assert!(
+                kept.iter().all(|time| now - time <= 2 * RETENTION_MS),
+                "seed {seed}"
+            );
+        }
+    }
+}
+
+#[test]
+fn the_minimum_compaction_lag_counts_from_the_append() {
+    let config = [
+        ("cleanup.policy", "compact"),
+        ("segment.bytes", "1"),
+        ("min.compaction.lag.ms", "100"),
+    ];
+    let mut topic = Topic::new(Fsync::Group, &config);
+    for records in ["a=1", "a=2", "b=1"] {
+        topic.append(batch(0, records));
+    }
+    topic.checkpoint(5000);
+    topic.restart();
+    assert_eq!(topic.compact(5099), "a=1 a=2 b=1");
+    assert_eq!(topic.compact(5100), "a=2 b=1");
+}
+
+#[test]
+fn compaction_neither_restarts_nor_shortens_retention() {
+    let config = [
+        ("cleanup.policy", "compact,delete"),
+        ("segment.bytes", "1"),
+        ("retention.ms", "100"),
+    ];
+    let mut topic = Topic::new(Fsync::Group, &config);
+    for records in ["a=1", "a=2", "b=1"] {
+        topic.append(batch(0, records));
+    }
+    topic.checkpoint(5000);
+    assert_eq!(topic.compact(5050), "a=2 b=1");
+    topic.restart();
+    assert_eq!(expired_at(&topic, 5100), None);
+    assert_eq!(expired_at(&topic, 5101), Some(3));
 }
 
 #[test]

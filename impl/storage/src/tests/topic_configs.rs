@@ -303,3 +303,14 @@ fn compaction_leaves_no_segment_below_the_log_start_offset() {
         assert_eq!(topic.records(), expected);
     }
 }
+
+#[test]
+fn compaction_removes_the_records_without_a_key_that_predate_it() {
+    let mut topic = Topic::new(Fsync::Group, &[("segment.bytes", "1")]);
+    topic.append(super::support::with_value(b"keyless".to_vec()));
+    topic.append(batch(0, "a=1"));
+    topic.append(batch(0, "b=1"));
+    assert_eq!(topic.compact(0), "keyless a=1 b=1");
+    topic.configure(&[("cleanup.policy", "compact")]);
+    assert_eq!(topic.compact(0), "a=1 b=1");
+}

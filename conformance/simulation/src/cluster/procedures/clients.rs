@@ -160,6 +160,7 @@ impl Clients {
 
     pub(super) fn delete_topic(&mut self, cluster: &mut Deployment, name: &str) {
         cluster.administer(5, &delete_topic(name), Some(UnknownTopicOrPartition));
+        cluster.deleted_topics += 1;
         self.expected.topics.remove(name);
     }
 

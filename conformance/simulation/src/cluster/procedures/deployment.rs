@@ -33,6 +33,8 @@ pub(super) struct Deployment {
     pub cluster_id: String,
     /// The reasons for which a backup was retried, by their names in the coverage report.
     pub backup_retries: BTreeSet<&'static str>,
+    /// Each deletion can raise the leader epoch of the next topic of that name, as an election does.
+    pub deleted_topics: u64,
     /// Spare hosts are numbered after all nodes.
     last_host: i32,
     /// For the evidence of a step that never succeeds.
@@ -48,6 +50,7 @@ impl Deployment {
             variants: None,
             cluster_id: "simulated".to_owned(),
             backup_retries: BTreeSet::new(),
+            deleted_topics: 0,
             last_host: 900,
             last_error: None,
         }
@@ -210,11 +213,12 @@ impl Deployment {
             self.read_files(host) == before,
             "a dry run changes the directory"
         );
-        // As the guide requires, the terms since an earlier recovery have not outrun the clock.
+        // As the guide requires, the leader epochs since an earlier recovery have not outrun the clock.
         let seconds = self.bed.clock().now.as_millis() as u64 / 1000;
-        let lead = (self.bed.highest_term).saturating_sub(engine::term_after_recovery(0, seconds));
+        let highest = self.bed.highest_term + self.deleted_topics;
+        let lead = highest.saturating_sub(engine::term_after_recovery(0, seconds));
         // A larger lead is a jump of the term, for which no operator would wait.
-        if (1..10).contains(&lead) {
+        if (1..10 + self.deleted_topics).contains(&lead) {
             self.bed.run_at_most(Duration::from_secs(lead), |_| false);
         }
         let now = UNIX_EPOCH + Duration::from_millis(self.bed.clock().now.as_millis() as u64);

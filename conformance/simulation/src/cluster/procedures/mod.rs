@@ -168,6 +168,32 @@ mod tests {
     use super::*;
 
     #[test]
+    fn recreated_topics_keep_their_leader_epochs_through_restores() {
+        let procedures: [Procedure; 3] = [
+            Operator::restore,
+            restores::restore_missed_deletion,
+            restores::crash_during_first_update,
+        ];
+        for (seed, procedure) in (0..).zip(procedures) {
+            let operator = Operator::new(&Plan::sharded(seed, 2, 1), Random::new(seed));
+            let result = run(operator, &mut Coverage::default(), |operator, _| {
+                operator.found();
+                for step in [
+                    Operator::recreate_topic,
+                    procedure,
+                    Operator::recreate_topic,
+                    procedure,
+                ] {
+                    step(operator);
+                    operator.work();
+                }
+                operator.conclude();
+            });
+            assert!(result.is_ok(), "seed {seed}: {result:?}");
+        }
+    }
+
+    #[test]
     fn a_backup_under_load_restores_whole_transactions() {
         for seed in 0..8 {
             let plan = Plan::sharded(seed, 2 + seed as u8 % 2, if seed % 4 == 2 { 3 } else { 1 });

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use fencepost::batch::scan;
 use fencepost::types::Offset;
 use fencepost_storage::{
-    Disk, Finding, Fsync, Metadata, OpenError, Options, Random, SimDisk, Storage,
+    Disk, Finding, Fsync, Metadata, OpenError, Options, Random, SimDisk, Storage, replica,
 };
 
 use super::fixture::{Fixture, HEALTHY, JOURNAL_FILE_BYTES, TOPIC, files, partition};
@@ -149,7 +149,7 @@ fn corrupt_batch(fixture: &mut Fixture, random: &mut Random) {
     );
 }
 
-/// The broker starts without records only after the operator has removed their whole partition.
+/// The broker starts without records only after the operator has given them up.
 fn lose_records(fixture: &mut Fixture, random: &mut Random) {
     let (path, _) = random_file(fixture, ".log", random);
     match random.chance(50) {
@@ -162,16 +162,19 @@ fn lose_records(fixture: &mut Fixture, random: &mut Random) {
     fixture.disk.remove("topics/mounted").expect(HEALTHY);
     assert!(startup_error(fixture).contains("mount"));
     fixture.disk.create("topics/mounted").expect(HEALTHY);
+    assert!(startup_error(fixture).contains(&format!("{directory} are missing")));
     let end = fixture.log(0).end();
-    for is_first in [true, false] {
+    fixture.disk.kill();
+    let dropped = replica::drop_corrupt_records(&fixture.disk).expect(HEALTHY);
+    let offsets = Vec::from_iter(
+        dropped
+            .into_iter()
+            .map(|(_, it)| (it.offsets.start, it.offsets.end)),
+    );
+    assert_eq!(offsets, [(Offset::ZERO, end)]);
+    for _ in 0..2 {
         let log = &fixture.restart().partitions[&partition(0)];
         assert_eq!((log.log_start_offset, log.log_end_offset), (end, end));
-        assert_eq!(
-            fixture
-                .findings()
-                .contains(&format!("offset 0 to {} ", end.get() - 1)),
-            is_first
-        );
         fixture.checkpoint(0);
     }
 }

@@ -14,7 +14,7 @@ pub(super) const ACTIONS: &[Action] = &[
     (2, alter_configs),
     (3, incremental_alter_configs),
     (3, describe_configs),
-    (1, offsets::offset_commit),
+    (1, offset_commit),
     (2, delete_topics),
     (1, offsets::offset_fetch),
     (3, metadata),
@@ -120,6 +120,14 @@ fn delete_topics(s: &mut Session, f: &mut Fixture) -> Step {
         json!({"TopicNames": [name], "Topics": [topic], "TimeoutMs": LONG_MS}),
     )
     .map(drop)
+}
+
+/// Without a leader epoch: in a recreated topic, Fencepost could take a random one for the deleted topic's.
+fn offset_commit(s: &mut Session, f: &mut Fixture) -> Step {
+    let mut body = offsets::commit_request(s, f);
+    body["Topics"][0]["Partitions"][0]["CommittedLeaderEpoch"] = (-1).into();
+    body["RetentionTimeMs"] = s.pick(&[-1, LONG_MS]).into();
+    s.fuzz("OffsetCommit", body).map(drop)
 }
 
 fn metadata(s: &mut Session, f: &mut Fixture) -> Step {

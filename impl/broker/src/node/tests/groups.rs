@@ -93,8 +93,8 @@ fn deleting_several_topics_removes_their_offsets_in_one_pass() {
         5,
         &delete_topic("").with_topic_names(vec![name("a"), name("c")]),
     );
-    // Two deletions, and one batch of tombstones.
-    assert_eq!(broker.node.state.store.position().0 - before, 3);
+    // Two deletions, the metadata topic with one note of both, and one batch of tombstones.
+    assert_eq!(broker.node.state.store.position().0 - before, 5);
     let groups = broker.node.state.replicas.groups.iter();
     let left = groups.flat_map(|coordinator| coordinator.offsets().iter());
     assert!(left.map(|(key, _)| key.partition.topic.as_str()).eq(["b"]));

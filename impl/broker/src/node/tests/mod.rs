@@ -3,6 +3,7 @@ mod admin;
 mod authorization;
 mod connection_fence;
 mod cost;
+mod expiry;
 mod false_duplicates;
 mod fetches;
 #[path = "../../../tests/largest_requests/generate.rs"]
@@ -14,6 +15,7 @@ mod known;
 mod leadership;
 mod metadata_log;
 mod produce;
+mod recreation;
 mod storage;
 
 use fencepost::batch::NewBatch;

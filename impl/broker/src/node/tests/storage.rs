@@ -104,8 +104,8 @@ fn produce_is_rejected_when_the_journal_rolls_on_a_nearly_full_disk() {
 }
 
 #[test]
-fn coordinators_report_an_unreadable_log_and_start_empty_without_its_directory() {
-    for (is_missing, expected) in [(false, " cannot be read"), (true, ": the files in ")] {
+fn coordinators_report_an_unreadable_log_and_start_empty_once_its_directory_is_given_up() {
+    for is_missing in [false, true] {
         let mut broker = evicting(Options::default());
         for topic in INTERNAL_TOPICS {
             broker.plant(topic, &batch("1"));
@@ -120,29 +120,43 @@ fn coordinators_report_an_unreadable_log_and_start_empty_without_its_directory()
                 false => broker.disk.corrupt(&path, 50),
             }
         }
+        if is_missing {
+            let error = broker.try_restart().unwrap_err().to_string();
+            assert!(
+                error.contains("-0 cannot be recovered: the files in "),
+                "{error}"
+            );
+            broker.disk.kill();
+            let dropped = fencepost_storage::replica::drop_corrupt_records(&broker.disk);
+            assert_eq!(dropped.unwrap().len(), 2);
+            broker.restart();
+            assert_eq!(broker.node.take_problems(), [""; 0]);
+            continue;
+        }
         broker.restart();
         let problems = broker.node.take_problems();
         assert_eq!(problems.len(), 2, "{problems:?}");
         for topic in INTERNAL_TOPICS {
-            let start = format!("{topic}-0{expected}");
+            let start = format!("{topic}-0 cannot be read");
             assert!(problems.iter().any(|problem| problem.starts_with(&start)));
         }
     }
 }
 
 #[test]
-fn a_missing_partition_directory_is_reported_by_partition_name() {
+fn a_missing_partition_directory_stops_the_start_until_it_is_given_up() {
     let mut broker = evicting(Options::default());
     let dir = format!("topics/{}-0", broker.create_topic("t", 1));
     broker.produce("t", "1");
     broker.produce("t", "2");
     broker.checkpoint();
     broker.disk.remove_dir(&dir).unwrap();
+    let error = broker.try_restart().unwrap_err().to_string();
+    let expected = format!("t-0 cannot be recovered: the files in {dir} are missing");
+    assert!(error.contains(&expected), "{error}");
+    broker.disk.kill();
+    fencepost_storage::replica::drop_corrupt_records(&broker.disk).unwrap();
     broker.restart();
-    let expected = format!(
-        "t-0: the files in {dir} are missing, so the records from offset 0 to 1 are lost. The partition resumes at offset 2"
-    );
-    assert_eq!(broker.node.take_problems(), [expected]);
     broker.produce("t", "3");
     broker.checkpoint();
     broker.restart();
@@ -180,6 +194,7 @@ fn compaction_removes_emptied_transactions_from_the_aborted_index() {
     let aborted =
         |broker: &Fixture| topics.map(|topic| partition(broker, topic).aborted().iter().count());
     assert_eq!(aborted(&broker), [1, 1]);
+    broker.checkpoint();
     let late = BEGIN.plus_millis(100 * 86_400_000);
     broker.background().compact(late).unwrap();
     broker.checkpoint();
@@ -197,6 +212,22 @@ fn an_internal_topic_without_a_segment_size_gets_one_once() {
         let topic = broker.node.state.replicas.topics.topic(OFFSETS_TOPIC);
         assert_eq!(topic.unwrap().config.get(KEY).map(String::as_str), expected);
     }
+}
+
+#[test]
+fn a_restart_keeps_the_segment_size_that_an_operator_has_set() {
+    const KEY: &str = "segment.bytes";
+    const KAFKA_DEFAULT: &str = "104857600";
+    let mut broker = Fixture::new(|config| {
+        config
+            .offsets_topic
+            .insert(KEY.to_owned(), "1048576".to_owned());
+    });
+    let resource = (2, OFFSETS_TOPIC);
+    broker.succeed(1, &set_config(resource, KEY, KAFKA_DEFAULT));
+    broker.restart();
+    let topic = broker.node.state.replicas.topics.topic(OFFSETS_TOPIC);
+    assert_eq!(topic.unwrap().config[KEY], KAFKA_DEFAULT);
 }
 
 /// A consumer that sees an end offset below its position assumes that the log was truncated.

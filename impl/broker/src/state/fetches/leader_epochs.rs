@@ -10,7 +10,7 @@ pub(crate) fn epoch_end_offset(
     at: &TopicPartition,
     epoch: i32,
 ) -> Option<Offset> {
-    let (log, current) = (replicas.get(at)?.log(), replicas.topics.leader_epoch.get());
+    let (log, current) = (replicas.get(at)?.log(), replicas.topics.epoch_of(at).get());
     if epoch == current {
         return Some(log.end_offset());
     }
