@@ -58,21 +58,23 @@ impl Timeline {
         Err(Difference::effect("partition", difference))
     }
 
-    /// An idle producer expires exactly `producer.id.expiration.ms` after the timestamp of its last batch in `log`, and
-    /// verification state that long after its creation.
+    /// An idle producer expires `producer.id.expiration.ms` after a time between the timestamp of its last batch in `log` and
+    /// now, because the partition dates neighbouring appends together. Verification state expires exactly that long after its
+    /// creation.
     pub(super) fn check_deadlines(
         &self,
         core: &Partition,
         log: &[&RecordBatch],
     ) -> Result<(), Difference> {
-        let survives = |since: Timestamp, has: &dyn Fn(&Partition) -> bool| {
-            [-1, 0].map(|offset| {
-                let mut core = core.clone();
-                let time = since.plus_millis(Clock::PRODUCER_EXPIRATION_MS + offset);
-                core.handle(Event::Tick, time);
-                has(&core)
-            })
-        };
+        let survives =
+            |earliest: Timestamp, latest: Timestamp, has: &dyn Fn(&Partition) -> bool| {
+                [(earliest, -1), (latest, 0)].map(|(since, offset)| {
+                    let mut core = core.clone();
+                    let time = since.plus_millis(Clock::PRODUCER_EXPIRATION_MS + offset);
+                    core.handle(Event::Tick, time);
+                    has(&core)
+                })
+            };
         let wrong = |what, id, found| {
             let difference = format_args!("{what} of {id:?} exists before and at it: {found:?}");
             Err(Difference::effect("an expiration deadline", difference))
@@ -87,14 +89,14 @@ impl Timeline {
                 continue;
             };
             let has = |partition: &Partition| partition.producers().get(id).is_some();
-            let found = survives(last.header().max_timestamp, &has);
+            let found = survives(last.header().max_timestamp, self.clock.now(), &has);
             if found != [true, state.current_txn_first_offset.is_some()] {
                 return wrong("the state", id, found);
             }
         }
         for (id, _) in core.verifications().iter() {
             let since = self.verifying.get(&id).copied().unwrap_or(self.clock.now());
-            let found = survives(since, &|partition| {
+            let found = survives(since, since, &|partition| {
                 partition.verifications().get(id).is_some()
             });
             if found != [true, false] {
