@@ -1,11 +1,10 @@
 //! Compaction of a data partition, by the storage crate's filter.
 
 use super::{Replica, State};
-use crate::actors::Difference;
+use crate::actors::{Difference, cleaner_pass};
 use crate::map::{self, Clock};
 use fencepost::batch::RecordBatch;
 use fencepost_spec::actors::partition as s;
-use fencepost_storage::compact_in_memory;
 
 impl Replica {
     /// Runs a pass that ends after the aborted transaction that the model cleans: at once if it still has records, and otherwise
@@ -40,7 +39,7 @@ impl Replica {
         } else {
             Clock::DELETE_RETENTION_MS
         };
-        let cleaned = compact_in_memory(core, &pass, self.now().plus_millis(delay_ms))
+        let cleaned = cleaner_pass::compact(core, &pass, self.now().plus_millis(delay_ms))
             .map_err(|error| Difference::effect("cleaner", error))?;
         let is_emptied = cleaned
             .last()
