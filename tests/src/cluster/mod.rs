@@ -58,7 +58,7 @@ pub struct Addresses {
     pub metrics: SocketAddr,
     /// The proxy that other members connect to.
     peer: SocketAddr,
-    behind_proxy: SocketAddr,
+    pub behind_proxy: SocketAddr,
 }
 
 /// Nodes are numbered from 1. Dropping the cluster kills them.

@@ -64,7 +64,7 @@ pub(super) fn handle(
     admin.reserve_names(&names, notes);
     let results = resolved.iter().zip(admitted);
     let results = results.map(|((name, id, is_well_formed), admitted)| {
-        let deleted = admitted.and_then(|name| admin.remove(&name).map_err(|it| it.error));
+        let deleted = admitted.and_then(|name| admin.delete(&name).map_err(|it| it.error));
         let hides_name = *is_well_formed
             && !id.is_nil()
             && deleted.is_err()

@@ -308,7 +308,8 @@ impl Leader {
             | Note::Restoring
             | Note::Downtime
             | Note::LastBackup
-            | Note::ReservedNames => None,
+            | Note::ReservedNames
+            | Note::DeletedTopics => None,
         })
     }
 

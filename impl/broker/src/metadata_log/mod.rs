@@ -39,6 +39,8 @@ pub(crate) enum Note {
     LastBackup,
     /// On the controller, the deleted topics that some shard may still have.
     ReservedNames,
+    /// See [`crate::state::recreation::DeletedTopics`].
+    DeletedTopics,
 }
 
 pub(crate) type Notes = BTreeMap<Note, String>;
@@ -53,6 +55,7 @@ impl Note {
             Self::Downtime => Downtime::KEY.to_owned(),
             Self::LastBackup => "backup.last".to_owned(),
             Self::ReservedNames => "reserved.names".to_owned(),
+            Self::DeletedTopics => "deleted.topics".to_owned(),
             Self::Unreported => "unreported.since".to_owned(),
         }
     }
@@ -68,6 +71,7 @@ pub(crate) fn notes(config: &Config) -> Notes {
             Note::Downtime,
             Note::LastBackup,
             Note::ReservedNames,
+            Note::DeletedTopics,
         ]);
     all.filter_map(|note| Some((note, config.get(&note.key())?.clone())))
         .collect()

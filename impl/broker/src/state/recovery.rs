@@ -10,8 +10,10 @@ use thiserror::Error;
 
 use super::State;
 use super::config::NodeConfig;
+use super::recreation::DeletedTopics;
 use super::replicas::Groups;
 use super::reserved_names::ReservedNames;
+use super::topic_admin::ALTERED;
 use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use super::txn_log::TxnLog;
 use crate::metadata_log::record::Record;
@@ -75,6 +77,8 @@ pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(),
         .recover(&recovered.metadata, state.config.topology.shard());
     let reserved = state.controller.notes.get(&Note::ReservedNames);
     state.replicas.topics.reserved_names = ReservedNames::from_note(reserved);
+    state.replicas.topics.deleted_topics =
+        DeletedTopics::parse(state.controller.notes.get(&Note::DeletedTopics));
     // The metadata log stays out of the topic catalogue.
     let metadata_topic = recovered.metadata.topics.remove(&METADATA_PARTITION.topic);
     state.metadata.has_topic = metadata_topic.is_some();
@@ -143,6 +147,7 @@ fn size_internal_segments(state: &mut State) {
         (TRANSACTIONS_TOPIC, &config.transactions_topic),
     ] {
         if let Some((topic, bytes)) = admin.topics.topic(name).zip(initial.get(KEY))
+            && !topic.config.contains_key(ALTERED)
             && topic
                 .config
                 .get(KEY)
@@ -179,7 +184,11 @@ fn recover_partition(
             why,
         })?;
     }
-    Ok(recovery.finish())
+    let mut partition = recovery.finish();
+    if let Some(reader) = state.store.reader() {
+        partition.restore_append_times(reader.append_times(id), state.timers.now());
+    }
+    Ok(partition)
 }
 
 /// Appends the first entries of a new data directory.

@@ -429,7 +429,7 @@ fn without_peer_tls_a_secured_cluster_disconnects_peers_of_other_users() {
         SLOW_ELECTIONS,
     ];
     let cluster = Cluster::start(3, &settings);
-    let address = cluster.addresses(cluster.leader()).peer.to_string();
+    let address = cluster.addresses(cluster.leader()).behind_proxy.to_string();
     let mut peer = Command::new("bash");
     peer.args(["-c", PEER, &address])
         .current_dir("/")

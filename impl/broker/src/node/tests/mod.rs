@@ -4,6 +4,7 @@ mod authorization;
 mod connection_fence;
 mod cost;
 mod expired_ids;
+mod expiry;
 mod false_duplicates;
 mod fetches;
 mod first_batches;
@@ -18,6 +19,7 @@ mod leadership;
 mod metadata_log;
 mod operator_markers;
 mod produce;
+mod recreation;
 mod storage;
 
 use fencepost::batch::NewBatch;
