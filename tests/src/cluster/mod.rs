@@ -58,6 +58,7 @@ pub struct Addresses {
     pub metrics: SocketAddr,
     /// The proxy that other members connect to.
     peer: SocketAddr,
+    /// Where the node itself listens for other members.
     pub behind_proxy: SocketAddr,
 }
 

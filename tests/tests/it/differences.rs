@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use fencepost_broker::test_support::{self, Client, requests};
-use fencepost_conformance::suite::wire::TransactionResult::Abort;
 use fencepost_conformance::suite::wire::{ErrorCode, GroupMember, TopicPartition, TxnOffsetCommit};
 use fencepost_model::args::RulesArg;
 use fencepost_model::defects::KNOWN;

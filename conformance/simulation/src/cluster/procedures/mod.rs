@@ -171,7 +171,7 @@ mod tests {
     fn recreated_topics_keep_their_leader_epochs_through_restores() {
         let procedures: [Procedure; 3] = [
             Operator::restore,
-            restores::restore_missed_deletion,
+            restores::restore_replaced_topic,
             restores::crash_during_first_update,
         ];
         for (seed, procedure) in (0..).zip(procedures) {
