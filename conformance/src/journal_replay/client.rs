@@ -10,7 +10,7 @@ use fencepost::client::{BatchId, ProduceBatch};
 use fencepost::types::{ProducerId, ProducerIdAndEpoch, Timestamp, TopicPartition};
 use fencepost_broker::protocol::producer as wire;
 use fencepost_lockstep::map::{self, GROUP};
-use fencepost_spec::message::{Message, TxnOffsetCommit};
+use fencepost_spec::message::{Message, Produce, TxnOffsetCommit};
 use fencepost_spec::scenario::Scenario;
 use fencepost_spec::system::{Actors, Fault};
 use fencepost_spec::types::{self as model, Identity, TransactionVersion};
@@ -24,7 +24,7 @@ use kafka_protocol::messages::txn_offset_commit_request::{
 };
 use kafka_protocol::messages::{
     AddOffsetsToTxnRequest, CreateTopicsRequest, GroupId, JoinGroupRequest, OffsetFetchRequest,
-    OffsetFetchResponse, SyncGroupRequest, TxnOffsetCommitRequest,
+    OffsetFetchResponse, ProduceRequest, SyncGroupRequest, TxnOffsetCommitRequest,
 };
 use kafka_protocol::protocol::StrBytes;
 
@@ -174,25 +174,7 @@ impl Client {
                 })
             }
             Message::Produce(m) => {
-                let batch = ProduceBatch {
-                    partition: TopicPartition::new(DATA_TOPIC, m.partition.0.into()),
-                    batch: BatchId(0),
-                    producer: self.producer(m.identity)?,
-                    base_sequence: map::sequence(m.sequence).map_err(text)?,
-
-                    version: map::client_version(m.version),
-                };
-                let id = m
-                    .transactional_id
-                    .ok_or("only transactional batches are replayed")?;
-                // Only a retry repeats a key, so compaction removes only aborted records, as in the model.
-                let key = format!("{:?}", (m.identity, m.sequence, m.ghost, m.payload));
-                let key = Bytes::from(key);
-                let value = Bytes::from(vec![m.payload.0]);
-                let created = *self.create_times.entry(key.clone()).or_insert(now);
-                let record = NewRecord::new(created, Some(key), Some(value));
-                let request = wire::produce(&name(id), &batch, vec![record]).map_err(text)?;
-                let version = wire::produce_version(batch.version);
+                let (version, request) = self.produce(m, now)?;
                 Call::new(random, version..=version, &request, |it| {
                     Response::of(it.responses[0].partition_responses[0].error_code)
                 })
@@ -207,6 +189,31 @@ impl Client {
             }),
             other => Err(format!("not a client's request: {other:?}")),
         }
+    }
+
+    /// The request for a batch, and its version.
+    pub(super) fn produce(
+        &mut self,
+        m: &Produce,
+        now: Timestamp,
+    ) -> Result<(i16, ProduceRequest), String> {
+        let batch = ProduceBatch {
+            partition: TopicPartition::new(DATA_TOPIC, m.partition.0.into()),
+            batch: BatchId(0),
+            producer: self.producer(m.identity)?,
+            base_sequence: map::sequence(m.sequence).map_err(text)?,
+            version: map::client_version(m.version),
+        };
+        let id = m
+            .transactional_id
+            .ok_or("only transactional batches are replayed")?;
+        // Only what the model takes for a duplicate repeats a key, so compaction removes only aborted records, as in the model.
+        let key = Bytes::from(format!("{:?}", (m.identity, m.sequence, m.payload)));
+        let value = Bytes::from(vec![m.payload.0]);
+        let created = *self.create_times.entry(key.clone()).or_insert(now);
+        let record = NewRecord::new(created, Some(key), Some(value));
+        let request = wire::produce(&name(id), &batch, vec![record]).map_err(text)?;
+        Ok((wire::produce_version(batch.version), request))
     }
 
     /// Checks that the two sides' producer IDs correspond one to one.

@@ -130,7 +130,9 @@ impl System {
                 true
             }
             Deliver { ref message, .. } => {
-                self.adds_deleted_topic(world, message) || self.awaits_first_batch(world, message)
+                self.adds_deleted_topic(world, message)
+                    || self.awaits_first_batch(world, message)
+                    || self.awaits_aborted_batch(world, message)
             }
             Timeout(broker, _) | ExpireId(broker, _) => self.is_scheduler_busy(effects, broker),
             Load(broker) => {

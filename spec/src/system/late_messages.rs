@@ -5,7 +5,7 @@ use crate::actors::partition::{ParkedRequest, Partition, RecordKind};
 use crate::actors::producer::{Outcome, Producer};
 use crate::protocol::message::{Correlation, Message, TxnOffsetCommit};
 use crate::protocol::types::TransactionVersion::Tv1;
-use crate::protocol::types::{Ghost, TransactionResult};
+use crate::protocol::types::{Ghost, Identity, TransactionResult};
 
 /// A kind of late message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,18 +24,6 @@ impl System {
         let is_retried = |request: TxnOffsetCommit| {
             request.version == Tv1
                 && sender(request.correlation).is_some_and(|it| !it.ghost_gave_up)
-        };
-        // The abort retires it, at the latest when the marker reaches the write's shard.
-        let is_aborted = |partition: &Partition, identity, ghost| {
-            let marker = (
-                RecordKind::Marker(TransactionResult::Abort),
-                identity,
-                ghost,
-            );
-            partition
-                .log
-                .iter()
-                .any(|it| (it.kind, it.identity, it.ghost) == marker)
         };
         let is_covered = match (*message, awaiting_write(state, message)) {
             // Its sender has had the response to another copy.
@@ -64,6 +52,23 @@ impl System {
             (_, _) => false,
         };
         is_covered && self.lateness(state, message).is_some()
+    }
+
+    /// Whether `repair.connection_fence` holds a batch back until an aborted one has its verification response. Our broker verifies
+    /// in order, so the aborted batch is rejected before the next transaction can write.
+    pub(super) fn awaits_aborted_batch(&self, state: &Actors, message: &Message) -> bool {
+        let (true, Message::Produce(batch)) = (self.rules.repair.connection_fence, message) else {
+            return false;
+        };
+        let partition = &state.partitions[usize::from(batch.partition.0)];
+        partition.parked.iter().any(|parked| match parked.request {
+            ParkedRequest::Produce(earlier) => {
+                (earlier.version, earlier.identity) == (Tv1, batch.identity)
+                    && earlier.ghost != batch.ghost
+                    && is_aborted(partition, earlier.identity, earlier.ghost)
+            }
+            ParkedRequest::TxnOffsetCommit(_) => false,
+        })
     }
 
     /// `None` if the message is in time.
@@ -112,6 +117,19 @@ impl System {
         };
         is_late.then_some(kind)
     }
+}
+
+/// Whether a partition has the abort marker of this transaction. The abort has then retired the connections of its writes.
+fn is_aborted(partition: &Partition, identity: Identity, ghost: Ghost) -> bool {
+    let marker = (
+        RecordKind::Marker(TransactionResult::Abort),
+        identity,
+        ghost,
+    );
+    partition
+        .log
+        .iter()
+        .any(|it| (it.kind, it.identity, it.ghost) == marker)
 }
 
 /// The write that waits for this message, if that is a verification response.

@@ -86,10 +86,10 @@ fn our_rules_change_no_client() {
 }
 
 #[test]
-fn our_broker_repairs_only_the_reused_sequence() {
+fn our_broker_repairs_the_reused_sequence_and_the_late_write() {
     for (name, remaining) in [
         ("librdkafka-lost-response", &[][..]),
-        ("librdkafka-late-write", &["S4"]),
+        ("librdkafka-late-write", &[]),
         ("librdkafka-early-abort", &["S7"]),
         ("java-abort", &["S7"]),
     ] {
@@ -104,7 +104,7 @@ fn our_broker_lets_a_pipelining_librdkafka_abort_after_two_late_writes() {
     let scenario = "P: client librdkafka, 2 transactions, send p0, send p0, 2 in flight;faults: given-up-produce 2;\
                     rule: repair.abort_waits_for_registration=on";
     let entry = named(scenario).unwrap().on_fencepost();
-    assert_eq!(broken(&search(&System::of(entry, RuleSet::Tv1))), ["S4"]);
+    assert_eq!(broken(&search(&System::of(entry, RuleSet::Tv1))), [""; 0]);
 }
 
 #[test]

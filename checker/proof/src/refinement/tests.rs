@@ -116,6 +116,8 @@ fn assert_no_violating_mutant_refines(version: Version) {
             {
                 continue;
             }
+            // The fence would stop the late write of a producer that wrongly keeps its epoch, and hide that bug.
+            tried.rules.repair.connection_fence &= tried.rules.client.bump_after_give_up;
             let limit = if must_fail { MAX_STATES } else { 3_000 };
             let (result, _) = search(&protocol, &tried, TransactionalId(0), limit);
             match result.failure.map(|it| it.mismatch) {

@@ -346,9 +346,14 @@ impl Monitor {
                     at,
                     &batch,
                 )?;
-                self.shards[shard]
-                    .reference
-                    .append(at, batch, transaction, proposed.position, now);
+                self.shards[shard].reference.append(
+                    at,
+                    batch,
+                    transaction,
+                    proposed.position,
+                    proposed.times.1,
+                    now,
+                );
             }
             Entry::Metadata(change) if self.shards[shard].reference.is_about_loss(&change) => {}
             Entry::Metadata(change) => {

@@ -4,7 +4,7 @@ use fencepost_storage::{Config, Position};
 use kafka_protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
 
 use super::request::{Body, Request};
-use super::view::{EARLY, LATE, SLACK, UNREQUESTED, UNWRITTEN, Verdict, View, ensure, same_parts};
+use super::view::{EARLY, LATE, UNREQUESTED, UNWRITTEN, Verdict, View, ensure, same_parts};
 use crate::reference::{Log, Topic, TopicRef, number};
 
 /// The longest that a batch takes to reach a segment and the retention check after it, in milliseconds.
@@ -71,8 +71,6 @@ pub(super) fn advanced(
         limits(config, defaults).is_some_and(|limits| {
             deleted.iter().all(|it| {
                 let batch = &it.batch;
-                // A checkpoint can have the batch slightly before the monitor learns of its commit.
-                let appended = log.bounds.at(it.position).time - SLACK;
                 let later: usize = log
                     .from(batch.next())
                     .iter()
@@ -80,8 +78,8 @@ pub(super) fn advanced(
                     .sum();
                 // Compaction may have removed the latest records of a segment, or made its batches slightly larger.
                 topic.was_compacted() && limits.ms.or(limits.bytes).is_some()
-                    || limits.ms.is_some_and(|it| {
-                        view.now - batch.max_timestamp().max(appended) > it
+                    || limits.ms.is_some_and(|ms| {
+                        view.now - batch.max_timestamp().max(it.proposed_at) > ms
                             || view.conditions.has_clock_stepped
                     })
                     || limits.bytes.is_some_and(|it| later as i64 >= it)

@@ -31,6 +31,8 @@ impl Bounds {
 pub(crate) struct Appended {
     pub batch: Batch,
     pub position: Position,
+    /// When the leader proposed it. A checkpoint can date it long before the monitor learns of its commit.
+    pub proposed_at: i64,
     /// The monitor's number of the transaction that sent it.
     pub transaction: Option<usize>,
     /// The index of the marker that ended its transaction, and whether that commits.
@@ -84,6 +86,7 @@ impl Log {
         batch: Batch,
         transaction: Option<usize>,
         position: Position,
+        proposed_at: i64,
         time: i64,
     ) {
         let index = self.batches.len();
@@ -108,6 +111,7 @@ impl Log {
         self.batches.push(Appended {
             batch,
             position,
+            proposed_at,
             transaction,
             ended_by: None,
         });

@@ -196,7 +196,7 @@ impl Reference {
         for (position, entry, time) in entries.iter().cloned() {
             match entry {
                 Entry::Batch { at, batch } => {
-                    reference.append(at, Batch::new(batch), None, position, time)
+                    reference.append(at, Batch::new(batch), None, position, time, time)
                 }
                 Entry::Metadata(change) if reference.is_about_loss(&change) => {}
                 Entry::Metadata(change) => reference.change(change, position, time),
@@ -263,6 +263,7 @@ impl Reference {
         batch: Batch,
         transaction: Option<usize>,
         position: Position,
+        proposed_at: i64,
         time: i64,
     ) {
         match self.topic_mut(at.topic).name.as_str() {
@@ -278,6 +279,7 @@ impl Reference {
             batch,
             transaction,
             position,
+            proposed_at,
             time,
         );
     }

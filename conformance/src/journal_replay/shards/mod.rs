@@ -33,6 +33,8 @@ use super::path::{Exclusion, Replayer, Step};
 use layout::{COORDINATOR, GROUP_COORDINATOR};
 use network::Network;
 
+const INVALID_ACKS: i16 = 2;
+
 const DEADLINES: Exclusion = Exclusion::new(
     "deadlines",
     "the model has no clock, so the replay fires the broker's timer; its effect is compared, but not when it fires",
@@ -154,6 +156,15 @@ impl<'a> ShardsPath<'a> {
     fn request(&mut self, shard: usize, request: &Message) -> Result<(), String> {
         let leader = self.network.shard(shard);
         let now = leader.clock.now;
+        // A recreated topic accepts a first sequence number above 0 only in a retry, which the connections model checks. This model has
+        // only the attempt that counts, so a rejected one precedes it.
+        if let Message::Produce(batch) = request
+            && batch.sequence != Sequence::FIRST
+        {
+            let (version, attempt) = self.client.produce(batch, now)?;
+            let frame = Encoder("").encode(version, &attempt.with_acks(INVALID_ACKS));
+            leader.respond_ungated(frame.map_err(text)?)?;
+        }
         let call = self.client.encode(request, leader.random(), now)?;
         self.pending.push(Pending {
             key: key(request),

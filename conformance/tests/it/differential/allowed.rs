@@ -135,12 +135,23 @@ pub(super) const ALLOWED: &[Allowed] = &[
         },
     },
     Allowed {
-        case: "Produce: a transactional batch that reuses a sequence number of an ended transaction or, after a TV1 abort, of a batch with other records",
+        case: "Produce: a batch that reuses a sequence number of an ended transaction, or of a batch with other records",
         kind: Kind::ValidRequest,
         kafka: "acknowledges it without writing it if it matches one of the last five batches, and otherwise OUT_OF_ORDER_SEQUENCE_NUMBER",
         fencepost: "UNKNOWN_PRODUCER_ID",
         reason: "The transaction would commit without the batch. With this error, librdkafka can abort and continue.",
         covers: |it| it.errors("Produce", &[0, 45], &[59]),
+    },
+    Allowed {
+        case: "Produce: a first sequence number above 0, from a producer that the partition does not know",
+        kind: Kind::ValidRequest,
+        kafka: "writes the batch",
+        fencepost: "NOT_ENOUGH_REPLICAS, and writes its retry",
+        reason: "The batch could overtake a rejected earlier one.",
+        covers: |it| {
+            let sequences = find(&it.request.body, "BaseSequence");
+            it.errors("Produce", &[0], &[19]) && sequences.iter().any(|it| int(it) > 0)
+        },
     },
     Allowed {
         case: "Produce: `LogStartOffset` of a rejected batch",

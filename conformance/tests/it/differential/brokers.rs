@@ -7,6 +7,7 @@ use fencepost_broker::testing::Control;
 use fencepost_broker::{Broker, Settings};
 use fencepost_harness::free_address;
 use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer, StartError, classpath};
+use fencepost_storage::replica::MEMBER;
 use fencepost_storage::{Disk, RealDisk};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -254,8 +255,10 @@ fn serve(directory: &TempDir, is_secured: bool) -> Broker {
     }
     settings.data_dir = Some(directory.path().into());
     let broker = Broker::start(&settings).expect("Fencepost starts");
-    // A marker that only Kafka wrote would shift every later offset.
-    let trusted = Control::of(&broker).trust_markers();
-    trusted.expect("Fencepost runs");
+    // A marker that only Kafka wrote would shift every later offset. A cluster member takes no such order.
+    if !directory.path().join(MEMBER).exists() {
+        let trusted = Control::of(&broker).trust_markers();
+        trusted.expect("Fencepost runs");
+    }
     broker
 }

@@ -197,6 +197,16 @@ const WORKLOAD_BUGS: [(&str, Guarantee, Layer); 14] = [
                 edit_first(batch, |it| it[51..53].fill(0));
             }
         });
+        // Like Kafka, it acknowledges a batch that has the sequence numbers of another.
+        hop.after::<ProduceRequest>(|_, it| {
+            let partitions = it
+                .responses
+                .iter_mut()
+                .flat_map(|it| &mut it.partition_responses);
+            for partition in partitions.filter(|it| it.error_code == 59) {
+                (partition.error_code, partition.base_offset) = (0, 0);
+            }
+        });
     }),
     ("idempotent retries are appended", Atomicity, |hop| {
         hop.before::<ProduceRequest>(|it| {

@@ -24,6 +24,22 @@ pub(crate) struct Recreation {
 }
 
 impl Recreation {
+    /// For the successor of a topic with this epoch offset.
+    pub(crate) fn after(previous_offset: i32, shard_epochs: Vec<i32>) -> Self {
+        // A partition may move to a shard that has had fewer elections.
+        let (lowest, highest) = shard_epochs
+            .iter()
+            .minmax()
+            .into_option()
+            .unwrap_or((&0, &0));
+        Self {
+            epoch_offset: previous_offset
+                .saturating_add(highest - lowest)
+                .saturating_add(1),
+            shard_epochs,
+        }
+    }
+
     /// Reads the form `OFFSET:EPOCH,EPOCH,...` from a topic's config.
     pub(crate) fn of(config: &Config) -> Self {
         let parse = |text: &String| {
@@ -114,4 +130,21 @@ impl DeletedTopics {
 
 fn hash(name: &str) -> u32 {
     crc32c::crc32c(name.as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use itertools::iproduct;
+
+    use super::*;
+
+    #[test]
+    fn every_old_epoch_is_a_predecessors_on_every_shard() {
+        let epochs = [7, 0, 3];
+        let recreation = Recreation::after(2, epochs.to_vec());
+        for (old, (shard, new)) in iproduct!(epochs, (0..).zip(epochs)) {
+            assert!(recreation.is_of_predecessor(shard, LeaderEpoch::new(old + 2)));
+            assert!(!recreation.is_of_predecessor(shard, LeaderEpoch::new(recreation.epoch(new))));
+        }
+    }
 }

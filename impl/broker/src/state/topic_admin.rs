@@ -255,10 +255,10 @@ impl<'a> TopicAdmin<'a> {
             .copied()
             .fold(topology.shard(), ShardId::max);
         let epoch = |shard| topology.epoch_of(shard, self.topics.leader_epoch).max(0);
-        Some(Recreation {
-            epoch_offset: previous.saturating_add(1),
-            shard_epochs: (0..=last_shard).map(epoch).collect(),
-        })
+        Some(Recreation::after(
+            previous,
+            (0..=last_shard).map(epoch).collect(),
+        ))
     }
 
     /// Raises the partition count of a topic to `partitions`.

@@ -3,9 +3,10 @@
 use std::fs;
 use std::path::PathBuf;
 
-use fencepost_broker::test_support::Client;
 use fencepost_broker::test_support::requests::*;
+use fencepost_broker::test_support::{Client, first_error};
 use fencepost_storage::{Random, SimDisk};
+use kafka_protocol::ResponseError::LeaderNotAvailable;
 
 use super::two_shards::TwoShards;
 use super::written::{Producer, save};
@@ -113,8 +114,12 @@ fn a_shard_stores_the_controllers_metadata_whatever_changes_it_has_missed() {
                 0 | 1 => cluster.is_connected ^= true,
                 2 => cluster.settle(),
                 _ if *count == 0 => {
-                    *count = 1 + random.below(3) as i32;
-                    cluster.shard(0).create_topic(topic, *count);
+                    let partitions = 1 + random.below(3) as i32;
+                    match first_error(&cluster.shard(0).call(7, &create_topic(topic, partitions))) {
+                        None => *count = partitions,
+                        // The name is reserved until the other shard has the deletion.
+                        Some(error) => assert_eq!(error, LeaderNotAvailable),
+                    }
                 }
                 3 | 4 => {
                     *count += 1;

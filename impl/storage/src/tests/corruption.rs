@@ -133,7 +133,7 @@ fn foreign_directories_are_not_modified() {
     std::fs::write(dir.path().join("format"), "fencepost data 9\n").unwrap();
     let error = open(&disk, Default::default()).unwrap_err().to_string();
     assert!(
-        error.contains("has version 9, and this release reads versions up to 3"),
+        error.contains("has version 9, and this release reads versions up to 4"),
         "{error}"
     );
 }

@@ -22,17 +22,16 @@ const GROWN: &str = "grown";
 /// and must delete them once that config is set again.
 pub(super) fn return_with_old_config(operator: &mut Operator) -> Option<()> {
     const RECORDS: usize = 4;
+    const AGE: Duration = Duration::from_secs(30);
     let cluster = &mut operator.cluster;
     let shard = Some(cluster.variant_shard()).filter(|shard| *shard != CONTROLLER)?;
     (!cluster.bed.plan.has_default_schedule).then_some(())?;
     let hosts = cluster.hosts(shard);
-    // The records have the timestamp of the run's start.
-    let due = cluster.bed.now + Duration::from_secs(30);
     let (policy, delay) = cluster.variant(&[
         ("delete", "retention.ms"),
         ("compact", "min.compaction.lag.ms"),
     ]);
-    let age = due.as_millis().to_string();
+    let age = AGE.as_millis().to_string();
     let configs = [
         ("cleanup.policy", policy),
         (delay, &age),
@@ -53,6 +52,8 @@ pub(super) fn return_with_old_config(operator: &mut Operator) -> Option<()> {
         );
     }
     let backup = operator.back_up_shard(shard);
+    // The records age from their append.
+    let due = operator.cluster.bed.now + AGE;
     let [stop, start]: [fn(&mut Testbed, i32); 2] = match operator.cluster.either(50) {
         true => [Testbed::pause, Testbed::resume],
         false => [Testbed::kill, Testbed::start],
@@ -108,6 +109,8 @@ pub(super) fn return_with_old_config(operator: &mut Operator) -> Option<()> {
         "shard {shard} deletes records by an outdated {delay}"
     );
     cluster.administer(2, &deleting, None);
+    // Records that a restore has replayed from the journal age from that start.
+    cluster.bed.run_at_most(AGE, |_| false);
     cluster.retry("the deletion of old records", |cluster| {
         has_first_record(cluster).filter(|has_first| !has_first)
     });
