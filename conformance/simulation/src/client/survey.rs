@@ -58,7 +58,8 @@ fn is_true(shared: &Shared, topic: &MetadataResponseTopic) -> bool {
                     .as_ref()
                     .is_some_and(|it| it.newest(number).1 == partition.leader_id.0)
                     && shard.reference.log(at).is_some_and(|(topic, _)| {
-                        partition.leader_epoch == topic.leader_epoch(shard.conditions.leader_epoch)
+                        partition.leader_epoch
+                            == topic.leader_epoch(number, shard.conditions.leader_epoch)
                     })
                     && replicas.clone().eq(shared.topology.members(number))
             })

@@ -22,7 +22,7 @@ pub(super) fn check_batch(
     let (name, end, epoch) = (
         &topic.name,
         log.bounds.latest().end,
-        topic.leader_epoch(view.conditions.leader_epoch),
+        topic.leader_epoch(view.shard, view.conditions.leader_epoch),
     );
     // A restore appends one registration for each shard.
     let follows_restore = at.topic == METADATA_TOPIC_ID

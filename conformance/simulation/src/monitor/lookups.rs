@@ -85,7 +85,7 @@ fn is_offset(
 ) -> bool {
     let (mut states, conditions) = (log.bounds.since(request.since), &view.conditions);
     let has_epoch = |epoch| request.version < 4 || result.leader_epoch == epoch;
-    let has_current_epoch = has_epoch(topic.leader_epoch(conditions.leader_epoch))
+    let has_current_epoch = has_epoch(topic.leader_epoch(view.shard, conditions.leader_epoch))
         || conditions.stable_since >= request.arrived;
     let has_epoch_of = |offset| {
         log.from(offset)
@@ -180,7 +180,7 @@ pub(super) fn epoch_ends(
         });
         let least = last.map_or(-1, |it| it.batch.next());
         let is_right = (least..=log.bounds.latest().end).contains(&result.end_offset)
-            || query.leader_epoch > topic.leader_epoch(view.conditions.leader_epoch)
+            || query.leader_epoch > topic.leader_epoch(view.shard, view.conditions.leader_epoch)
             || view.conditions.stable_since >= request.arrived;
         ensure!(
             is_right,

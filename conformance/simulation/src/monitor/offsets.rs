@@ -45,11 +45,11 @@ fn is_stored_form(view: &View<'_>, stored: &Committed, sent: &Committed) -> bool
         .reference
         .topics
         .iter()
-        .filter(|it| it.leader_epoch(0) > 0);
+        .filter(|it| it.first_epoch() > 0);
     let is_replaced = sent.leader_epoch > 0
         && stored.leader_epoch < 0
         && stored.metadata == sent.metadata
-        && recreated.any(|it| sent.leader_epoch < it.leader_epoch(latest_epoch(view)));
+        && recreated.any(|it| sent.leader_epoch < it.first_epoch().max(latest_epoch(view)));
     stored == sent
         || is_replaced
         || may_be_lost && stored.offset < sent.offset && stored.leader_epoch < 0
@@ -73,24 +73,23 @@ fn check_position(view: &View<'_>, key: &OffsetKey, value: &Committed) -> Verdic
         topic: topic.id,
         partition: key.2,
     };
-    let logs = view
-        .shards
-        .iter()
-        .filter_map(|shard| Some((shard, shard.reference.log(at)?.1)));
+    let logs = (0..view.shards.len())
+        .filter_map(|shard| Some((shard, view.shards[shard].reference.log(at)?.1)));
     let Ok((owner, log)) = logs
         .filter(|(_, log)| !log.batches.is_empty())
         .exactly_one()
     else {
         return Ok(());
     };
-    for &(kept, epoch) in owner
+    for &(kept, epoch) in view.shards[owner]
         .recoveries
         .iter()
         .filter(|(kept, _)| log.created <= *kept)
     {
         let end = log.bounds.at(kept).end;
         ensure!(
-            value.offset <= end || !(0..=topic.leader_epoch(epoch)).contains(&value.leader_epoch),
+            value.offset <= end
+                || !(0..=topic.leader_epoch(owner, epoch)).contains(&value.leader_epoch),
             "lost-position-stored",
             "{key:?} gets {value:?}, but a recovery after epoch {epoch} has truncated the log to {end}"
         );

@@ -11,7 +11,7 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::request::{Body, Request};
 use super::view::{UNREQUESTED, UNWRITTEN, Verdict, View, WRONG_RESPONSE, ensure};
-use crate::reference::{TopicRef, defaults_in, epoch_offset, public};
+use crate::reference::{TopicRef, defaults_in, public, recreation};
 
 const TOPIC_RESOURCE: i8 = 2;
 const DELETE: i8 = 1;
@@ -100,7 +100,7 @@ pub(super) fn changed(view: &View<'_>, change: &Metadata) -> Verdict {
         }
         Metadata::TopicConfigured { id, config } => topic(*id).is_some_and(|topic| {
             let current = topic.configs.latest();
-            topic.is_internal() || epoch_offset(config) == epoch_offset(current) && view.is_requested(|it| requested_config(it, &topic.name, &public(current)) == Some(public(config)))
+            topic.is_internal() || recreation(config) == recreation(current) && view.is_requested(|it| requested_config(it, &topic.name, &public(current)) == Some(public(config)))
         }),
         Metadata::NextProducerId(next) => *next > view.reference.next_producer_id,
         Metadata::Truncated { .. } => false,

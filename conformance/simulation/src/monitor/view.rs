@@ -210,7 +210,7 @@ impl<'a> View<'a> {
         epoch: i32,
         code: i16,
     ) -> Verdict {
-        let current = topic.leader_epoch(self.conditions.leader_epoch);
+        let current = topic.leader_epoch(self.shard, self.conditions.leader_epoch);
         let is_current = epoch < 0 || epoch == current;
         let is_right = match ResponseError::try_from_code(code) {
             None => is_current,

@@ -62,8 +62,15 @@ impl Topic {
     }
 
     /// The leader epoch of its partitions in an epoch of their shard.
-    pub(crate) fn leader_epoch(&self, shard_epoch: i32) -> i32 {
-        shard_epoch + epoch_offset(self.configs.latest())
+    pub(crate) fn leader_epoch(&self, shard: usize, shard_epoch: i32) -> i32 {
+        let (first, created_in) = recreation(self.configs.latest());
+        let elections = shard_epoch - created_in.get(shard).unwrap_or(&0);
+        shard_epoch.max(first + elections)
+    }
+
+    /// Its lowest leader epoch, which is 0 unless it has had a predecessor.
+    pub(crate) fn first_epoch(&self) -> i32 {
+        recreation(self.configs.latest()).0
     }
 
     pub(crate) fn matches(&self, topic: &TopicRef) -> bool {
@@ -95,10 +102,14 @@ pub(crate) fn number(config: &Config, name: &str) -> Option<i64> {
 /// The config in which the broker notes that a topic has had predecessors.
 const RECREATED: &str = "fencepost.recreated";
 
-/// By how much a topic's leader epochs exceed those of its shards.
-pub(crate) fn epoch_offset(config: &Config) -> i32 {
-    let offset = config.get(RECREATED).and_then(|it| it.split(':').next());
-    offset.map_or(0, |it| it.parse().expect("the offset is a number"))
+/// A topic's lowest leader epoch, and the epoch of each shard at its creation.
+pub(crate) fn recreation(config: &Config) -> (i32, Vec<i32>) {
+    let numbers = config
+        .get(RECREATED)
+        .into_iter()
+        .flat_map(|it| it.split([':', ',']));
+    let mut epochs = numbers.map(|it| it.parse().expect("an epoch is a number"));
+    (epochs.next().unwrap_or(0), epochs.collect())
 }
 
 /// The configs that clients have set.

@@ -96,14 +96,12 @@ fn partitions(
     indexes: Range<i32>,
 ) -> Vec<Partition> {
     let partitions = indexes.map(|index| {
-        let it = topology.leadership(
-            topics.placements.shard(topic.id, index),
-            topics.leader_epoch,
-        );
+        let shard = topics.placements.shard(topic.id, index);
+        let it = topology.leadership(shard, topics.leader_epoch);
         Partition::default()
             .with_partition_index(index)
             .with_leader_id(it.leader)
-            .with_leader_epoch(topic.recreation.epoch(it.epoch))
+            .with_leader_epoch(topic.recreation.epoch(shard, it.epoch))
             .with_replica_nodes(it.replicas)
             .with_isr_nodes(it.online)
             .with_offline_replicas(it.offline)

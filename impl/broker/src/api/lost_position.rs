@@ -32,12 +32,12 @@ pub(super) fn before_lost_records(
             return commit;
         }
         let truncations = registry.truncations(owner, topic.id).iter();
-        for truncation in
-            truncations.filter(|truncation| read_in.get() < recreation.epoch(truncation.epoch))
+        for truncation in truncations
+            .filter(|truncation| read_in.get() < recreation.epoch(owner, truncation.epoch))
         {
             let mut limit = Offset::committed(truncation.end_of(index));
             // An epoch that the backup lacks may have followed a recovery from another backup, whose log can differ anywhere.
-            if read_in.get() > recreation.epoch(truncation.last_kept_epoch) {
+            if read_in.get() > recreation.epoch(owner, truncation.last_kept_epoch) {
                 limit = limit.min(committed());
             }
             if commit.offset > limit {

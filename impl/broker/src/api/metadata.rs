@@ -191,7 +191,7 @@ fn describe(
         MetadataResponsePartition::default()
             .with_error_code(leader.map_or(ResponseError::LeaderNotAvailable.code(), |_| 0))
             .with_leader_id(leader.unwrap_or(-1).into())
-            .with_leader_epoch(topic.recreation.epoch(it.epoch))
+            .with_leader_epoch(topic.recreation.epoch(shard, it.epoch))
             .with_replica_nodes(it.replicas)
             .with_isr_nodes(it.online)
             .with_offline_replicas(it.offline)

@@ -1,7 +1,7 @@
 //! Tells a recreated topic from its predecessors by its leader epochs (KIP-320), because most requests have only its name.
 //!
-//! A partition's leader epoch is its shard's, plus its topic's *epoch offset*. That is 0 for a new name, and rises each time the
-//! name is reused. A running consumer then sees a new epoch, learns that its position's epoch ended at offset 0, and starts there.
+//! A partition's leader epoch is its shard's, raised by as much as the topic needs to start above its predecessor's last one. A
+//! running consumer then sees a new epoch, learns that its position's epoch ended at offset 0, and starts there.
 
 use std::collections::VecDeque;
 
@@ -18,34 +18,19 @@ const MAX_DELETED_TOPICS: usize = 1024;
 /// How a topic's leader epochs relate to its shards'. The default is that of a topic without a predecessor.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Recreation {
-    pub(crate) epoch_offset: i32,
+    /// No partition of the topic has a lower leader epoch.
+    first_epoch: i32,
     /// The leader epoch of each shard when the topic was created, as far as the controller knew.
-    pub(crate) shard_epochs: Vec<i32>,
+    shard_epochs: Vec<i32>,
 }
 
 impl Recreation {
-    /// For the successor of a topic with this epoch offset.
-    pub(crate) fn after(previous_offset: i32, shard_epochs: Vec<i32>) -> Self {
-        // A partition may move to a shard that has had fewer elections.
-        let (lowest, highest) = shard_epochs
-            .iter()
-            .minmax()
-            .into_option()
-            .unwrap_or((&0, &0));
-        Self {
-            epoch_offset: previous_offset
-                .saturating_add(highest - lowest)
-                .saturating_add(1),
-            shard_epochs,
-        }
-    }
-
-    /// Reads the form `OFFSET:EPOCH,EPOCH,...` from a topic's config.
+    /// Reads the form `FIRST:EPOCH,EPOCH,...` from a topic's config.
     pub(crate) fn of(config: &Config) -> Self {
         let parse = |text: &String| {
-            let (offset, epochs) = text.split_once(':')?;
+            let (first, epochs) = text.split_once(':')?;
             Some(Self {
-                epoch_offset: offset.parse().ok()?,
+                first_epoch: first.parse().ok()?,
                 shard_epochs: epochs.split(',').map(str::parse).try_collect().ok()?,
             })
         };
@@ -54,34 +39,74 @@ impl Recreation {
 
     pub(crate) fn store_in(&self, config: &mut Config) {
         let epochs = self.shard_epochs.iter().join(",");
-        config.insert(KEY.to_owned(), format!("{}:{epochs}", self.epoch_offset));
+        config.insert(KEY.to_owned(), format!("{}:{epochs}", self.first_epoch));
     }
 
-    /// The topic's leader epoch in an epoch of its shard. An unknown one, -1, stays unknown.
-    pub(crate) fn epoch(&self, shard_epoch: i32) -> i32 {
+    /// The leader epoch of the topic's partitions on a shard, in an epoch of that shard. An unknown one, -1, stays unknown.
+    pub(crate) fn epoch(&self, shard: ShardId, shard_epoch: i32) -> i32 {
         if shard_epoch < 0 {
             return shard_epoch;
         }
-        shard_epoch.saturating_add(self.epoch_offset)
+        // Each shard is raised by its own amount. A recovered one is 100 million epochs ahead of the others, and a common
+        // amount would add that distance with every recreation.
+        let raise = self.first_epoch - epoch_of(&self.shard_epochs, shard);
+        shard_epoch.saturating_add(raise.max(0))
     }
 
     /// As [`Self::epoch`], for a known epoch.
-    pub(crate) fn leader_epoch(&self, shard_epoch: LeaderEpoch) -> LeaderEpoch {
-        LeaderEpoch::new(self.epoch(shard_epoch.get()))
+    pub(crate) fn leader_epoch(&self, shard: ShardId, shard_epoch: LeaderEpoch) -> LeaderEpoch {
+        LeaderEpoch::new(self.epoch(shard, shard_epoch.get()))
     }
 
     /// Whether a position with this epoch, in a partition on this shard, belongs to a deleted topic.
     pub(crate) fn is_of_predecessor(&self, shard: ShardId, epoch: LeaderEpoch) -> bool {
-        let created_in = self.shard_epochs.get(usize::from(shard)).copied();
-        epoch.get() < self.epoch(created_in.unwrap_or(0))
+        epoch.get() < self.epoch(shard, epoch_of(&self.shard_epochs, shard))
+    }
+
+    /// The deletion of this topic, which has partitions on `shards`.
+    pub(crate) fn deletion(&self, shards: &[ShardId], shard_epochs: &[i32]) -> Deletion {
+        let epoch = |&shard: &ShardId| self.epoch(shard, epoch_of(shard_epochs, shard));
+        Deletion {
+            last_epoch: shards.iter().map(epoch).fold(self.first_epoch, i32::max),
+            elections: elections(shard_epochs),
+        }
     }
 }
 
-/// The epoch offsets of the topics that were deleted last.
+/// What the controller knew of a topic's leader epochs when it deleted the topic.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Deletion {
+    last_epoch: i32,
+    /// The sum of the shards' leader epochs.
+    elections: i64,
+}
+
+impl Deletion {
+    /// For the next topic of that name.
+    pub(crate) fn successor(self, shard_epochs: Vec<i32>) -> Recreation {
+        // A shard that is cut off keeps the deleted topic, whose epoch rises with each election there.
+        let since = (elections(&shard_epochs) - self.elections).max(0);
+        let first_epoch = i64::from(self.last_epoch) + since + 1;
+        Recreation {
+            first_epoch: first_epoch.try_into().unwrap_or(i32::MAX),
+            shard_epochs,
+        }
+    }
+}
+
+fn epoch_of(shard_epochs: &[i32], shard: ShardId) -> i32 {
+    shard_epochs.get(usize::from(shard)).copied().unwrap_or(0)
+}
+
+fn elections(shard_epochs: &[i32]) -> i64 {
+    shard_epochs.iter().copied().map(i64::from).sum()
+}
+
+/// The topics that were deleted last.
 #[derive(Debug, Default)]
 pub(crate) struct DeletedTopics {
     /// By a hash of the name, oldest first. A collision only raises the epochs of another topic.
-    offsets: VecDeque<(u32, i32)>,
+    deletions: VecDeque<(u32, Deletion)>,
     is_unsaved: bool,
 }
 
@@ -89,40 +114,46 @@ impl DeletedTopics {
     /// Reads what [`Self::take_unsaved`] has returned.
     pub(crate) fn parse(text: Option<&String>) -> Self {
         let entries = text.into_iter().flat_map(|text| text.split(','));
-        let offsets = entries.filter_map(|entry| {
-            let (hash, offset) = entry.split_once(':')?;
-            Some((u32::from_str_radix(hash, 16).ok()?, offset.parse().ok()?))
+        let deletions = entries.filter_map(|entry| {
+            let (hash, last_epoch, elections) = entry.split(':').collect_tuple()?;
+            let deletion = Deletion {
+                last_epoch: last_epoch.parse().ok()?,
+                elections: elections.parse().ok()?,
+            };
+            Some((u32::from_str_radix(hash, 16).ok()?, deletion))
         });
         Self {
-            offsets: offsets.collect(),
+            deletions: deletions.collect(),
             is_unsaved: false,
         }
     }
 
-    pub(crate) fn insert(&mut self, name: &str, epoch_offset: i32) {
-        let highest = self.epoch_offset(name).unwrap_or(0).max(epoch_offset);
-        let deleted = hash(name);
-        self.offsets.retain(|(hash, _)| *hash != deleted);
-        if self.offsets.len() >= MAX_DELETED_TOPICS {
-            self.offsets.pop_front();
+    pub(crate) fn insert(&mut self, name: &str, mut deletion: Deletion) {
+        if let Some(earlier) = self.get(name) {
+            deletion.last_epoch = deletion.last_epoch.max(earlier.last_epoch);
         }
-        self.offsets.push_back((deleted, highest));
+        let deleted = hash(name);
+        self.deletions.retain(|(hash, _)| *hash != deleted);
+        if self.deletions.len() >= MAX_DELETED_TOPICS {
+            self.deletions.pop_front();
+        }
+        self.deletions.push_back((deleted, deletion));
         self.is_unsaved = true;
     }
 
-    /// The epoch offset of the last topic of this name.
-    pub(crate) fn epoch_offset(&self, name: &str) -> Option<i32> {
+    /// The deletion of the last topic of this name.
+    pub(crate) fn get(&self, name: &str) -> Option<Deletion> {
         let wanted = hash(name);
-        let entry = self.offsets.iter().find(|(hash, _)| *hash == wanted);
-        entry.map(|(_, offset)| *offset)
+        let entry = self.deletions.iter().find(|(hash, _)| *hash == wanted);
+        entry.map(|(_, deletion)| *deletion)
     }
 
     /// The text to store, if a topic was deleted since the last call.
     pub(crate) fn take_unsaved(&mut self) -> Option<String> {
         std::mem::take(&mut self.is_unsaved).then(|| {
-            let entries = self.offsets.iter();
+            let entries = self.deletions.iter();
             entries
-                .map(|(hash, offset)| format!("{hash:x}:{offset}"))
+                .map(|(hash, it)| format!("{hash:x}:{}:{}", it.last_epoch, it.elections))
                 .join(",")
         })
     }
@@ -138,13 +169,31 @@ mod tests {
 
     use super::*;
 
+    const SHARDS: [ShardId; 3] = [0, 1, 2];
+
     #[test]
     fn every_old_epoch_is_a_predecessors_on_every_shard() {
-        let epochs = [7, 0, 3];
-        let recreation = Recreation::after(2, epochs.to_vec());
-        for (old, (shard, new)) in iproduct!(epochs, (0..).zip(epochs)) {
-            assert!(recreation.is_of_predecessor(shard, LeaderEpoch::new(old + 2)));
-            assert!(!recreation.is_of_predecessor(shard, LeaderEpoch::new(recreation.epoch(new))));
+        let old = Recreation::default().deletion(&[0], &[7, 0, 3]);
+        let old = old.successor(vec![7, 0, 3]);
+        // Shard 1 has elections before it learns of the deletion.
+        let epochs = [7, 4, 3];
+        let new = old.deletion(&SHARDS, &[7, 0, 3]).successor(epochs.to_vec());
+        let current = |topic: &Recreation, shard| {
+            topic.leader_epoch(shard, LeaderEpoch::new(epoch_of(&epochs, shard)))
+        };
+        for (from, to) in iproduct!(SHARDS, SHARDS) {
+            assert!(new.is_of_predecessor(to, current(&old, from)));
+            assert!(!new.is_of_predecessor(to, current(&new, to)));
+        }
+    }
+
+    #[test]
+    fn a_recreation_adds_one_epoch_however_far_apart_the_shards_are() {
+        let epochs = [2, 100_000_000, 5];
+        let mut topic = Recreation::default();
+        for recreations in 1..=30 {
+            topic = topic.deletion(&SHARDS, &epochs).successor(epochs.to_vec());
+            assert_eq!(topic.epoch(0, 2), 100_000_000 + recreations);
         }
     }
 }

@@ -10,7 +10,6 @@ use uuid::Uuid;
 use super::config::NodeConfig;
 use super::ids::IdGenerator;
 use super::metadata_writer::MetadataWriter;
-use super::recreation::Recreation;
 use super::replicas::Replicas;
 use super::store::{LogChange, Store};
 use super::topics::{MAX_TOPIC_NAME, Topic, Topics, is_internal, is_valid_name};
@@ -223,8 +222,10 @@ impl<'a> TopicAdmin<'a> {
             .and_then(|()| self.check_count(0, partitions))
             .inspect_err(|error| self.log_rejection(name, error))?;
         let id = self.ids.uuid();
-        if let Some(recreation) = self.recreation(name) {
-            recreation.store_in(&mut config);
+        if let Some(deletion) = self.topics.deleted_topics.get(name) {
+            deletion
+                .successor(self.shard_epochs())
+                .store_in(&mut config);
         }
         self.place(
             (id, name),
@@ -245,9 +246,8 @@ impl<'a> TopicAdmin<'a> {
         Ok(id)
     }
 
-    /// `None` unless a deleted topic had this name.
-    fn recreation(&self, name: &str) -> Option<Recreation> {
-        let previous = self.topics.deleted_topics.epoch_offset(name)?;
+    /// The last known leader epoch of each shard.
+    fn shard_epochs(&self) -> Vec<i32> {
         let topology = &self.config.topology;
         let last_shard = topology
             .others
@@ -255,10 +255,7 @@ impl<'a> TopicAdmin<'a> {
             .copied()
             .fold(topology.shard(), ShardId::max);
         let epoch = |shard| topology.epoch_of(shard, self.topics.leader_epoch).max(0);
-        Some(Recreation::after(
-            previous,
-            (0..=last_shard).map(epoch).collect(),
-        ))
+        (0..=last_shard).map(epoch).collect()
     }
 
     /// Raises the partition count of a topic to `partitions`.
@@ -410,8 +407,10 @@ impl<'a> TopicAdmin<'a> {
 
     /// Deletes a topic that has passed [`Self::check_deletion`]. A later topic of that name continues its leader epochs.
     pub(crate) fn delete(&mut self, name: &str) -> Result<Uuid, ApiError> {
-        let epoch_offset = self.user_topic(name)?.recreation.epoch_offset;
-        self.topics.deleted_topics.insert(name, epoch_offset);
+        let topic = self.user_topic(name)?;
+        let shards = self.topics.shards_of(topic);
+        let deletion = topic.recreation.deletion(&shards, &self.shard_epochs());
+        self.topics.deleted_topics.insert(name, deletion);
         self.remove(name)
     }
 

@@ -154,7 +154,7 @@ impl Topics {
         let Some(topic) = self.by_name.get_mut(name) else {
             return;
         };
-        let leader_epoch = topic.recreation.leader_epoch(self.leader_epoch);
+        let leader_epoch = topic.recreation.leader_epoch(self.shard, self.leader_epoch);
         for mut replica in replicas {
             if self.is_leader
                 && self.placements.shard(topic.id, topic.partition_count()) == self.shard
@@ -358,9 +358,9 @@ impl Topics {
     pub(crate) fn partitions_with_epochs(
         &mut self,
     ) -> impl Iterator<Item = (&mut Partition, LeaderEpoch)> {
-        let shard_epoch = self.leader_epoch;
+        let (shard, shard_epoch) = (self.shard, self.leader_epoch);
         self.by_name.values_mut().flat_map(move |topic| {
-            let epoch = topic.recreation.leader_epoch(shard_epoch);
+            let epoch = topic.recreation.leader_epoch(shard, shard_epoch);
             topic
                 .partitions
                 .iter_mut()
@@ -377,7 +377,7 @@ impl Topics {
     pub(crate) fn epoch_in(&self, at: &TopicPartition, shard_epoch: LeaderEpoch) -> LeaderEpoch {
         let topic = self.topic(at.topic.as_str());
         topic.map_or(shard_epoch, |topic| {
-            topic.recreation.leader_epoch(shard_epoch)
+            topic.recreation.leader_epoch(self.shard, shard_epoch)
         })
     }
 
