@@ -14,9 +14,8 @@ use super::context::{Handled, RequestContext, encode};
 use super::convert::{by_topic, topic_partitions, transaction_result};
 use crate::protocol::markers::{AskedMarker, read_markers};
 use crate::security::authorization::acl::{Operation, Resource};
-use crate::state::operator_markers::OperatorMarker;
 use crate::state::pending::Outcome;
-use crate::state::queue::Work;
+use crate::state::queue::{OperatorMarker, Work};
 use crate::state::replicas::Replicas;
 
 pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled {

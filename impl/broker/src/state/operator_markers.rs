@@ -3,30 +3,23 @@
 use fencepost::coordinator::TransactionStatus;
 use fencepost::error_code::ErrorCode;
 use fencepost::operator_marker::{Decision, Evidence, decide};
-use fencepost::partition::{ProducerState, Role, WriteTxnMarker};
+use fencepost::partition::{ProducerState, Role};
 use fencepost::types::{ProducerId, TopicPartition};
 use fencepost_cluster::shard_of_producer;
 use kafka_protocol::ResponseError;
 use tracing::warn;
 
 use super::pending::{Outcome, Waiter};
-use super::queue::Work;
-use super::router::Router;
+use super::queue::{OperatorMarker, Work};
 use super::shard_message::{ShardMessage, StatusQuery};
 use super::topics::TRANSACTIONS_TOPIC;
 use super::{State, verification};
 use crate::protocol::rejection::response_error;
 
-/// A client's marker that has not reached its partition yet.
-#[derive(Debug)]
-pub(crate) struct OperatorMarker {
-    pub(crate) at: TopicPartition,
-    pub(crate) marker: WriteTxnMarker,
-    pub(crate) evidence: Option<Evidence>,
-}
+/// A pending request, by its token, and its outcome.
+type Completion = (u64, Outcome);
 
-pub(super) fn step(router: &mut Router<'_>, operation: Box<OperatorMarker>) {
-    let state = &mut *router.state;
+pub(super) fn step(state: &mut State, operation: Box<OperatorMarker>) -> Option<Completion> {
     let (at, marker) = (&operation.at, &operation.marker);
     let replica = state.replicas.get(at);
     let decision = match replica.filter(|it| matches!(it.role(), Role::Leader(_))) {
@@ -39,20 +32,25 @@ pub(super) fn step(router: &mut Router<'_>, operation: Box<OperatorMarker>) {
         None => Decision::Write,
     };
     match decision {
-        Decision::Write => state
-            .queue
-            .push_first(Work::marker(operation.at, operation.marker)),
-        Decision::AskCoordinator(producer) => ask(router, operation, producer),
+        Decision::Write => {
+            let write = Work::marker(operation.at, operation.marker);
+            state.queue.push_first(write);
+            None
+        }
+        Decision::AskCoordinator(producer) => ask(state, operation, producer),
         Decision::Reject(reason) => {
             warn!(partition = %at, producer_id = marker.producer_id.get(), "rejected an operator's marker: {reason}");
             let rejected = Outcome::Rejected(ResponseError::InvalidTxnState);
-            router.complete(marker.request.0, rejected);
+            Some((marker.request.0, rejected))
         }
     }
 }
 
-fn ask(router: &mut Router<'_>, operation: Box<OperatorMarker>, producer: ProducerState) {
-    let state = &mut *router.state;
+fn ask(
+    state: &mut State,
+    operation: Box<OperatorMarker>,
+    producer: ProducerState,
+) -> Option<Completion> {
     let (at, producer_id) = (operation.at.clone(), operation.marker.producer_id);
     let token = state
         .pending
@@ -62,11 +60,11 @@ fn ask(router: &mut Router<'_>, operation: Box<OperatorMarker>, producer: Produc
     let exists = state.metadata.registry().shards().contains_key(&shard);
     if shard == state.config.topology.shard() || !exists {
         let status = status(state, producer_id, &at);
-        return router.complete(token, outcome(status));
+        return Some((token, outcome(status)));
     }
     let partition = state.replicas.topics.partition_id(&at);
     let Some((to, partition)) = state.config.topology.serving(shard).zip(partition) else {
-        return router.complete(token, outcome(Err(verification::UNAVAILABLE)));
+        return Some((token, outcome(Err(verification::UNAVAILABLE))));
     };
     let query = StatusQuery {
         producer_id,
@@ -74,6 +72,7 @@ fn ask(router: &mut Router<'_>, operation: Box<OperatorMarker>, producer: Produc
     };
     let (message, now) = (ShardMessage::Status(token, query), state.timers.clock());
     state.outbox.request(to, token, message, now.elapsed);
+    None
 }
 
 /// The response of this shard's coordinator.
@@ -103,17 +102,18 @@ fn outcome(status: Result<TransactionStatus, ErrorCode>) -> Outcome {
 
 /// Continues with the coordinator's response about `asked_about`.
 pub(super) fn resume(
-    router: &mut Router<'_>,
+    state: &mut State,
     mut operation: Box<OperatorMarker>,
     asked_about: ProducerState,
     response: Outcome,
-) {
+) -> Option<Completion> {
     let Outcome::Status(status) = response else {
-        return router.complete(operation.marker.request.0, response);
+        return Some((operation.marker.request.0, response));
     };
     operation.evidence = Some(Evidence {
         asked_about,
         status,
     });
-    router.state.queue.push(Work::OperatorMarker(operation));
+    state.queue.push(Work::OperatorMarker(operation));
+    None
 }

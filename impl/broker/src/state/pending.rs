@@ -13,7 +13,7 @@ use kafka_protocol::ResponseError;
 
 use super::connections::ConnectionId;
 use super::offset_search::FoundOffset;
-use super::operator_markers::OperatorMarker;
+use super::queue::OperatorMarker;
 use super::topology::LeaderId;
 use crate::protocol::Head;
 use crate::protocol::rejection::{ApiError, RequestError};

@@ -5,10 +5,10 @@ use std::collections::VecDeque;
 use fencepost::coordinator::{self, Leadership};
 use fencepost::error_code::ErrorCode;
 use fencepost::group;
+use fencepost::operator_marker::Evidence;
 use fencepost::partition::{self, WriteTxnMarker};
 use fencepost::types::{RequestId, TopicPartition};
 
-use super::operator_markers::OperatorMarker;
 use super::topics::OFFSETS_TOPIC;
 
 /// An input and its destination.
@@ -20,6 +20,14 @@ pub(crate) enum Work {
     Group(i32, group::Event),
     /// It becomes an input of its partition only if it splits no transaction.
     OperatorMarker(Box<OperatorMarker>),
+}
+
+/// A client's marker that has not reached its partition yet.
+#[derive(Debug)]
+pub(crate) struct OperatorMarker {
+    pub(crate) at: TopicPartition,
+    pub(crate) marker: WriteTxnMarker,
+    pub(crate) evidence: Option<Evidence>,
 }
 
 impl Work {

@@ -154,7 +154,11 @@ impl<'a> Router<'a> {
                 Some(Work::Coordinator(input)) => self.step_coordinator(input, now),
                 Some(Work::Partition(at, event)) => self.step_partition(&at, event, now),
                 Some(Work::Group(partition, event)) => self.step_group(partition, event, now),
-                Some(Work::OperatorMarker(operation)) => operator_markers::step(self, operation),
+                Some(Work::OperatorMarker(operation)) => {
+                    if let Some((token, outcome)) = operator_markers::step(self.state, operation) {
+                        self.complete(token, outcome);
+                    }
+                }
                 None => {}
             }
         }
@@ -460,7 +464,10 @@ impl<'a> Router<'a> {
                 self.marker_completed(ticket, at, MarkerOutcome::Answered(code))
             }
             Some(Waiter::OperatorMarker(operation, asked_about)) => {
-                operator_markers::resume(self, operation, asked_about, outcome)
+                let failure = operator_markers::resume(self.state, operation, asked_about, outcome);
+                if let Some((token, outcome)) = failure {
+                    self.complete(token, outcome);
+                }
             }
             Some(Waiter::RemoteVerification {
                 from,
