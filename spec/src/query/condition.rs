@@ -8,8 +8,8 @@ use crate::protocol::types::{PartitionIndex, ProducerIndex};
 use std::convert::Infallible;
 use std::fmt;
 
-/// The faults that only the journal, cluster and offsets models have.
-pub(super) const OTHER_FAULTS: [&str; 11] = [
+/// The faults that only models other than the protocol model have.
+pub(super) const OTHER_FAULTS: [&str; 12] = [
     "power-cut",
     "kill",
     "plain-commit",
@@ -21,6 +21,7 @@ pub(super) const OTHER_FAULTS: [&str; 11] = [
     "lost-heartbeat",
     "lost-message",
     "early-timeout",
+    "rejected-request",
 ];
 
 /// The faults and properties that the released enums lack. The released [`Fact::Broken`] cannot name such a property, so its

@@ -25,6 +25,7 @@ impl Observable for Connections {
                         | "election"
                         | "broker-restart"
                         | "producer-eviction"
+                        | "rejected-request"
                 )
         )
     }

@@ -373,6 +373,8 @@ pub(super) fn on_fencepost(entry: &Entry, rules: RuleSet) -> Vec<Id> {
     match entry.name {
         // The broker rejects the reused sequence number, but cannot help a producer that waits for its own epoch bump.
         "java-abort" | "java-abort-overflow" => vec![Id::S7],
+        // The connection fence stops the abandoned batch, whatever the client and the verification do.
+        "hanging" | "librdkafka-late-write" => Vec::new(),
         _ => entry.known_violations(rules),
     }
 }
