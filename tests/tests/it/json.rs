@@ -191,7 +191,7 @@ fn every_property_has_a_description_a_source_a_witness_and_mutants() {
 
 #[test]
 fn conform_compares_every_state_that_check_reaches_under_the_same_rules() {
-    let default_fix = "init.ongoing_compares_epoch=on";
+    let default_fix = "repair.bump_needs_mapping=on";
     for (scenario, list, first_rule) in [
         ("smoke", "runs", default_fix),
         (

@@ -95,6 +95,9 @@ enum Follow {
     Writes,
 }
 
+/// With this fix, a completion stays pending, so no request meets PrepareCommit or PrepareAbort without a pending transition.
+const COMPLETION_FIX: &str = "log.refused_completion_clears_pending=off";
+
 /// Runs a scenario with an arbitrary client in lockstep, and returns the rows that were compared at the overflow.
 fn rows_compared_at_overflow(
     entry: &'static Entry,
@@ -103,6 +106,7 @@ fn rows_compared_at_overflow(
 ) -> BTreeSet<Cell> {
     let settings = deviations(entry, rules)
         .into_iter()
+        .filter(|deviation| deviation.rule != COMPLETION_FIX)
         .map(|deviation| Setting::read(deviation.rule).expect("a rule"));
     let entry = entry.with_settings(&Vec::from_iter(settings));
     let lockstep = Lockstep::new(World::new(entry.scenario(rules), entry.rules(rules)));

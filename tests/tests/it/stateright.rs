@@ -161,7 +161,8 @@ fn the_page_opens_on_a_named_counterexample_of_a_scenario_or_a_trace() {
             subject.split(' ').chain(["--ui", "stateright"]),
         ));
         let get = |path: &str| -> Value {
-            let response = explorer.ask(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes());
+            let response =
+                explorer.ask(format!("GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n").as_bytes());
             serde_json::from_str(&response.body).expect("JSON")
         };
         let status = get("/.status");
@@ -206,7 +207,8 @@ fn the_path_of_the_actors_has_the_step_numbers_of_the_trace() {
         let actors = Explorer::start(&[scenario, "--rules", "tv2", "--ui", "stateright"]);
         let (mut path, mut numbered) = ("/0".to_owned(), Vec::new());
         for choice in steps(&actors).split('/').skip(2) {
-            let response = actors.ask(format!("GET /.states{path} HTTP/1.0\r\n\r\n").as_bytes());
+            let response = actors
+                .ask(format!("GET /.states{path} HTTP/1.0\r\nHost: localhost\r\n\r\n").as_bytes());
             let successors: Value = serde_json::from_str(&response.body).expect("JSON");
             let label = successors[choice.parse::<usize>().expect("an index")]["action"].as_str();
             let label = label.expect("a label").trim_start();

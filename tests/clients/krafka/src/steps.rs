@@ -163,6 +163,10 @@ fn refused<T>(outcome: krafka::Result<T>) -> Outcome {
     match outcome {
         Ok(_) => Err("a call succeeded that should have been rejected".into()),
         Err(KrafkaError::Fenced { .. } | KrafkaError::TransactionAbortable { .. }) => Ok(()),
+        Err(KrafkaError::Broker {
+            code: krafka::error::ErrorCode::TransactionAbortable,
+            ..
+        }) => Ok(()),
         Err(error) if error.is_fatal() => Ok(()),
         Err(error) => Err(error.into()),
     }
