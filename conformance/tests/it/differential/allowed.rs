@@ -154,6 +154,14 @@ pub(super) const ALLOWED: &[Allowed] = &[
         },
     },
     Allowed {
+        case: "WriteTxnMarkers from a client that would split a live transaction or raise an epoch",
+        kind: Kind::ValidRequest,
+        kafka: "writes the marker",
+        fencepost: "INVALID_TXN_STATE",
+        reason: "The transaction would be committed in one partition and aborted in another.",
+        covers: |it| it.is("WriteTxnMarkers", "ErrorCode") && it.kafka == 0 && it.fencepost == 48,
+    },
+    Allowed {
         case: "Produce: `LogStartOffset` of a rejected batch",
         kind: Kind::Equivalent,
         kafka: "set for some errors, -1 for others",

@@ -192,20 +192,21 @@ const WORKLOAD_BUGS: [(&str, Guarantee, Layer); 14] = [
         },
     ),
     ("idempotent producers keep epoch 0", NoLostCommit, |hop| {
-        hop.before::<ProduceRequest>(|it| {
-            for batch in produced(it).filter(|batch| batch[22] & 0x10 == 0) {
+        hop.on::<ProduceRequest>(|mut request, send| {
+            let mut has_changed = false;
+            for batch in produced(&mut request).filter(|batch| batch[22] & 0x10 == 0) {
+                has_changed |= batch[51..53] != [0, 0];
                 edit_first(batch, |it| it[51..53].fill(0));
             }
-        });
-        // Like Kafka, it acknowledges a batch that has the sequence numbers of another.
-        hop.after::<ProduceRequest>(|_, it| {
-            let partitions = it
-                .responses
-                .iter_mut()
-                .flat_map(|it| &mut it.partition_responses);
-            for partition in partitions.filter(|it| it.error_code == 59) {
-                (partition.error_code, partition.base_offset) = (0, 0);
+            let mut response = send(&request);
+            // Like Kafka, it acknowledges a batch that has the sequence numbers of another.
+            let topics = response.responses.iter_mut();
+            for partition in topics.flat_map(|it| &mut it.partition_responses) {
+                if has_changed && matches!(partition.error_code, 45 | 59) {
+                    (partition.error_code, partition.base_offset) = (0, 0);
+                }
             }
+            response
         });
     }),
     ("idempotent retries are appended", Atomicity, |hop| {

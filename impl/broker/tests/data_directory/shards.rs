@@ -110,7 +110,11 @@ fn a_shard_stores_the_controllers_metadata_whatever_changes_it_has_missed() {
         for step in 0..30 {
             let (topic, count) = &mut counts[random.below(3) as usize];
             match random.below(8) {
-                _ if step == 15 => metadata::write_after_checkpoint(cluster.shard(0)),
+                _ if step == 15 => {
+                    // A request that takes access away waits for every shard.
+                    cluster.is_connected = true;
+                    metadata::write_after_checkpoint(cluster.shard(0));
+                }
                 0 | 1 => cluster.is_connected ^= true,
                 2 => cluster.settle(),
                 _ if *count == 0 => {
