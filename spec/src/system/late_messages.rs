@@ -60,6 +60,10 @@ impl System {
         let (true, Message::Produce(batch)) = (self.rules.repair.connection_fence, message) else {
             return false;
         };
+        // This assumption drops the response, so the aborted batch waits forever and is never written.
+        if self.rules.assume.no_late_write {
+            return false;
+        }
         let partition = &state.partitions[usize::from(batch.partition.0)];
         partition.parked.iter().any(|parked| match parked.request {
             ParkedRequest::Produce(earlier) => {
