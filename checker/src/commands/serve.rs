@@ -4,11 +4,9 @@ mod fault_commands;
 mod local_cluster;
 mod logs;
 
-use std::env;
 use std::ffi::OsString;
-use std::fs;
 use std::path::PathBuf;
-use std::thread;
+use std::{env, fs, thread};
 
 use fencepost_broker::settings::{KEYS, SettingError};
 use fencepost_broker::{Broker, BrokerError, Settings};
@@ -36,9 +34,6 @@ pub(super) fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
 
 fn serve(args: &Serve, json: bool) -> Result<Exit, Failure> {
     let mut settings = settings(args)?;
-    for warning in settings.warnings() {
-        eprintln!("warning: {warning}; the setting is ignored");
-    }
     if args.settings {
         list(&settings, json)?;
         return Ok(Exit::AsExpected);

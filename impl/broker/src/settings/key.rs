@@ -22,27 +22,11 @@ pub struct Key {
 pub(super) struct Definition {
     pub(super) key: Key,
     pub(super) kind: Type,
-    /// Whether an invalid value is a warning instead of an error.
-    pub(super) is_lenient: bool,
 }
 
 impl Key {
     pub(super) const fn of_type(self, kind: Type) -> Definition {
-        Definition {
-            key: self,
-            kind,
-            is_lenient: false,
-        }
-    }
-}
-
-impl Definition {
-    /// For a setting that a released version accepted with any value: such configurations must still start.
-    pub(super) const fn lenient(self) -> Self {
-        Self {
-            is_lenient: true,
-            ..self
-        }
+        Definition { key: self, kind }
     }
 }
 

@@ -210,8 +210,6 @@ pub struct Settings {
     explicit: BTreeSet<&'static str>,
     /// The Kafka settings that were set and have no effect here.
     ignored: BTreeSet<String>,
-    /// Invalid values of lenient settings.
-    warnings: Vec<SettingError>,
 }
 
 impl Default for Settings {
@@ -266,7 +264,6 @@ impl Default for Settings {
             security: SecuritySettings::default(),
             explicit: BTreeSet::new(),
             ignored: BTreeSet::new(),
-            warnings: Vec::new(),
         }
     }
 }
@@ -328,7 +325,7 @@ impl Settings {
             self.explicit.retain(|it| !self.topics.is_unset(it));
             return Ok(());
         }
-        let error = match self.listeners.diagnose(key, text) {
+        Err(match self.listeners.diagnose(key, text) {
             Some(why) => unsupported(origin, &why),
             None => SettingError::Value {
                 origin,
@@ -336,12 +333,7 @@ impl Settings {
                 value: value.to_owned(),
                 expected: definition.key.expected,
             },
-        };
-        if !definition.is_lenient {
-            return Err(error);
-        }
-        self.warnings.push(error);
-        Ok(())
+        })
     }
 
     /// Applies `KEY=VALUE`.
@@ -502,8 +494,7 @@ impl Settings {
                 why,
             }],
             Ok(_) if self.listeners.secures_clients() || self.authorizer.is_enabled => {
-                // No released version started with security enabled, so nothing needs to be lenient.
-                [self.security_errors(), self.warnings.clone()].concat()
+                self.security_errors()
             }
             Ok(_) => Vec::new(),
         }
@@ -600,11 +591,6 @@ impl Settings {
         let security = self.security.ignored(&names, is_used);
         let ignored = self.ignored.iter().map(String::as_str);
         itertools::merge(ignored.filter(|it| !self.quorum.uses(it)), security)
-    }
-
-    /// Invalid values that were skipped instead of rejected, because a released version starts with them.
-    pub fn warnings(&self) -> impl Iterator<Item = &SettingError> {
-        self.warnings.iter()
     }
 
     /// The settings that were set explicitly.

@@ -214,14 +214,13 @@ fn a_malformed_escape_is_an_error_unless_the_setting_is_ignored() {
 }
 
 #[test]
-fn an_invalid_value_of_a_lenient_setting_is_a_warning() {
-    let mut settings = Settings::default();
-    assert_eq!(settings.set_pair("log.cleaner.backoff.ms=1s", "f"), Ok(()));
-    assert_eq!(settings.cleaner_backoff, Duration::from_secs(15));
-    let warnings: Vec<_> = settings.warnings().map(ToString::to_string).collect();
+fn every_invalid_value_is_an_error() {
+    let error = Settings::default()
+        .set_pair("log.cleaner.backoff.ms=1s", "f")
+        .unwrap_err();
     assert_eq!(
-        warnings,
-        ["f: `log.cleaner.backoff.ms` cannot be `1s`: expected a number of at least 0"]
+        error.to_string(),
+        "f: `log.cleaner.backoff.ms` cannot be `1s`: expected a number of at least 0"
     );
 }
 

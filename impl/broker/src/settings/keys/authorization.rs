@@ -13,8 +13,7 @@ pub(super) const ALL: &[Definition] = &[
         BOOLEAN,
         authorizer.allows_without_acl,
         "whether every principal may use a resource that no ACL matches"
-    )
-    .lenient(),
+    ),
     Key {
         name: "authorizer.class.name",
         expected: "org.apache.kafka.metadata.authorizer.StandardAuthorizer, or nothing",
@@ -45,6 +44,5 @@ pub(super) const ALL: &[Definition] = &[
         },
         get: |settings| settings.authorizer.super_users.iter().join(";"),
     }
-    .of_type(Type::String)
-    .lenient(),
+    .of_type(Type::String),
 ];

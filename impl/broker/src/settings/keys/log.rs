@@ -20,8 +20,8 @@ pub(super) const ALL: &[Definition] = &[
             Fsync::Never => "never".to_owned(),
         },
     }.of_type(Type::String),
-    millis!("log.cleaner.backoff.ms", LONG_FROM_0, cleaner_backoff, "interval between checks for logs to compact").lenient(),
-    field!("log.cleaner.dedupe.buffer.size", LONG_FROM_1, dedupe_buffer_bytes, "maximum memory for the keys of one compaction pass, in bytes").lenient(),
+    millis!("log.cleaner.backoff.ms", LONG_FROM_0, cleaner_backoff, "interval between checks for logs to compact"),
+    field!("log.cleaner.dedupe.buffer.size", LONG_FROM_1, dedupe_buffer_bytes, "maximum memory for the keys of one compaction pass, in bytes"),
     field!("log.cleaner.enable", BOOLEAN, cleaner_enabled, "whether compaction runs; without it the internal topics also grow indefinitely"),
     Key {
         name: "log.cleaner.io.max.bytes.per.second",
@@ -32,7 +32,7 @@ pub(super) const ALL: &[Definition] = &[
             Some(())
         },
         get: |settings| format!("{:?}", settings.cleaner_io_limit).replace('e', "E"),
-    }.of_type(Type::Double).lenient(),
+    }.of_type(Type::Double),
     Key {
         name: "log.dir",
         expected: "one directory",

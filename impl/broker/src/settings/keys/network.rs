@@ -75,16 +75,16 @@ pub(super) const ALL: &[Definition] = &[
         get: |settings| settings.listeners.bound(settings.listen).map(|(name, address)| format!("{name}://{address}")).join(","),
     }.of_type(Type::List),
     field!("max.client.state.bytes", LONG_FROM_1, max_client_state_bytes, "maximum estimated memory for each of: groups and offsets, transactional IDs, producer state"),
-    field!("max.connection.creation.rate", INT_FROM_1, sockets.creation_rate, "maximum number of connections accepted per second; further ones wait").lenient(),
+    field!("max.connection.creation.rate", INT_FROM_1, sockets.creation_rate, "maximum number of connections accepted per second; further ones wait"),
     field!("max.connections", INT_FROM_1, max_connections, "maximum number of open connections"),
-    field!("max.connections.per.ip", INT_FROM_0, sockets.max_per_ip, "maximum number of open connections from one IP address").lenient(),
+    field!("max.connections.per.ip", INT_FROM_0, sockets.max_per_ip, "maximum number of open connections from one IP address"),
     Key {
         name: "max.connections.per.ip.overrides",
         expected: "a comma-separated list of HOST:COUNT",
         says: "replaces max.connections.per.ip for the listed hosts",
         set: |settings, text| settings.sockets.set_overrides(text),
         get: |settings| settings.sockets.overrides(),
-    }.of_type(Type::String).lenient(),
+    }.of_type(Type::String),
     field!("max.incremental.fetch.session.cache.slots", INT_FROM_0, fetch_session_slots, "maximum number of incremental fetch sessions (KIP-227)"),
     Key {
         name: "metrics.listener",
@@ -112,9 +112,9 @@ pub(super) const ALL: &[Definition] = &[
         |it, value| it.max_queued_bytes = value.parse().unwrap_or(Settings::default().max_queued_bytes),
         |it| it.max_queued_bytes.to_string()
     ),
-    field!("queued.max.requests", INT_FROM_1, max_queued_requests, "maximum number of requests waiting for the request handler; further connections are not read").lenient(),
-    field!("socket.listen.backlog.size", INT_FROM_1, sockets.backlog, "maximum number of connections waiting to be accepted").lenient(),
-    field!("socket.receive.buffer.bytes", BUFFER_BYTES, sockets.receive_buffer_bytes, "SO_RCVBUF of client connections").lenient(),
+    field!("queued.max.requests", INT_FROM_1, max_queued_requests, "maximum number of requests waiting for the request handler; further connections are not read"),
+    field!("socket.listen.backlog.size", INT_FROM_1, sockets.backlog, "maximum number of connections waiting to be accepted"),
+    field!("socket.receive.buffer.bytes", BUFFER_BYTES, sockets.receive_buffer_bytes, "SO_RCVBUF of client connections"),
     field!("socket.request.max.bytes", integers!(Int, 1024..=2147483647), max_request_bytes, "maximum size of a request"),
-    field!("socket.send.buffer.bytes", BUFFER_BYTES, sockets.send_buffer_bytes, "SO_SNDBUF of client connections").lenient(),
+    field!("socket.send.buffer.bytes", BUFFER_BYTES, sockets.send_buffer_bytes, "SO_SNDBUF of client connections"),
 ];

@@ -11,8 +11,7 @@ pub(super) const ALL: &[Definition] = &[
         INT_FROM_1,
         producer_expiration_check,
         "interval between checks for expired producer IDs"
-    )
-    .lenient(),
+    ),
     field!(
         "producer.id.expiration.ms",
         INT_FROM_1,
@@ -48,8 +47,7 @@ pub(super) const ALL: &[Definition] = &[
         INT_FROM_1,
         transactional_id_expiration_check,
         "interval between checks for expired transactional IDs"
-    )
-    .lenient(),
+    ),
     field!(
         "transaction.state.log.num.partitions",
         integers!(Int, 1..=10000),
@@ -61,8 +59,7 @@ pub(super) const ALL: &[Definition] = &[
         INT_FROM_1,
         transaction_log_segment_bytes,
         "segment.bytes of __transaction_state in a new data directory"
-    )
-    .lenient(),
+    ),
     field!(
         "transaction.two.phase.commit.enable",
         BOOLEAN,

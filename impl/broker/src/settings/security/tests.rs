@@ -65,9 +65,9 @@ fn a_mistake_is_an_error_exactly_if_security_is_enabled() {
         );
         assert_ne!(read(&format!("{authorizer}{line}")).1, "", "{line}");
         let (plaintext, errors) = read(line);
-        assert_eq!(errors, "");
+        // Without security, an invalid value is still an error, and the rest has no effect.
         assert_eq!(
-            plaintext.passed_over().count() + plaintext.warnings().count(),
+            plaintext.passed_over().count() + errors.lines().count(),
             1,
             "{line}"
         );
