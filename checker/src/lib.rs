@@ -11,12 +11,6 @@ mod failure;
 mod open_files;
 
 pub use args::Arguments;
-// Earlier releases exported these.
-#[doc(hidden)]
-pub use commands::{
-    conform_plan::{Comparison, Outcome},
-    simulate::validation::{ModelValidation, ValidationStats},
-};
 
 use fencepost_model::{exit, progress};
 use std::process::ExitCode;

@@ -36,7 +36,3 @@ pub mod suite;
 pub mod journal_replay;
 #[cfg(feature = "broker")]
 pub mod recording;
-
-mod compat;
-
-pub use compat::*;

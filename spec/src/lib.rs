@@ -63,12 +63,9 @@
 //! | [`types`], [`error_code`], [`message`] | The values that actors exchange |
 //! | [`trace`], [`query`], [`spelling`] | A path as text, a description of the states to search for, and corrections of names |
 //! | [`models`] | Seven other models, such as those of Fencepost's journal and of Kafka's replication |
-//!
-//! Every other module is a path of an earlier release.
 
 pub mod actor_model;
 pub mod actors;
-mod compat;
 pub mod models;
 pub mod mutants;
 pub mod properties;
@@ -82,12 +79,3 @@ pub mod system;
 pub mod trace;
 
 pub use protocol::{coverage, error_code, message, types};
-
-// The released paths.
-pub use actors::{coordinator, group, partition};
-pub use compat::models::{cluster, journal, replicas, shards};
-pub use compat::paths::{client, fault, step};
-pub use compat::{extended, world};
-pub use models::{consumer_group, offsets};
-pub use rules::precedence;
-pub use {query as ask, spelling as words};

@@ -5,7 +5,7 @@ use fencepost_model::actor_model::is_checked;
 use fencepost_model::export::{Chart, svg};
 use fencepost_model::model::{AnyAction, AnyModel, AnyState, Model};
 use fencepost_model::traces::Execution;
-use fencepost_spec::system::PROPERTIES;
+use fencepost_spec::properties::PROPERTIES;
 use fencepost_spec::trace::Line;
 use stateright::{Path, Property};
 use std::hash::{Hash, Hasher};

@@ -9,7 +9,7 @@ use fencepost_model::plan::properties::{omitted, violations};
 use fencepost_model::traces::Trace;
 use fencepost_model::{idle, program};
 use fencepost_search::Options;
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::Id;
 use std::time::Duration;
 
 const TIMEOUT: Duration = Duration::from_secs(120);

@@ -5,7 +5,7 @@ use crate::child::Child;
 use fencepost_model::address::segments;
 use fencepost_model::exit::Failure;
 use fencepost_model::model::Target;
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::Id;
 use http::Method;
 use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;

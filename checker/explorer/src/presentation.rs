@@ -4,7 +4,7 @@
 //! paths that are already known. Browsing is not confined.
 
 use crate::numbering::{Numbered, without_numbers};
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::Id;
 use maud::{Markup, PreEscaped, html};
 use stateright::{Model, Path, Property};
 use std::fmt::Debug;

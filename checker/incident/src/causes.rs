@@ -5,7 +5,7 @@ use fencepost_model::exit::Failure;
 use fencepost_model::reachability::{Found, Report, search};
 use fencepost_model::select::Run;
 use fencepost_spec::query::Condition;
-use fencepost_spec::system::{BaseAction, Fault};
+use fencepost_spec::system::{Action, Fault};
 use fencepost_spec::types::TransactionalId;
 
 /// A trace and the faults in it.
@@ -68,7 +68,7 @@ impl Constraints {
         let budgets = scenario.budgets;
         let without = self.without.iter();
         let budgets = without.fold(budgets, |budgets, fault| budgets.with(*fault, 0));
-        Some((run.0.with_faults(budgets), run.1))
+        Some((run.0.with_budgets(budgets), run.1))
     }
 }
 
@@ -150,13 +150,10 @@ fn is_twice(ids: &[TransactionalId]) -> bool {
 /// Whether several instances of one transactional ID start in the trace.
 fn has_second_instance(found: &Found) -> bool {
     let ids = ids(found.run);
-    let started = found
-        .actions
-        .iter()
-        .filter_map(|action| match action.base()? {
-            BaseAction::Start(producer) => *ids.get(usize::from(producer.0))?,
-            _ => None,
-        });
+    let started = found.actions.iter().filter_map(|action| match action {
+        Action::Start(producer) => *ids.get(usize::from(producer.0))?,
+        _ => None,
+    });
     is_twice(&started.collect::<Vec<_>>())
 }
 
@@ -172,7 +169,7 @@ fn by_likelihood(runs: impl Iterator<Item = Run>, two_phase: bool) -> [Vec<Run>;
         let group = if lacks_evidence {
             2
         } else {
-            usize::from(entry.is_extended())
+            usize::from(entry.has_internal_faults())
         };
         groups[group].push((entry, rules));
     }

@@ -207,7 +207,7 @@ fn explanation(
     let faults_text = first.as_ref().map(faults_text);
     let (found, report) = match first {
         Some(first) => (Some(first.found), first.report),
-        None => (None, Report::empty(&condition.into())),
+        None => (None, Report::empty(condition)),
     };
     let report = Report {
         searched: all.searched,

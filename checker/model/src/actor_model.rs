@@ -7,9 +7,9 @@ use crate::search::{self, Counterexample, Searched, Stats};
 use crate::traces::Trace;
 use fencepost_search::Options;
 use fencepost_spec::actor_model::{self, ActorSystem};
-use fencepost_spec::properties::Kind;
-use fencepost_spec::system::{Action, Id, System};
-use fencepost_spec::trace::Expectation as Expect;
+use fencepost_spec::properties::{Id, Kind};
+use fencepost_spec::system::System;
+use fencepost_spec::trace::Expect;
 use stateright::Model as _;
 use std::time::Instant;
 
@@ -90,7 +90,7 @@ fn search_actors(
 /// [`Failure::Internal`] with stateright's path if our engine finds no violation: a reduction then hides one.
 pub fn counterexample(
     target: Target,
-    found: &actor_model::Counterexample<Id, Action>,
+    found: &actor_model::Counterexample,
     options: &Options,
 ) -> Result<Counterexample, Failure> {
     if let Some(converted) = convert(target, found) {
@@ -118,10 +118,7 @@ pub fn counterexample(
 
 /// A trace file can make every delivery a step, but cannot disable pruning, so steps on pruned messages are dropped. `None` if
 /// the violation needs one of them, such as a stale verification response that a retried batch accepts.
-fn convert(
-    target: Target,
-    found: &actor_model::Counterexample<Id, Action>,
-) -> Option<Counterexample> {
+fn convert(target: Target, found: &actor_model::Counterexample) -> Option<Counterexample> {
     let property = found.property;
     let target = target.with_every_delivery_a_step();
     let world = System::build(target.scenario.entry()?, target);

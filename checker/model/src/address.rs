@@ -2,8 +2,8 @@
 
 use crate::exit::Failure;
 use crate::model::{self, Target};
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::system::Id;
 
 /// The default listen address of `fencepost explore`.
 pub const DEFAULT_ADDRESS: &str = "127.0.0.1:3000";

@@ -2,9 +2,9 @@
 
 use crate::address;
 use crate::model::{self, Target};
-use fencepost_spec::query::Query;
+use fencepost_spec::properties::Id;
+use fencepost_spec::query::Condition;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::system::Id;
 use std::fmt;
 use std::sync::LazyLock;
 
@@ -213,7 +213,7 @@ impl Defect {
     }
 
     /// The parsed condition.
-    pub fn query(&self) -> Option<Query> {
+    pub fn query(&self) -> Option<Condition> {
         self.condition?.parse().ok()
     }
 

@@ -1,9 +1,10 @@
 //! The grid of pairs of faults, as `coverage` prints it.
 
 use crate::numbers::several;
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::scenario::pairs::{APART, News, Square, reasons};
-use fencepost_spec::system::{Fault, Id};
+use fencepost_spec::system::Fault;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -34,13 +35,13 @@ pub(crate) fn rows() -> Vec<Row> {
 }
 
 impl Row {
-    fn of(square: &Square<Id>) -> Self {
+    fn of(square: &Square) -> Self {
         let run = |cast: &str, rules: RuleSet| format!("{cast}.{} {}", square.faults, rules.name());
         let meet = square
             .meets
             .iter()
             .map(|(cast, rules)| run(cast.name(), *rules));
-        let broken = |news: &News<Id>| Violated {
+        let broken = |news: &News| Violated {
             run: run(news.cast.name(), news.rules),
             properties: news.breaks.iter().map(|id| id.name()).collect(),
             why: why(square, news),
@@ -55,7 +56,7 @@ impl Row {
 }
 
 /// Each reason once.
-fn why(square: &Square<Id>, news: &News<Id>) -> Vec<&'static str> {
+fn why(square: &Square, news: &News) -> Vec<&'static str> {
     let ids = news.breaks.iter();
     let reasons = ids.filter_map(|id| reasons::cause(news.strike(square.faults), news.rules, *id));
     let mut says: Vec<_> = reasons.map(|(cause, _)| cause).collect();
@@ -99,7 +100,7 @@ pub(crate) fn text() -> String {
     );
     let _ = writeln!(text, "{:width$}    {}", "", ones.collect::<String>());
     for (number, fault) in (1..).zip(Fault::ALL.iter().copied()) {
-        let of_line = |square: &&Square<Id>| square.faults.members().last() == Some(fault);
+        let of_line = |square: &&Square| square.faults.members().last() == Some(fault);
         let mut line: Vec<_> = squares.iter().filter(of_line).collect();
         // The single fault comes last in its line.
         line.sort_by_key(|square| square.faults.count() == 1);
@@ -127,7 +128,7 @@ fn apart() -> String {
 }
 
 /// The violations caused by fault pairs, grouped by reason.
-fn violations(squares: &[Square<Id>]) -> String {
+fn violations(squares: &[Square]) -> String {
     let mut by_reason: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for square in squares.iter().filter(|it| it.faults.count() == 2) {
         for news in &square.news {

@@ -10,7 +10,7 @@ use crate::plan::properties::violations;
 use crate::reachability::find;
 use crate::traces::Trace;
 use crate::{builtin_traces, program, progress, run, select};
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::Id;
 use std::path::{Path, PathBuf};
 
 /// What a name other than a scenario's stands for.

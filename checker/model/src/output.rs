@@ -2,7 +2,7 @@
 
 use crate::exit::{Exit, Failure};
 use crate::{progress, wrap};
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::Id;
 use serde::Serialize;
 use std::io::{self, ErrorKind, IsTerminal, Write};
 

@@ -10,10 +10,10 @@ use crate::{address, idle, run, warnings};
 use fencepost_runs::{Path, any_model};
 use fencepost_search::{Options, Reason};
 use fencepost_spec::properties::WITH_LASSOS;
-use fencepost_spec::query::{Condition, Query, QueryModel, key_steps};
+use fencepost_spec::query::{Condition, QueryModel, key_steps};
 use fencepost_spec::scenario::Seed;
 use fencepost_spec::system::{Action, Budgets, Idle, System};
-use fencepost_spec::trace::Expectation as Expect;
+use fencepost_spec::trace::Expect;
 use serde::Serialize;
 use std::collections::BTreeSet;
 
@@ -48,10 +48,10 @@ pub struct Report {
 
 impl Report {
     /// The report of a search over no runs.
-    pub fn empty(condition: &Query) -> Self {
+    pub fn empty(condition: &Condition) -> Self {
         Self {
             condition: condition.to_string(),
-            heading: format!("{condition:#}"),
+            heading: format!("{condition}"),
             scenario: None,
             rules: None,
             changed_rules: Vec::new(),
@@ -138,7 +138,7 @@ pub fn find(plan: &Plan, limits: &Limits, progress: bool) -> Result<Outcome, Fai
 }
 
 /// How to correct a condition that was never true because it expects Kafka's -1 for an absent value.
-fn absent_value_hint(condition: &Query) -> Option<String> {
+fn absent_value_hint(condition: &Condition) -> Option<String> {
     let term = condition.term_compared_with_negative()?;
     Some(format!(
         "a value that Kafka stores as -1 is absent in the model, and fails every comparison; `not {term} >= 0` finds it"
@@ -303,8 +303,8 @@ fn annotated<M: Model>(
         let values = turn.part.values(model, &path.states[turn.step + 1]);
         let values = Vec::from_iter(values.iter().map(|(term, it)| format!("{term} is {it}")));
         let note = match values.is_empty() {
-            true => format!("{:#}", turn.part),
-            false => format!("{:#} (now {})", turn.part, values.join(", ")),
+            true => format!("{}", turn.part),
+            false => format!("{} (now {})", turn.part, values.join(", ")),
         };
         replay.execution.steps[turn.step].satisfies.push(note);
     }
@@ -312,7 +312,7 @@ fn annotated<M: Model>(
         trace,
         replay,
         loop_start: None,
-        arguments: format!("\"{condition:#}\" {}", search.written.arguments()),
+        arguments: format!("\"{condition}\" {}", search.written.arguments()),
     })
 }
 
@@ -332,11 +332,7 @@ pub fn search(
     progress: bool,
 ) -> Result<(Report, Option<Found>), Failure> {
     let targets: Vec<_> = runs.iter().copied().map(Target::from).collect();
-    let (report, matched) = execute(
-        &Plan::of_states(&condition.into(), &targets),
-        limits,
-        progress,
-    )?;
+    let (report, matched) = execute(&Plan::of_states(condition, &targets), limits, progress)?;
     let Some(matched) = matched else {
         return Ok((report, None));
     };

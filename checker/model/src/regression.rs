@@ -8,7 +8,8 @@ use crate::model::{Catalogued, Target};
 use crate::search::{Counterexample, Searched, search, search_without_known_causes};
 use crate::traces::{Cause, Execution, Trace, replay};
 use fencepost_search::Options;
-use fencepost_spec::system::{Budgets, Id, System};
+use fencepost_spec::properties::Id;
+use fencepost_spec::system::{Budgets, System};
 
 /// The properties that a search found violated, and that are known to be violated without the change too.
 #[derive(Default)]

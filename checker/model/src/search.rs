@@ -8,9 +8,10 @@ use crate::traces::{Trace, replay};
 use fencepost_runs::any_model::{self, Search};
 use fencepost_runs::protocol;
 use fencepost_search::{Checks, Hit, HitPlace, Options, Outcome, Reason, Verdict};
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::pairs::Faults;
-use fencepost_spec::system::{Id, System};
-use fencepost_spec::trace::Expectation as Expect;
+use fencepost_spec::system::System;
+use fencepost_spec::trace::Expect;
 use serde::Serialize;
 
 pub struct Searched {

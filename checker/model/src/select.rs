@@ -8,8 +8,8 @@ use fencepost_spec::models::{
     cluster, connections, consumer_group, journal, offsets, replicas, shards,
 };
 use fencepost_spec::properties;
+use fencepost_spec::properties::{Id, PROPERTIES};
 use fencepost_spec::scenario::{self, Entry, RuleSet, overflow, pairs};
-use fencepost_spec::system::{Id, PROPERTIES};
 use std::path::Path;
 
 /// One run: a scenario under rules.
@@ -41,7 +41,8 @@ pub fn scenario(name: &str) -> Result<&'static Entry, Failure> {
             "this command needs a scenario of the protocol model, which `{name}` is not"
         )));
     }
-    scenario::find(name).ok_or_else(|| no_scenario(name, scenario::all().map(|e| e.name)))
+    scenario::find(name)
+        .ok_or_else(|| no_scenario(name, scenario::CATALOGUE.iter().map(|e| e.name)))
 }
 
 /// Whether it is `HOST:PORT`, unlike the scenario line `partitions:2`.
@@ -153,7 +154,7 @@ mod tests {
 
     #[test]
     fn a_scenario_name_takes_precedence_over_a_fault_name() {
-        for entry in scenario::all() {
+        for entry in scenario::CATALOGUE.iter() {
             let runs = runs(&[entry.name.to_owned()], RulesArg::All).expect("it runs");
             let names = runs.iter().map(|(run, _)| run.name);
             assert!(

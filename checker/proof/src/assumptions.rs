@@ -3,9 +3,9 @@
 use crate::protocol::Version;
 use fencepost_spec::message::Message;
 use fencepost_spec::mutants::Mutant;
-use fencepost_spec::rules::ProtocolRules;
+use fencepost_spec::rules::{Clients, ProtocolRules};
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, RuleSet};
-use fencepost_spec::system::{Actors, BaseAction, System};
+use fencepost_spec::system::{Action, Actors, System};
 use fencepost_spec::types::TransactionVersion;
 
 /// The assumptions, each of which is a guard or the absence of an action in the abstract protocol.
@@ -125,11 +125,11 @@ pub(crate) fn ordering(rules: &ProtocolRules) -> &'static [&'static str] {
 }
 
 /// The assumptions about time that `action` may violate, because the model has no clock. A transition that violates one is skipped.
-pub(crate) fn timing(action: &BaseAction) -> &'static [&'static str] {
+pub(crate) fn timing(action: &Action) -> &'static [&'static str] {
     match action {
         // The model's cleaner can remove a marker while a verification that the marker fenced is in flight.
         // Kafka's waits for `delete.retention.ms`.
-        BaseAction::Compact(_) => &["producer-state"],
+        Action::Compact(_) => &["producer-state"],
         _ => &[],
     }
 }
@@ -179,13 +179,14 @@ pub fn world(entry: &'static Entry, version: Version, mutant: Option<&Mutant>) -
 }
 
 /// The scenarios of the catalogue that `fencepost check` searches under this version, except those without a transactional ID,
-/// those that lift the assumption `sender` or `verification`, and [`LARGE_UNDER_TV1`].
+/// those with a fault inside a broker or a named client, those that lift the assumption `sender` or `verification`, and [`LARGE_UNDER_TV1`].
 pub fn scenarios(version: Version) -> impl Iterator<Item = &'static Entry> {
     let set = version.rule_set();
     let has_run = move |entry: &Entry| entry.runs.iter().any(|(it, _)| *it == set);
     let entries = CATALOGUE.iter();
     let defaults = entries.filter(move |it| it.profile == Profile::Default && has_run(it));
     defaults
+        .filter(|it| !it.has_internal_faults() && it.clients() == Clients::DEFAULT)
         .filter(move |it| it.scenario(set).ids > 0)
         .filter(move |it| it.protocol_rules(set).client.end_waits_for_registration)
         .filter(move |it| it.protocol_rules(set).verification || set == RuleSet::Tv2)
@@ -193,21 +194,21 @@ pub fn scenarios(version: Version) -> impl Iterator<Item = &'static Entry> {
 }
 
 /// Whether the theorems assume that `action` never happens in `state`. The abstract protocol itself decides [`ordering`] and [`timing`].
-pub(crate) fn excludes(state: &Actors, action: &BaseAction) -> bool {
+pub(crate) fn excludes(state: &Actors, action: &Action) -> bool {
     let is_tv1 = state.version == TransactionVersion::Tv1;
     match action {
-        BaseAction::OperatorMarker(_) | BaseAction::Stranger { .. } => true,
+        Action::OperatorMarker(_) | Action::Stranger { .. } => true,
         // `current-coordinator`.
-        BaseAction::Deliver {
+        Action::Deliver {
             broker: Some(broker),
             ..
         } => is_tv1 && state.coordinators[usize::from(broker.0)].epoch != state.log.epoch,
         // `marker-order`.
-        BaseAction::Deliver {
+        Action::Deliver {
             message: Message::WriteTxnMarkers(marker),
             ..
         }
-        | BaseAction::LoseMarkerAnswer(marker) => {
+        | Action::LoseMarkerAnswer(marker) => {
             let logged = state.log.committed[usize::from(marker.transactional_id.0)];
             let mut log = state.partitions[usize::from(marker.partition.0)].log.iter();
             let copy = (marker.ghost, Some(marker.coordinator_epoch));

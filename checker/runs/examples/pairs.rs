@@ -9,10 +9,11 @@
 
 use fencepost_runs::protocol::{self, Instrumented, Search};
 use fencepost_search::Options;
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::pairs::found::{self, Found};
 use fencepost_spec::scenario::pairs::{self, FaultCombination};
 use fencepost_spec::scenario::{Entry, RuleSet};
-use fencepost_spec::system::{Id, System};
+use fencepost_spec::system::System;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::thread;
@@ -67,7 +68,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
 }
 
 /// Searches a run; `None` if the search was incomplete.
-fn search((entry, pair, rules): Run, max_states: Option<u64>) -> Option<Found<Id>> {
+fn search((entry, pair, rules): Run, max_states: Option<u64>) -> Option<Found> {
     let watched = Instrumented::new(System::of(entry, rules));
     let options = Options {
         max_states,

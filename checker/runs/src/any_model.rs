@@ -197,10 +197,6 @@ impl Observable for AnyModel {
         dispatch!(Self, self, |model, M| model.holds_in(fact, M::state(state)))
     }
 
-    fn observes_term(&self, term: Term) -> bool {
-        dispatch!(Self, self, |model| model.observes_term(term))
-    }
-
     fn value_in(&self, term: Term, state: &AnyState) -> Option<i32> {
         dispatch!(Self, self, |model, M| model.value_in(term, M::state(state)))
     }
@@ -209,16 +205,10 @@ impl Observable for AnyModel {
         dispatch!(Self, self, |model| model.is_event(fact))
     }
 
-    fn happens_in(fact: Fact, from: &AnyState, action: &AnyAction, cell: Option<Cell>) -> bool {
-        dispatch!(AnyAction, action, |action, M| {
-            is_named::<M>(fact, action) || M::happens_in(fact, M::state(from), action, cell)
-        })
-    }
-
-    fn happens(&self, fact: Fact, from: &AnyState, action: &AnyAction, cell: Option<Cell>) -> bool {
+    fn happens(&self, fact: Fact, from: &AnyState, action: &AnyAction) -> bool {
         dispatch!(Self, self, |model, M| {
             let action = M::action(action);
-            is_named::<M>(fact, action) || model.happens(fact, M::state(from), action, cell)
+            is_named::<M>(fact, action) || model.happens(fact, M::state(from), action)
         })
     }
 

@@ -1,5 +1,6 @@
 //! Decision-table cell coverage of a world.
 
+use fencepost_spec::system::System;
 use std::collections::BTreeMap;
 
 use fencepost_search::{Checks, Options};
@@ -7,17 +8,17 @@ use fencepost_spec::coverage::Cell;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 
+use crate::checks::Found;
 use crate::instrumented::Instrumented;
-use crate::layer::{Layer, OutcomeOf};
 
 /// A delivery that leaves its request pending counts too.
-pub(crate) fn count<W: Layer>(model: &W, options: &Options) -> (OutcomeOf<W>, BTreeMap<Cell, u64>) {
+pub(crate) fn count(model: &System, options: &Options) -> (Found, BTreeMap<Cell, u64>) {
     let counts: Arc<[(OnceLock<Cell>, AtomicU64)]> =
         (0..Cell::NUMBERS).map(|_| Default::default()).collect();
     let shared = Arc::clone(&counts);
-    let checks = Checks::none().stepping(move |model: &Instrumented<W>, from, action, to| {
+    let checks = Checks::none().stepping(move |model: &Instrumented, from, action, to| {
         let mut cell = None;
-        let is_enabled = model.world.step_into(from, &action, to, &mut cell);
+        let is_enabled = model.world.take_noting(from, &action, to, &mut cell);
         if let Some(cell) = cell {
             let (name, count) = &shared[cell.number()];
             name.get_or_init(|| cell);

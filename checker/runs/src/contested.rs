@@ -1,7 +1,7 @@
 //! Finds the guard orders that are observable in a system.
 
+use crate::checks::Found;
 use crate::instrumented::{Instrumented, search_unrecorded};
-use crate::layer::OutcomeOf;
 use fencepost_search::{Checks, Options};
 use fencepost_spec::rules::precedence::Precedence;
 use fencepost_spec::system::{State, System};
@@ -15,13 +15,13 @@ pub fn contested(
     system: &System,
     orders: &[Precedence],
     options: &Options,
-) -> (OutcomeOf<System>, HashSet<Precedence>) {
+) -> (Found, HashSet<Precedence>) {
     let orders = orders.iter().map(|order| (*order, AtomicBool::new(false)));
     let orders = Arc::new(Vec::from_iter(orders));
     let shared = Arc::clone(&orders);
-    let checks = Checks::none().visiting(move |model: &Instrumented<System>, state: &State| {
-        let (system, state, mut candidates) = (&model.world, &state.world, Vec::new());
-        system.base_candidates(state, &mut candidates);
+    let checks = Checks::none().visiting(move |model: &Instrumented, state: &State| {
+        let (system, state, mut candidates) = (&model.world, state, Vec::new());
+        system.candidates(state, &mut candidates);
         for action in &candidates {
             let response = |order| system.first_refusal(state, action, order);
             let Some(kafkas) = response(&Precedence::KAFKA) else {

@@ -1,23 +1,19 @@
 //! Liveness checking by fair-cycle detection.
 
-use crate::layer::Layer;
 use fencepost_search::{Goal, Liveness, LivenessOutcome, Options, Strength, run_liveness};
 use fencepost_spec::properties::WITH_LASSOS;
-use fencepost_spec::properties::fair::FAIR_CLASSES;
+use fencepost_spec::properties::fair::{FAIR_CLASSES, fair_class};
 use fencepost_spec::query::{QueryModel, QueryState};
-use fencepost_spec::system::{Action, BaseAction, State, System};
+use fencepost_spec::system::{Action, State, System};
 use stateright::Model;
 
 /// Looks for a fair run that violates each liveness property, or the liveness clause of S1.
-pub(crate) fn lassos<W: Layer>(
-    world: &W,
-    options: &Options,
-) -> LivenessOutcome<W::State, W::Action> {
-    let mut liveness = fairness::<W, W>()
-        .stepping(|world, from, action, to| world.step_into(from, &action, to, &mut None));
+pub(crate) fn lassos(world: &System, options: &Options) -> LivenessOutcome<State, Action> {
+    let mut liveness =
+        fairness::<System>().stepping(|world, from, action, to| world.take_into(from, &action, to));
     for id in WITH_LASSOS {
         let is_settled =
-            move |world: &W, state: &W::State| world.violated_terminally(state) & id.bit() == 0;
+            move |world: &System, state: &State| world.violated_terminally(state) & id.bit() == 0;
         let goal = Goal::AlwaysEventually(Box::new(is_settled));
         liveness = liveness.property(id.name(), goal);
     }
@@ -34,15 +30,13 @@ pub fn find_cycle(
     may_rest: bool,
     options: &Options,
 ) -> LivenessOutcome<QueryState<State>, Action> {
-    let mut liveness = fairness::<System, QueryModel<System>>()
+    let mut liveness = fairness::<QueryModel<System>>()
         .stepping(|query, from, action, to| query.step(from, &action, to));
     if !may_rest {
         let is_fetch = |action: &Action| {
             matches!(
-                action.base(),
-                Some(
-                    BaseAction::TakeBound(_) | BaseAction::TakeData(_) | BaseAction::TakeAborted(_)
-                )
+                action,
+                Action::TakeBound(_) | Action::TakeData(_) | Action::TakeAborted(_)
             )
         };
         liveness = liveness
@@ -57,7 +51,7 @@ pub fn find_cycle(
 }
 
 /// The protocol's fairness, without a property.
-fn fairness<W: Layer, M: Model<Action = W::Action>>() -> Liveness<M> {
+fn fairness<M: Model<Action = Action>>() -> Liveness<M> {
     let mut liveness = Liveness::new();
     for (index, class) in FAIR_CLASSES.iter().enumerate() {
         let strength = if class.strong {
@@ -66,7 +60,7 @@ fn fairness<W: Layer, M: Model<Action = W::Action>>() -> Liveness<M> {
             Strength::Weak
         };
         liveness = liveness.fair(class.name, strength, move |_: &M, _, action| {
-            W::fair_class(action) == Some(index)
+            fair_class(action) == Some(index)
         });
     }
     liveness

@@ -2,30 +2,25 @@
 
 use fencepost_search::{Checks, Options, Simulation, TooManyProperties};
 use fencepost_spec::scenario::pairs::Faults;
-use fencepost_spec::system::{Actors, BaseAction, Budgets};
+use fencepost_spec::system::{Action, Budgets, State, System};
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::Path;
+use crate::checks::Found;
 use crate::instrumented::{self, Instrumented};
-use crate::layer::{Layer, OutcomeOf};
 use crate::sum::Sum;
-use stateright::Model;
 
-pub(crate) type WithInteraction<W> = (
-    OutcomeOf<W>,
-    FaultInteraction<<W as Model>::State, <W as Model>::Action>,
-);
-type PathOf<W> = Path<<W as Model>::State, <W as Model>::Action>;
+type WithInteraction = (Found, FaultInteraction);
 
 /// The interaction of two faults in one search.
-pub struct FaultInteraction<S = Actors, A = BaseAction> {
+pub struct FaultInteraction {
     /// The number of states in which all of the faults have been injected.
     pub struck: u64,
     /// The number of those states that are unreachable without all of the faults, ignoring remaining budgets.
     pub mattered: u64,
     /// The shortest path to such a state, if requested.
-    pub way: Option<Path<S, A>>,
+    pub way: Option<Path<State, Action>>,
 }
 
 /// The digests of a run's states, ignoring budgets, partitioned by whether all of the faults have been injected.
@@ -40,20 +35,20 @@ fn all_injected(faults: Faults, budgets: Budgets, left: Budgets) -> bool {
     faults.members().all(spent)
 }
 
-impl<W: Layer> Instrumented<W> {
+impl Instrumented {
     /// Checks every property breadth first, and reports whether the faults interact. Includes a witness path if `with_path` is set.
     pub(crate) fn interaction(
         &self,
         options: &Options,
         faults: Faults,
         with_path: bool,
-    ) -> Result<WithInteraction<W>, TooManyProperties> {
+    ) -> Result<WithInteraction, TooManyProperties> {
         let digests = Arc::new(Mutex::new(Digests::default()));
-        let (shared, budgets) = (Arc::clone(&digests), self.world.budgets());
-        let checks = instrumented::checks_of::<W>()?.visiting(move |_, state| {
-            let digest = W::digest_without_budgets(state).bits();
+        let (shared, budgets) = (Arc::clone(&digests), self.world.scenario.budgets);
+        let checks = instrumented::checks()?.visiting(move |_, state| {
+            let digest = state.digest_without_budgets().bits();
             let mut digests = shared.lock().unwrap_or_else(PoisonError::into_inner);
-            match all_injected(faults, budgets, W::faults_left(state)) {
+            match all_injected(faults, budgets, state.budgets) {
                 true => digests.injected.insert(digest),
                 false => digests.others.insert(digest),
             };
@@ -74,15 +69,15 @@ impl<W: Layer> Instrumented<W> {
 }
 
 /// The shortest path to one of these states, ignoring remaining budgets.
-fn shortest_path<W: Layer>(
-    world: &W,
+fn shortest_path(
+    world: &System,
     states: HashSet<u128>,
     options: &Options,
-) -> Result<Option<PathOf<W>>, TooManyProperties> {
+) -> Result<Option<Path<State, Action>>, TooManyProperties> {
     let checks = Checks::new(
         ["met"],
-        move |_: &Instrumented<W>, state: &W::State| {
-            u64::from(states.contains(&W::digest_without_budgets(state).bits()))
+        move |_: &Instrumented, state: &State| {
+            u64::from(states.contains(&state.digest_without_budgets().bits()))
         },
         |_, _| 0,
     )?;
@@ -102,7 +97,7 @@ fn shortest_path<W: Layer>(
 /// The maximum multiple of the requested walks to run while no walk has injected all of the faults.
 const MAX_ROUNDS: u64 = 8;
 
-impl<W: Layer> Instrumented<W> {
+impl Instrumented {
     /// Runs random walks until one injects all of these faults, or the limit is reached. Counterexamples are minimised.
     ///
     /// # Errors
@@ -113,12 +108,11 @@ impl<W: Layer> Instrumented<W> {
         options: &Options,
         walks: Simulation,
         faults: Faults,
-    ) -> Result<WithInteraction<W>, TooManyProperties> {
-        let budgets = self.world.budgets();
-        let checks =
-            instrumented::checks_of::<W>()?.witnesses(["struck"], move |_, state: &W::State| {
-                u64::from(all_injected(faults, budgets, W::faults_left(state)))
-            })?;
+    ) -> Result<WithInteraction, TooManyProperties> {
+        let budgets = self.world.scenario.budgets;
+        let checks = instrumented::checks()?.witnesses(["struck"], move |_, state: &State| {
+            u64::from(all_injected(faults, budgets, state.budgets))
+        })?;
         let mut sum = Sum::new(options, self.empty_outcome(walks)?);
         for part in 0..MAX_ROUNDS {
             let seed = walks.seed.wrapping_add(part);

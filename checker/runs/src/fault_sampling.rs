@@ -7,12 +7,13 @@ use fencepost_search::{
     Hit, HitPlace, Options, Random, Simulation, TooManyProperties, Trace, run_simulation,
 };
 use fencepost_spec::scenario::pairs::Faults;
-use fencepost_spec::system::{Budgets, Fault};
+use fencepost_spec::system::{Action, Budgets, Fault, State, System};
+use stateright::Model;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use crate::checks::Found;
 use crate::instrumented::{self, Instrumented};
-use crate::layer::{Layer, OutcomeOf};
 use crate::sum::Sum;
 
 /// The maximum number of distinct faults in a walk.
@@ -94,17 +95,17 @@ fn several(faults: Faults) -> impl Iterator<Item = Faults> {
 }
 
 /// A counterexample, and the world of its walk.
-struct Counterexample<W: Layer> {
+struct Counterexample {
     /// Whether the walk's faults are known to violate the property.
     known: bool,
-    world: W,
-    hit: Hit<W::State, W::Action>,
+    world: System,
+    hit: Hit<State, Action>,
 }
 
-impl<W: Layer> Instrumented<W> {
+impl Instrumented {
     /// Whether the scenario enables more faults than one walk should have.
     pub fn has_many_faults(&self) -> bool {
-        self.world.budgets().faults().count() > AT_ONCE
+        self.world.scenario.budgets.faults().count() > AT_ONCE
     }
 
     /// Runs random walks with fault sampling. `known` returns the bitmask of properties that a fault set is known to violate.
@@ -119,11 +120,11 @@ impl<W: Layer> Instrumented<W> {
         options: &Options,
         walks: Simulation,
         known: impl Fn(Faults) -> u32,
-    ) -> Result<(OutcomeOf<W>, FaultCoverage), TooManyProperties> {
-        let budgets = self.world.budgets();
+    ) -> Result<(Found, FaultCoverage), TooManyProperties> {
+        let budgets = self.world.scenario.budgets;
         let mut coverage =
             FaultCoverage::none(Faults::from_iter(budgets.faults().map(|(fault, _)| fault)));
-        let mut kept: BTreeMap<u32, Counterexample<W>> = BTreeMap::new();
+        let mut kept: BTreeMap<u32, Counterexample> = BTreeMap::new();
         let mut sum = Sum::new(options, self.empty_outcome(walks)?);
         for walk in 0..walks.walks {
             let mut random = Random::new(walks.seed, walk);
@@ -139,7 +140,7 @@ impl<W: Layer> Instrumented<W> {
             for hit in &found.violations {
                 let known = known(chosen) >> hit.bit & 1 == 1;
                 let rank = (known, hit.trace.len());
-                let is_better = |it: &Counterexample<W>| rank < (it.known, it.hit.trace.len());
+                let is_better = |it: &Counterexample| rank < (it.known, it.hit.trace.len());
                 if kept.get(&hit.bit).is_none_or(is_better) {
                     let (world, hit) = (world.clone(), hit.clone());
                     kept.insert(hit.bit, Counterexample { known, world, hit });
@@ -161,17 +162,17 @@ impl<W: Layer> Instrumented<W> {
     /// Runs one walk in another world, and returns its result and the injected faults. Its coverage is merged into `self`.
     fn walk_once(
         &self,
-        world: &W,
+        world: &System,
         options: &Options,
         walk: Simulation,
-    ) -> Result<(OutcomeOf<W>, Faults), TooManyProperties> {
-        let budgets = world.budgets();
+    ) -> Result<(Found, Faults), TooManyProperties> {
+        let budgets = world.scenario.budgets;
         let left = Arc::new(Mutex::new(budgets));
         let noted = Arc::clone(&left);
-        let checks = instrumented::checks_of::<W>()?.witnesses(["struck"], move |_, state| {
+        let checks = instrumented::checks()?.witnesses(["struck"], move |_, state| {
             // Budgets only fall during a walk.
             let mut left = noted.lock().unwrap_or_else(PoisonError::into_inner);
-            *left = W::faults_left(state).min(*left);
+            *left = state.budgets.min(*left);
             0
         })?;
         let watched = Instrumented::new(world.clone());
@@ -185,15 +186,15 @@ impl<W: Layer> Instrumented<W> {
     }
 }
 
-impl<W: Layer> Counterexample<W> {
+impl Counterexample {
     /// Minimises the counterexample's steps and fault budgets.
-    fn shortened(mut self) -> Result<Hit<W::State, W::Action>, TooManyProperties> {
-        let checks = instrumented::checks_of::<W>()?;
+    fn shortened(mut self) -> Result<Hit<State, Action>, TooManyProperties> {
+        let checks = instrumented::checks()?;
         self.hit = self
             .hit
             .minimised(&Instrumented::new(self.world.clone()), &checks);
         // Dependent steps, such as a restart and the subsequent recovery, can only be removed together.
-        let budgets = self.world.budgets();
+        let budgets = self.world.scenario.budgets;
         for (fault, _) in budgets.faults() {
             if let Some(without) = self.without(fault) {
                 let world = Instrumented::new(without.world.clone());
@@ -210,7 +211,7 @@ impl<W: Layer> Counterexample<W> {
         if fault == Fault::Upgrade {
             return None;
         }
-        let budgets = self.world.budgets().with(fault, 0);
+        let budgets = self.world.scenario.budgets.with(fault, 0);
         let world = self.world.clone().with_budgets(budgets);
         let mut trace = Trace {
             states: world.init_states(),
@@ -265,7 +266,7 @@ mod tests {
     const WALKS: u64 = 60;
 
     /// The scenario with this name or inline definition.
-    fn watched(scenario: &str, rules: RuleSet) -> Instrumented<System> {
+    fn watched(scenario: &str, rules: RuleSet) -> Instrumented {
         let entry = named(scenario).expect("a scenario");
         Instrumented::new(System::of(entry, rules))
     }
@@ -281,7 +282,7 @@ mod tests {
     /// The number of fault triples covered when walks select their faults with `choose`.
     fn covered_triples(choose: impl Fn(&FaultCoverage, &mut Random) -> Faults) -> usize {
         let crowd = watched("crowd", RuleSet::Tv2);
-        let budgets = crowd.world.budgets();
+        let budgets = crowd.world.scenario.budgets;
         let mut coverage =
             FaultCoverage::none(Faults::from_iter(budgets.faults().map(|(fault, _)| fault)));
         for walk in 0..WALKS {

@@ -2,10 +2,9 @@
 
 use fencepost_search::{Checks, Options, Reason, SearchModel, TooManyProperties, run_bfs};
 use fencepost_spec::query::{Observable, QueryModel};
-use fencepost_spec::system::{Actors, BaseAction};
 
 /// The result of a search for a condition.
-pub struct QueryResult<S = Actors, A = BaseAction> {
+pub struct QueryResult<S, A> {
     /// The shortest path to a state that satisfies the condition, if any.
     pub way: Option<Path<S, A>>,
     /// The number of states visited. A state counts once for each distinct observation history that reaches it.
@@ -15,7 +14,7 @@ pub struct QueryResult<S = Actors, A = BaseAction> {
 }
 
 /// A path: its actions, and the states before, between and after them.
-pub struct Path<S = Actors, A = BaseAction> {
+pub struct Path<S, A> {
     /// The steps.
     pub actions: Vec<A>,
     /// The states, one more than there are steps.

@@ -5,14 +5,14 @@ use fencepost_search::{
     run_bfs_within, run_dfs, run_simulation,
 };
 use fencepost_spec::coverage::Cell;
-use fencepost_spec::system::Activity;
+use fencepost_spec::system::{Action, Activity, State, System};
 use fencepost_spec::trace::vocabulary::VERBS;
 use stateright::Model;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::layer::{Layer, OutcomeOf, property_checks};
+use crate::checks::{Found, property_checks};
 
 /// The number of 64-bit words in a bitset of this size.
 const fn words(numbers: usize) -> usize {
@@ -20,11 +20,11 @@ const fn words(numbers: usize) -> usize {
 }
 
 /// A world that records coverage. Recording costs only a read of shared memory, unless the coverage is new.
-pub struct Instrumented<W: Layer = crate::compat::DefaultModel> {
+pub struct Instrumented {
     /// The world.
-    pub world: W,
-    tried: [AtomicU64; words(VERBS.len() + 1)],
-    taken: [AtomicU64; words(VERBS.len() + 1)],
+    pub world: System,
+    tried: [AtomicU64; words(VERBS.len())],
+    taken: [AtomicU64; words(VERBS.len())],
     known: Vec<AtomicU64>,
     cells: Mutex<BTreeSet<Cell>>,
     activity: AtomicU64,
@@ -33,7 +33,7 @@ pub struct Instrumented<W: Layer = crate::compat::DefaultModel> {
 /// The coverage recorded in a world.
 #[derive(Clone, Debug, Default)]
 pub struct Observations {
-    /// The verbs that were tried, as positions in [`VERBS`]. The position after the last stands for `resume`.
+    /// The verbs that were tried, as positions in [`VERBS`].
     pub tried: BTreeSet<usize>,
     /// The verbs that were taken.
     pub taken: BTreeSet<usize>,
@@ -51,9 +51,9 @@ impl Observations {
     }
 }
 
-impl<W: Layer> Instrumented<W> {
+impl Instrumented {
     /// Wraps a world, with empty coverage.
-    pub fn new(world: W) -> Self {
+    pub fn new(world: System) -> Self {
         Self {
             world,
             tried: Default::default(),
@@ -86,17 +86,17 @@ impl<W: Layer> Instrumented<W> {
     }
 
     /// Takes a step in place, and records it.
-    pub fn step(&self, state: &W::State, action: &W::Action, next: &mut W::State) -> bool {
-        let verb = W::verb_number(action);
+    pub fn step(&self, state: &State, action: &Action, next: &mut State) -> bool {
+        let verb = action.verb_number();
         set(&self.tried, verb);
         let mut cell = None;
-        let taken = self.world.step_into(state, action, next, &mut cell);
+        let taken = self.world.take_noting(state, action, next, &mut cell);
         if let Some(cell) = cell {
             self.note(cell);
         }
         if taken {
             set(&self.taken, verb);
-            self.add_activity(W::activity(action, next));
+            self.add_activity(Activity::of(action, next));
         }
         taken
     }
@@ -149,19 +149,19 @@ fn numbers(bits: &[AtomicU64]) -> BTreeSet<usize> {
     numbers
 }
 
-impl<W: Layer> Model for Instrumented<W> {
-    type State = W::State;
-    type Action = W::Action;
+impl Model for Instrumented {
+    type State = State;
+    type Action = Action;
 
-    fn init_states(&self) -> Vec<W::State> {
+    fn init_states(&self) -> Vec<State> {
         self.world.init_states()
     }
 
-    fn actions(&self, state: &W::State, actions: &mut Vec<W::Action>) {
+    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
         self.world.actions(state, actions);
     }
 
-    fn next_state(&self, state: &W::State, action: W::Action) -> Option<W::State> {
+    fn next_state(&self, state: &State, action: Action) -> Option<State> {
         let mut next = state.clone();
         self.step(state, &action, &mut next).then_some(next)
     }
@@ -171,33 +171,28 @@ impl<W: Layer> Model for Instrumented<W> {
 ///
 /// # Errors
 /// Never returns [`TooManyProperties`]: the model is within the limit.
-#[inline]
+#[inline(never)]
 pub fn checks() -> Result<Checks<Instrumented>, TooManyProperties> {
-    checks_of()
-}
-
-pub(crate) fn checks_of<W: Layer>() -> Result<Checks<Instrumented<W>>, TooManyProperties> {
-    let checks = property_checks(|it: &Instrumented<W>| &it.world, 0)?;
+    let checks = property_checks(|it: &Instrumented| &it.world, 0)?;
     // The number of verbs fits in a `u16`.
-    let checks = checks.ways(|_, action: &W::Action| W::verb_number(action) as u16);
+    let checks = checks.ways(|_, action: &Action| action.verb_number() as u16);
     Ok(checks.stepping(|watched, from, action, to| watched.step(from, &action, to)))
 }
 
 /// Searches breadth first without recording coverage. The wrapper only lets it share the compiled engine with the searches that do.
-pub(crate) fn search_unrecorded<W: Layer>(
-    world: &W,
-    checks: Checks<Instrumented<W>>,
+pub(crate) fn search_unrecorded(
+    world: &System,
+    checks: Checks<Instrumented>,
     options: &Options,
-) -> OutcomeOf<W> {
-    let checks =
-        checks.stepping(|it, from, action, to| it.world.step_into(from, &action, to, &mut None));
+) -> Found {
+    let checks = checks.stepping(|it, from, action, to| it.world.take_into(from, &action, to));
     Instrumented::new(world.clone()).search(&checks, options)
 }
 
-impl<W: Layer> Instrumented<W> {
+impl Instrumented {
     /// Searches breadth first.
     #[inline(never)]
-    pub fn search(&self, checks: &Checks<Self>, options: &Options) -> OutcomeOf<W> {
+    pub fn search(&self, checks: &Checks<Self>, options: &Options) -> Found {
         run_bfs(self, checks, options)
     }
 
@@ -210,8 +205,8 @@ impl<W: Layer> Instrumented<W> {
         &self,
         checks: &Checks<Self>,
         options: &Options,
-        storage: &Storage<W::State>,
-    ) -> Result<OutcomeOf<W>, StorageError> {
+        storage: &Storage<State>,
+    ) -> Result<Found, StorageError> {
         self.search_within(checks, options, storage, None)
     }
 
@@ -224,44 +219,36 @@ impl<W: Layer> Instrumented<W> {
         &self,
         checks: &Checks<Self>,
         options: &Options,
-        storage: &Storage<W::State>,
+        storage: &Storage<State>,
         visited_memory: Option<usize>,
-    ) -> Result<OutcomeOf<W>, StorageError> {
+    ) -> Result<Found, StorageError> {
         run_bfs_within(self, checks, options, storage, visited_memory)
     }
 
     /// Searches depth first, and minimises counterexamples.
     #[inline(never)]
-    pub fn search_depth_first(&self, checks: &Checks<Self>, options: &Options) -> OutcomeOf<W> {
+    pub fn search_depth_first(&self, checks: &Checks<Self>, options: &Options) -> Found {
         self.minimised(run_dfs(self, checks, options), checks)
     }
 
     /// Runs random walks, and minimises counterexamples.
     #[inline(never)]
-    pub fn simulate(
-        &self,
-        checks: &Checks<Self>,
-        options: &Options,
-        walks: Simulation,
-    ) -> OutcomeOf<W> {
+    pub fn simulate(&self, checks: &Checks<Self>, options: &Options, walks: Simulation) -> Found {
         self.minimised(run_simulation(self, checks, options, walks), checks)
     }
 
     /// The result of a simulation with no walks.
-    pub(crate) fn empty_outcome(
-        &self,
-        walks: Simulation,
-    ) -> Result<OutcomeOf<W>, TooManyProperties> {
+    pub(crate) fn empty_outcome(&self, walks: Simulation) -> Result<Found, TooManyProperties> {
         let none = Simulation { walks: 0, ..walks };
-        Ok(self.simulate(&checks_of()?, &Options::default(), none))
+        Ok(self.simulate(&checks()?, &Options::default(), none))
     }
 
     /// Minimises the counterexamples, keeping the shortest per property and last action.
-    fn minimised(&self, mut found: OutcomeOf<W>, checks: &Checks<Self>) -> OutcomeOf<W> {
-        let shorter = |hit: &Hit<W::State, W::Action>| hit.minimised(self, checks);
-        let mut by_action: BTreeMap<_, Hit<W::State, W::Action>> = BTreeMap::new();
+    fn minimised(&self, mut found: Found, checks: &Checks<Self>) -> Found {
+        let shorter = |hit: &Hit<State, Action>| hit.minimised(self, checks);
+        let mut by_action: BTreeMap<_, Hit<State, Action>> = BTreeMap::new();
         for hit in found.ways.iter().chain(&found.violations).map(shorter) {
-            let key = (hit.bit, hit.trace.actions.last().map(W::verb_number));
+            let key = (hit.bit, hit.trace.actions.last().map(Action::verb_number));
             let known = by_action
                 .get(&key)
                 .map_or(usize::MAX, |shortest| shortest.trace.len());
@@ -284,16 +271,12 @@ impl<W: Layer> Instrumented<W> {
     }
 }
 
-impl<W: Layer> Instrumented<W> {
+impl Instrumented {
     /// Searches breadth first until a property outside the bitmask `known` is violated.
     ///
     /// # Errors
     /// Never returns [`TooManyProperties`]: the model is within the limit.
-    pub fn search_news(
-        &self,
-        known: u32,
-        options: &Options,
-    ) -> Result<OutcomeOf<W>, TooManyProperties> {
+    pub fn search_news(&self, known: u32, options: &Options) -> Result<Found, TooManyProperties> {
         let checks = property_checks(|it: &Self| &it.world, known)?;
         let checks = checks.stepping(|watched, from, action, to| watched.step(from, &action, to));
         let options = Options {

@@ -6,24 +6,21 @@
 #[doc(hidden)]
 pub mod any_model;
 mod cells;
-mod compat;
+mod checks;
 mod contested;
 mod cycles;
 mod fault_interaction;
 mod fault_sampling;
 mod find;
 pub mod instrumented;
-mod layer;
 mod minimal_faults;
 #[doc(hidden)]
 pub mod protocol;
 mod sum;
 
-pub use compat::*;
+pub use checks::{Found, property_checks};
 pub use cycles::find_cycle;
 pub use fault_interaction::FaultInteraction;
 pub use fault_sampling::{AT_ONCE, FaultCoverage};
 pub use find::{Path, QueryResult, find_in};
-#[doc(hidden)]
-pub use layer::{Layer, property_checks};
 pub use minimal_faults::minimal_faults;

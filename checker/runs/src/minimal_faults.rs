@@ -2,7 +2,8 @@
 
 use crate::instrumented::{Instrumented, search_unrecorded};
 use fencepost_search::{Checks, Options, Reason, TooManyProperties};
-use fencepost_spec::system::{Budgets, Id, NAMES, State, System};
+use fencepost_spec::properties::Id;
+use fencepost_spec::system::{Budgets, NAMES, State, System};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -22,7 +23,7 @@ pub fn minimal_faults(
     let seen = Arc::new(Mutex::new(BTreeSet::new()));
     let recording = |violated: fn(&System, &State) -> u32| {
         let seen = Arc::clone(&seen);
-        move |model: &Instrumented<System>, state: &State| {
+        move |model: &Instrumented, state: &State| {
             let world = &model.world;
             for id in Id::in_mask(violated(world, state) & wanted) {
                 let mut seen = seen.lock().unwrap_or_else(PoisonError::into_inner);

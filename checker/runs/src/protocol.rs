@@ -1,9 +1,9 @@
 //! The searches of the protocol model that the commands run. None is generic, so all are compiled here, with full optimization.
 
-use crate::layer::property_checks;
+use crate::checks::property_checks;
 use crate::{FaultCoverage, instrumented};
 use fencepost_search::{
-    Checks, Estimate, LivenessOutcome, Options, Outcome, Simulation, Storage, StorageError,
+    Checks, Estimate, LivenessOutcome, Options, Simulation, Storage, StorageError,
     TooManyProperties,
 };
 use fencepost_spec::coverage::Cell;
@@ -17,9 +17,9 @@ pub use crate::contested::contested;
 /// The states per level from which the size of a model is estimated.
 pub(crate) const SAMPLE_SIZE: usize = 1_500;
 
-pub type Found = Outcome<State, Action>;
-pub type Instrumented = instrumented::Instrumented<System>;
-pub type FaultInteraction = crate::FaultInteraction<State, Action>;
+pub use crate::checks::Found;
+pub use crate::fault_interaction::FaultInteraction;
+pub use crate::instrumented::{Instrumented, checks};
 
 /// Checks every property, breadth first and without recording coverage.
 pub fn search(model: &System, options: &Options) -> Result<Found, TooManyProperties> {
@@ -56,11 +56,6 @@ pub fn cells(model: &System, options: &Options) -> (Found, BTreeMap<Cell, u64>) 
 #[inline(never)]
 pub fn estimate_within(model: &System, limit: Duration) -> (Estimate, bool) {
     fencepost_search::estimate_within(model, SAMPLE_SIZE, limit)
-}
-
-#[inline(never)]
-pub fn checks() -> Result<Checks<Instrumented>, TooManyProperties> {
-    instrumented::checks_of()
 }
 
 /// A search that records coverage. Its methods are those of [`instrumented::Instrumented`].

@@ -5,15 +5,14 @@ use crate::bootstrap::{CONNECT_TIMEOUT, first_reachable};
 use crate::failure;
 use fencepost_admin::check_sasl_is_not_required;
 use fencepost_conformance::suite::{
-    self as cases, Assessment, CaseResult, Configuration, Format, Judge, KnownFailures, Level,
-    Options, Report, SuiteError, Walks,
+    self as cases, Assessment, CaseResult, Configuration, Format, KnownFailures, Level,
+    ManagedBroker, Options, Report, SuiteError, Walks,
 };
 use fencepost_model::args::RulesArg;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::input;
 use fencepost_model::output::{print_text, print_verbatim};
-use fencepost_model::{interrupt, progress, traces};
-use fencepost_wire::{ApiVersionsAnswer, Connection, Endpoint};
+use fencepost_model::{input, interrupt, progress, traces};
+use fencepost_wire::{ApiVersionsResponse, Connection, Endpoint};
 use std::env;
 use std::fmt::Write;
 use std::path::Path;
@@ -99,7 +98,7 @@ pub(crate) fn run_against_kafka(
     json: bool,
 ) -> Result<Exit, Failure> {
     let version = args.transaction_version.unwrap_or(TRANSACTION_VERSION);
-    let broker = Judge::start(configuration, version)
+    let broker = ManagedBroker::start(configuration, version)
         .map_err(|error| Failure::Unreachable(error.to_string()))?;
     let bootstrap = broker.bootstrap().into();
     run_suite_with(args, &bootstrap, Some(broker), json)
@@ -139,7 +138,7 @@ pub(crate) fn run_against_serve(args: &Conform, json: bool) -> Result<Exit, Fail
 fn run_suite_with(
     args: &Conform,
     bootstrap: &Endpoint,
-    broker: Option<Judge>,
+    broker: Option<ManagedBroker>,
     json: bool,
 ) -> Result<Exit, Failure> {
     let options = options(args, broker)?;
@@ -156,7 +155,7 @@ fn at_once(args: &Conform) -> usize {
     args.parallel.map_or(1, usize::from)
 }
 
-fn options(args: &Conform, broker: Option<Judge>) -> Result<Options, Failure> {
+fn options(args: &Conform, broker: Option<ManagedBroker>) -> Result<Options, Failure> {
     if args.rules != RulesArg::All {
         let message =
             "--rules applies only to in-process runs; with a broker, use --transaction-version";
@@ -262,7 +261,7 @@ pub(super) fn endpoint(bootstrap: &str, client: &ClientArgs) -> Result<Endpoint,
     Ok(endpoint)
 }
 
-fn api_versions(bootstrap: &Endpoint) -> Result<ApiVersionsAnswer, Failure> {
+fn api_versions(bootstrap: &Endpoint) -> Result<ApiVersionsResponse, Failure> {
     Connection::connect(bootstrap, Options::default().timeout)
         .and_then(|mut broker| broker.api_versions())
         .map_err(|error| Failure::Unreachable(format!("{bootstrap}: {error}")))

@@ -275,10 +275,10 @@ fn walks(args: &Conform) -> Option<Walks> {
     let result = match args.profile {
         ConformProfile::Default => lockstep::sample(runs, lockstep::SAMPLED_STEPS),
         ConformProfile::Nightly => lockstep::sample(runs, 4 * lockstep::SAMPLED_STEPS),
-        ConformProfile::Mutation => lockstep::walk_crowds(times, seed, true),
+        ConformProfile::Mutation => lockstep::walk_large_scenarios(times, seed, true),
         ConformProfile::Pairs => {
             let unsearched = pairs::scenarios()
-                .filter(|it| it.is_extended() || !it.strike().is_some_and(of_one_producer));
+                .filter(|it| it.has_internal_faults() || !it.strike().is_some_and(of_one_producer));
             lockstep::sample_runs(unsearched.flat_map(runs), lockstep::SAMPLED_STEPS)
         }
     };

@@ -190,7 +190,7 @@ fn of_profile(profile: ConformProfile, rules: RulesArg) -> Result<Vec<Comparison
                 .collect()
         }
         ConformProfile::Pairs => {
-            let pairs = pairs::all().iter();
+            let pairs = pairs::scenarios().filter(|it| !it.has_internal_faults());
             let entries = pairs.filter(|entry| entry.strike().is_some_and(of_one_producer));
             entries.flat_map(runs_of).collect()
         }

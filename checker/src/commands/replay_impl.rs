@@ -71,8 +71,7 @@ pub(super) fn trace_file(trace: &Trace) -> Option<TraceFile> {
         scenario,
         rules,
         mutant: trace.target.mutant_id().and_then(mutants::find),
-        // Only a lasso affects a replay, and the released type has every property of those.
-        expect: trace.expect.released().unwrap_or(Expect::Holds),
+        expect: trace.expect.clone(),
         lines: trace
             .lines
             .iter()

@@ -12,8 +12,7 @@ use fencepost_model::wrap;
 use fencepost_spec::actors::partition::Partition;
 use fencepost_spec::actors::producer::{ErrorClass, classify};
 use fencepost_spec::message::Message;
-use fencepost_spec::properties::Kind;
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::{Id, Kind};
 use serde::Serialize;
 
 #[derive(Clone, Copy, Serialize)]

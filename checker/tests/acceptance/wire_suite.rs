@@ -1,6 +1,6 @@
 //! The suite starts the broker itself, so it can inject faults that no client can, and skips no case.
 
-use fencepost_conformance::suite::{CaseResult, Options, judge_program};
+use fencepost_conformance::suite::{CaseResult, Options, run_on_program};
 use fencepost_tests::cpu;
 use fencepost_tests::program::program;
 
@@ -37,7 +37,7 @@ fn cases_that_crash_the_broker_or_block_its_log_pass() {
             globs: DONE_TO_IT.map(str::to_owned).to_vec(),
             ..Options::default()
         };
-        let report = judge_program(program(), transaction_version, &options, 1, |_| {});
+        let report = run_on_program(program(), transaction_version, &options, 1, |_| {});
         let report = report.expect("the broker starts");
         let bad = report.cases.iter().filter(|case| case.verdict.is_bad());
         let bad: String = bad.map(CaseResult::story).collect();

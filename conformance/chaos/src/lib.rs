@@ -20,7 +20,6 @@ mod baseline;
 mod campaign;
 mod cluster;
 mod compare;
-mod compat;
 mod conduct;
 mod context;
 mod diagnosis;
@@ -60,7 +59,6 @@ mod violation;
 mod warnings;
 
 pub use campaign::{Progress, run};
-pub use compat::{Config, test};
 pub use error::Error;
 pub use experiment::{Comparison, Experiment};
 pub use history::Event;

@@ -9,7 +9,7 @@ use fencepost_spec::message::*;
 use fencepost_spec::scenario::{Entry, RuleSet, Scenario};
 use fencepost_spec::system;
 use fencepost_spec::system::{
-    Action, AppendError, BaseAction, LoadError, MarkerError, Pause, System, Variation,
+    Action, AppendError, LoadError, MarkerError, Pause, System, Variation,
 };
 use fencepost_spec::types::*;
 use itertools::Itertools;
@@ -177,8 +177,8 @@ impl Model {
             }
             Input::Load(UNREPLICATED) if self.0.rules.later.load_waits_for_high_watermark => {}
             Input::Load(CORRUPT) => {
-                let fault = Variation::LoadFails(LoadError::CorruptMessage);
-                self.vary(coordinator, BaseAction::Load(BROKER), fault, out)?;
+                let fault = Variation::LoadFails(BROKER, LoadError::CorruptMessage);
+                self.vary(coordinator, fault, out)?;
             }
             Input::Load(_) => {
                 let mut log = TransactionLog::new(1);
@@ -259,11 +259,10 @@ impl Model {
                 "KAFKA_STORAGE_ERROR" => Err(AppendError::KafkaStorageError),
                 _ => Err(AppendError::MessageTooLarge),
             };
-            let delivery = deliver(Message::AppendTxnRecord(record));
             match outcome {
                 Ok(error) => _ = coordinator.receive(ctx, &response(error), out),
                 Err(error) => {
-                    _ = self.vary(coordinator, delivery, Variation::AppendFails(error), out)?
+                    _ = self.vary(coordinator, Variation::AppendFails(record, error), out)?
                 }
             }
             Ok(())
@@ -277,9 +276,12 @@ impl Model {
         }
         if record.value.is_none() {
             let before = state.slot();
-            let delivery = deliver(response(ErrorCode::None));
-            let pause = Variation::Pauses(Pause::BeforeRemoval);
-            let paused = self.vary(&mut append.sender, delivery, pause, out)?;
+            let pause = Variation::PauseHandler {
+                message: response(ErrorCode::None),
+                broker: None,
+                point: Pause::BeforeRemoval,
+            };
+            let paused = self.vary(&mut append.sender, pause, out)?;
             self.take(
                 paused,
                 &mut state.coordinator,
@@ -363,20 +365,22 @@ impl Model {
                 _ = coordinator.receive(ctx, &response(ErrorCode::None), out)
             }
             _ => {
-                let fault = Variation::MarkerFails(match result {
-                    "UNKNOWN_TOPIC_OR_PARTITION"
-                    | "NOT_LEADER_OR_FOLLOWER"
-                    | "NOT_ENOUGH_REPLICAS"
-                    | "NOT_ENOUGH_REPLICAS_AFTER_APPEND"
-                    | "REQUEST_TIMED_OUT"
-                    | "KAFKA_STORAGE_ERROR" => MarkerError::KafkaStorageError,
-                    "INVALID_PRODUCER_EPOCH" | "TRANSACTION_COORDINATOR_FENCED" => {
-                        MarkerError::InvalidProducerEpoch
-                    }
-                    _ => MarkerError::UnknownTopicId,
-                });
-                let delivery = deliver(Message::WriteTxnMarkers(marker));
-                self.vary(coordinator, delivery, fault, out)?;
+                let fault = Variation::MarkerFails(
+                    marker,
+                    match result {
+                        "UNKNOWN_TOPIC_OR_PARTITION"
+                        | "NOT_LEADER_OR_FOLLOWER"
+                        | "NOT_ENOUGH_REPLICAS"
+                        | "NOT_ENOUGH_REPLICAS_AFTER_APPEND"
+                        | "REQUEST_TIMED_OUT"
+                        | "KAFKA_STORAGE_ERROR" => MarkerError::KafkaStorageError,
+                        "INVALID_PRODUCER_EPOCH" | "TRANSACTION_COORDINATOR_FENCED" => {
+                            MarkerError::InvalidProducerEpoch
+                        }
+                        _ => MarkerError::UnknownTopicId,
+                    },
+                );
+                self.vary(coordinator, fault, out)?;
                 if let Some(rejection) = out.messages.pop() {
                     coordinator.receive(ctx, &rejection, out);
                 }
@@ -385,19 +389,17 @@ impl Model {
         Ok(())
     }
 
-    /// Takes a step with an extended fault, in a world that holds only this coordinator and the step's message.
+    /// Takes a step with a fault inside the broker, in a world that holds only this coordinator and the step's message.
     fn vary(
         &self,
         coordinator: &mut Coordinator,
-        step: BaseAction,
         fault: Variation,
         out: &mut Out,
     ) -> Result<system::State, Unmodelled> {
         let mut state = self.0.initial();
-        if let BaseAction::Deliver { message, .. } = step {
-            state.world.network.push(message);
-        }
-        self.take(state, coordinator, Action::Varied(step, fault), out)
+        let action = Action::Varied(fault);
+        state.network.extend(action.carried());
+        self.take(state, coordinator, action, out)
     }
 
     fn take(
@@ -414,13 +416,6 @@ impl Model {
         let next = next.ok_or("an error for an append that no transition awaits")?;
         coordinator.clone_from(&next.world.coordinators[0]);
         Ok(next)
-    }
-}
-
-fn deliver(message: Message) -> BaseAction {
-    BaseAction::Deliver {
-        message,
-        broker: None,
     }
 }
 

@@ -47,7 +47,7 @@ fn main() {
         std::process::exit(i32::from(!sample(steps.unwrap_or(SAMPLED_STEPS))));
     }
     if words.first().is_some_and(|word| word == "catalogue") {
-        for entry in fencepost_spec::scenario::all() {
+        for entry in fencepost_spec::scenario::CATALOGUE.iter() {
             for (rules, _) in entry.runs {
                 print(&run_case(entry, *rules, options(1)));
             }

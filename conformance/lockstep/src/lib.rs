@@ -32,7 +32,6 @@ pub mod actors;
 pub mod map;
 
 mod catalogue;
-mod compat;
 mod deviations;
 mod models;
 mod parallel;
@@ -43,7 +42,7 @@ mod step;
 pub use catalogue::{Case, DEFAULT, MUTATION};
 #[doc(hidden)]
 pub use deviations::protocol_fixes::enable_default_fixes;
-pub use deviations::{Deviation, deviations};
+pub use deviations::{Deviation, deviations, walk_settings};
 #[doc(hidden)]
 pub use models::offsets::GroupCase;
 pub use models::offsets::run_offsets_case;
@@ -64,15 +63,9 @@ pub use search::product::{run_case_counted, run_case_uncached};
 pub use search::reachable::{reachable_offsets_states, reachable_states};
 pub use search::replay::{ReplayError, out_of_sight, replay};
 #[doc(hidden)]
-pub use search::replay::{deviation_at, disabled_fixes, trace_actions, unapplied_rules};
+pub use search::replay::{deviation_at, disabled_fixes, unapplied_rules};
 pub use search::sample::{SAMPLED_STEPS, WALK_SEED, sample, sample_runs};
 pub use search::walk::{LARGE_SCENARIOS, Walk, walk_large_scenarios};
+pub use step::Comparison;
 pub use step::edge::{After, Edge};
 pub use step::tamper::Tamper;
-
-// Names of earlier releases.
-pub use self::{
-    Counters as Tally, LARGE_SCENARIOS as CROWDS, PropertyVerdicts as Judged,
-    walk_large_scenarios as walk_crowds,
-};
-pub use compat::Lockstep;

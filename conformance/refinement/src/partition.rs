@@ -6,7 +6,7 @@
 
 use crate::domain::{PARTITION_EPOCHS, PRODUCER_IDS, of_pair};
 use crate::{equal, failure};
-use fencepost::batch::{BatchProducer, ControlRecord, NewBatch, NewRecord, RecordBatch};
+use fencepost::batch::{BatchProducer, ControlRecord, NewBatch, NewRecord, RecordBatch, no_codecs};
 use fencepost::error_code::ErrorCode;
 use fencepost::partition::*;
 use fencepost::types::*;
@@ -197,7 +197,7 @@ impl<'a> Run<'a> {
                     ],
                     1,
                 );
-                Input::WriteTxnMarker(WriteTxnMarker {
+                Event::WriteTxnMarker(WriteTxnMarker {
                     request,
                     producer_id,
                     producer_epoch,
@@ -211,16 +211,16 @@ impl<'a> Run<'a> {
                 (request, verified) = self.verifications.remove(0);
                 self.execution
                     .set("verified", &[0, verified], answer.is_ok().into());
-                Input::CoordinatorAnswered { request, answer }
+                Event::CoordinatorAnswered { request, answer }
             }
             Operation::ReplicateOne => {
                 self.replicate_one()?;
-                Input::Replicated {
+                Event::Replicated {
                     up_to: Offset::new(self.replicated as i64),
                 }
             }
         };
-        for effect in self.partition.step(input, NOW) {
+        for effect in self.partition.handle(input, NOW) {
             self.follow(request, effect)?;
         }
         self.execution.set("verified", &[0, verified], 0);
@@ -234,7 +234,7 @@ impl<'a> Run<'a> {
         request: RequestId,
         producer_id: ProducerId,
         producer_epoch: ProducerEpoch,
-    ) -> Input {
+    ) -> Event {
         let earlier = self
             .records()
             .filter(|it| values(it)[0] == of_pair(producer_id, producer_epoch));
@@ -251,13 +251,15 @@ impl<'a> Run<'a> {
             is_control: false,
             records: vec![NewRecord::new(NOW, None, None)],
         };
-        Input::Produce(Produce {
+        let bytes = batch.write().expect("a small batch").bytes().clone();
+        let records = CheckedRecords::check(bytes, 12, &RecordRules::default(), &no_codecs, NOW);
+        Event::Produce(ProduceBatch::new(
             request,
-            transactional_id: Some(TransactionalId::new("t")),
-            support: TransactionSupport::Add,
-            acks: Acks::All,
-            records: batch.write().expect("a small batch").bytes().clone(),
-        })
+            Some(TransactionalId::new("t")),
+            TransactionSupport::Add,
+            Acks::All,
+            records.expect("a valid batch"),
+        ))
     }
 
     fn records(&self) -> impl DoubleEndedIterator<Item = &RecordBatch> {

@@ -51,9 +51,6 @@ pub use shrink::minimise;
 pub use shrink::{Counterexample, shrink};
 pub use world::Outcome;
 
-// Names of earlier releases.
-pub use self::Counterexample as Story;
-
 /// Runs a plan. A panic in the broker is reported as a violation. One seed in four uses compacted topics.
 #[must_use]
 pub fn simulate(plan: &Plan) -> Outcome {

@@ -3,7 +3,8 @@
 //! Like the model, this treats Raft as a contract: the model's steps decide what is committed and which node leads. The nodes,
 //! the replicated commit gate, the replicas' storage, the log cleaner and snapshots are production code.
 
-use fencepost_spec::system::{Actors, BaseAction};
+use fencepost_spec::system;
+use fencepost_spec::system::Actors;
 use std::io;
 use std::time::Duration;
 
@@ -168,13 +169,13 @@ impl Replayer for ClusterPath<'_> {
         }
         match action {
             Action::Leader(action) => {
-                if let journal::Action::Step(BaseAction::Compact(partition)) = action {
+                if let journal::Action::Step(system::Action::Compact(partition)) = action {
                     self.compact(partition, &after.world)?;
                 }
                 self.path.take(action, step)
             }
             Action::Commit(records) => self.path.take(journal::Action::Flush(records), step),
-            Action::Deposed(BaseAction::Deliver { message, .. }) => {
+            Action::Deposed(system::Action::Deliver { message, .. }) => {
                 let (deposed, _) = self.deposed.as_mut().ok_or("no leader was deposed")?;
                 self.path.send_to_deposed(deposed, &message, &after)
             }

@@ -1,6 +1,6 @@
 //! A serving broker beside the journal model: requests, responses, and the journal entry of each of the model's records.
 
-use fencepost_spec::system::BaseAction;
+use fencepost_spec::system;
 use std::collections::{BTreeMap, VecDeque};
 
 use fencepost_broker::node::{ConnectionId, NodeConfig, Position};
@@ -137,14 +137,14 @@ impl<'a> Path<'a> {
     pub(super) fn take(&mut self, action: Action, step: Step<'_, State>) -> Result<(), String> {
         let Step { before, after, .. } = step;
         match action {
-            Action::Step(delivery @ BaseAction::Deliver { message, .. }) => {
+            Action::Step(delivery @ system::Action::Deliver { message, .. }) => {
                 match message.is_from_producer() {
                     true => self.request(&message, delivery, &step)?,
                     false => self.deliver(&message)?,
                 }
             }
-            Action::Step(BaseAction::Timeout(..)) => self.broker.pass(2 * TRANSACTION_TIMEOUT),
-            Action::Step(BaseAction::CompleteRebalance(_)) => {
+            Action::Step(system::Action::Timeout(..)) => self.broker.pass(2 * TRANSACTION_TIMEOUT),
+            Action::Step(system::Action::CompleteRebalance(_)) => {
                 self.client.rebalance(&mut self.broker, &after.world)?;
             }
             Action::Fetch(reader) => self.fetch(reader.into(), after)?,
@@ -210,7 +210,7 @@ impl<'a> Path<'a> {
     fn request(
         &mut self,
         request: &Message,
-        delivery: BaseAction,
+        delivery: system::Action,
         Step { before, after, .. }: &Step<'_, State>,
     ) -> Result<(), String> {
         let sent = new_response(before, after);

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_spec::actors::partition::Partition;
-use fencepost_spec::system::{Actors, BaseAction, Fault};
+use fencepost_spec::system::{Action, Fault, State};
 use fencepost_spec::types::*;
 
 use super::repairs::with_last_epochs_logged;
@@ -29,12 +29,12 @@ impl Oracle {
             .first()
             .map_or(0, |it| it.partitions.len() as u8);
         let mut actions = vec![
-            BaseAction::CrashCoordinator(BrokerId(0)),
-            BaseAction::LearnElected(BrokerId(0)),
-            BaseAction::Load(BrokerId(0)),
+            Action::CrashCoordinator(BrokerId(0)),
+            Action::LearnElected(BrokerId(0)),
+            Action::Load(BrokerId(0)),
         ];
         for index in (0..partitions).map(PartitionIndex) {
-            actions.extend([BaseAction::Restart(index), BaseAction::Recover(index)]);
+            actions.extend([Action::Restart(index), Action::Recover(index)]);
         }
         let world = &self.world;
         let states = self.reachable().into_iter();
@@ -47,7 +47,7 @@ impl Oracle {
             let committed = state.group.as_ref().map(|it| it.committed);
             let mut after = actions
                 .iter()
-                .try_fold(state, |state, action| world.take_base(&state, action))?;
+                .try_fold(state, |state, action| world.take(&state, action))?;
             if self.has_plain_commit
                 && let Some((group, committed)) = after.group.as_mut().zip(committed)
             {
@@ -55,7 +55,7 @@ impl Oracle {
             }
             Some(after)
         });
-        self.states = Vec::from_iter(HashSet::<Actors>::from_iter(restarted));
+        self.states = Vec::from_iter(HashSet::<State>::from_iter(restarted));
     }
 
     /// Sets every ID to this epoch, in the log and in memory.
@@ -87,14 +87,14 @@ impl Oracle {
 
     /// Times out the open transaction of `id`.
     pub(crate) fn time_out(&mut self, id: TransactionalId) {
-        let action = BaseAction::Timeout(BrokerId(0), id);
+        let action = Action::Timeout(BrokerId(0), id);
         self.states = self
             .reachable()
             .iter()
             .filter_map(|state| {
                 let mut due = state.clone();
                 due.budgets = due.budgets.with(Fault::Timer, 1);
-                self.world.take_base(&due, &action)
+                self.world.take(&due, &action)
             })
             .collect();
     }
@@ -106,11 +106,9 @@ impl Oracle {
             let due = overdue(&state, elapsed);
             due.into_iter().fold(state, |mut state, (fault, action)| {
                 state.budgets = state.budgets.with(fault, 1);
-                let after = world.take_base(&state, &action).unwrap_or(state);
-                Actors {
-                    budgets: after.budgets.with(fault, 0),
-                    ..after
-                }
+                let mut after = world.take(&state, &action).unwrap_or(state);
+                after.budgets = after.budgets.with(fault, 0);
+                after
             })
         });
         self.states = passed.collect();
@@ -162,27 +160,25 @@ impl Oracle {
 }
 
 /// What expires in `state`: transactions after a minute, producers after a day, IDs and offsets after a week.
-fn overdue(state: &Actors, elapsed: Elapsed) -> Vec<(Fault, BaseAction)> {
+fn overdue(state: &State, elapsed: Elapsed) -> Vec<(Fault, Action)> {
     let mut due = Vec::new();
     let slots = (0..).zip(&state.coordinators[0].slots);
     for (index, metadata) in slots.filter_map(|(index, slot)| Some((index, slot.metadata?))) {
         let id = TransactionalId(index);
         if metadata.state == TransactionState::Ongoing {
-            due.push((Fault::Timer, BaseAction::Timeout(BrokerId(0), id)));
+            due.push((Fault::Timer, Action::Timeout(BrokerId(0), id)));
         } else if elapsed == Elapsed::Week {
-            due.push((Fault::IdExpiry, BaseAction::ExpireId(BrokerId(0), id)));
+            due.push((Fault::IdExpiry, Action::ExpireId(BrokerId(0), id)));
         }
     }
     if elapsed != Elapsed::Minute {
         for partition in &state.partitions {
             let producers = partition.producers.iter().map(|entry| entry.producer_id);
-            due.extend(
-                producers.map(|id| (Fault::Eviction, BaseAction::Evict(partition.index, id))),
-            );
+            due.extend(producers.map(|id| (Fault::Eviction, Action::Evict(partition.index, id))));
         }
     }
     if elapsed == Elapsed::Week {
-        due.push((Fault::OffsetExpiry, BaseAction::ExpireOffsets));
+        due.push((Fault::OffsetExpiry, Action::ExpireOffsets));
     }
     due
 }

@@ -6,7 +6,7 @@
 
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
-use fencepost_spec::system::Actors;
+use fencepost_spec::system::State;
 use fencepost_spec::types::*;
 
 use super::{Allowed, ModelResponse, OFFSETS, Oracle};
@@ -17,7 +17,7 @@ impl Oracle {
         let Some((partition, identity)) = written(request) else {
             return Vec::new();
         };
-        let leader = |state: &Actors| state.partitions.get(usize::from(partition.0)).cloned();
+        let leader = |state: &State| state.partitions.get(usize::from(partition.0)).cloned();
         let mut open = self.clone();
         open.states = self.reachable();
         open.states.retain(|state| {

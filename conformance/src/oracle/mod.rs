@@ -21,7 +21,7 @@ use fencepost_spec::coverage::Cell;
 use fencepost_spec::message::{Correlation, Message};
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::Scenario;
-use fencepost_spec::system::{Actors, BaseAction, System};
+use fencepost_spec::system::{Action, State, System};
 use fencepost_spec::types::*;
 
 /// Data partitions of a case.
@@ -42,7 +42,7 @@ pub(crate) struct Allowed {
     pub answer: ModelResponse,
     /// The decision-table cell behind it.
     pub cell: Option<Cell>,
-    after: Actors,
+    after: State,
 }
 
 /// Internal steps that are blocked.
@@ -60,7 +60,7 @@ pub(crate) enum Held {
 #[derive(Clone, Debug)]
 pub(crate) struct Oracle {
     world: System,
-    states: Vec<Actors>,
+    states: Vec<State>,
     bound: BTreeMap<ProducerId, i64>,
     number: u8,
     held: Held,
@@ -80,7 +80,7 @@ impl Oracle {
             ..Scenario::plain(Vec::new(), DATA_PARTITIONS)
         };
         let world = System::new(scenario.answering().stale_routing(), rules);
-        let states = vec![world.initial_actors()];
+        let states = vec![world.initial()];
         Self {
             world,
             states,
@@ -205,14 +205,14 @@ impl Oracle {
     }
 
     /// One of the states.
-    pub(crate) fn any_state(&self) -> Option<&Actors> {
+    pub(crate) fn any_state(&self) -> Option<&State> {
         self.states.first()
     }
 
     /// The states right after `request` has reached its actor.
-    fn delivered(&self, request: &Message) -> Vec<(Actors, Option<Cell>)> {
+    fn delivered(&self, request: &Message) -> Vec<(State, Option<Cell>)> {
         let to_coordinator = is_to_coordinator(request);
-        let deliver = BaseAction::Deliver {
+        let deliver = Action::Deliver {
             message: *request,
             broker: to_coordinator.then_some(BrokerId(0)),
         };
@@ -225,17 +225,17 @@ impl Oracle {
     }
 
     /// The state after `action`, and another if the broker may have a repair. Both count as Kafka's cell.
-    fn outcomes(&self, state: &Actors, action: &BaseAction) -> Vec<(Actors, Option<Cell>)> {
+    fn outcomes(&self, state: &State, action: &Action) -> Vec<(State, Option<Cell>)> {
         let Some((after, cell)) = self.world.take_with_cell(state, action) else {
             return Vec::new();
         };
         let with_repair = match action {
-            BaseAction::Deliver { message, .. } if self.allows_repairs => {
+            Action::Deliver { message, .. } if self.allows_repairs => {
                 repaired(&self.world, state, message)
             }
             _ => None,
         };
-        let other = with_repair.and_then(|world| world.take_base(state, action));
+        let other = with_repair.and_then(|world| world.take(state, action));
         let other = other.filter(|other| *other != after);
         let states = std::iter::once(after).chain(other);
         states.map(|state| (state, cell)).collect()
@@ -251,8 +251,8 @@ impl Oracle {
     }
 
     /// Every state reachable by internal steps.
-    pub(crate) fn reachable(&self) -> Vec<Actors> {
-        let mut seen: HashSet<Actors> = HashSet::new();
+    pub(crate) fn reachable(&self) -> Vec<State> {
+        let mut seen: HashSet<State> = HashSet::new();
         let mut open = self.states.clone();
         while let Some(state) = open.pop() {
             if seen.len() > MAX_STATES || !seen.insert(state.clone()) {
@@ -264,8 +264,8 @@ impl Oracle {
     }
 
     /// Keeps the states that satisfy `fits`. If none does, returns false and changes nothing.
-    pub(crate) fn keep(&mut self, fits: impl Fn(&Actors) -> bool) -> bool {
-        let kept: Vec<Actors> = self.reachable().into_iter().filter(fits).collect();
+    pub(crate) fn keep(&mut self, fits: impl Fn(&State) -> bool) -> bool {
+        let kept: Vec<State> = self.reachable().into_iter().filter(fits).collect();
         if kept.is_empty() {
             return false;
         }
@@ -283,17 +283,17 @@ impl Oracle {
     }
 
     /// The internal steps enabled in `state`.
-    fn background(&self, state: &Actors) -> Vec<(Actors, Option<Cell>)> {
-        let mut actions = vec![BaseAction::Materialise];
+    fn background(&self, state: &State) -> Vec<(State, Option<Cell>)> {
+        let mut actions = vec![Action::Materialise];
         if self.held != Held::Log {
-            actions.push(BaseAction::CommitRecord);
+            actions.push(Action::CommitRecord);
         }
         for message in &state.network {
             let own = !matches!(message, Message::WriteTxnMarkersAnswer(m) if m.round == OUR_ROUND);
             let held = self.held == Held::Markers && matches!(message, Message::WriteTxnMarkers(_));
             if own && !held && !message.is_answer_to_producer() {
                 let is_verification = matches!(message, Message::VerifyPartition(_));
-                actions.push(BaseAction::Deliver {
+                actions.push(Action::Deliver {
                     message: *message,
                     broker: is_verification.then_some(BrokerId(0)),
                 });
@@ -304,7 +304,7 @@ impl Oracle {
                 actions.extend(
                     queued
                         .iter()
-                        .map(|p| BaseAction::SendMarker(BrokerId(0), TransactionalId(index), p)),
+                        .map(|p| Action::SendMarker(BrokerId(0), TransactionalId(index), p)),
                 );
             }
         }

@@ -5,13 +5,13 @@ use fencepost_spec::actors::coordinator::{TransactionMetadata, TransactionState}
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Message, Produce};
 use fencepost_spec::rules::{ProtocolRules, Setting};
-use fencepost_spec::system::{Actors, System};
+use fencepost_spec::system::{State, System};
 use fencepost_spec::types::{
     Identity, PartitionIndex, Sequence, TransactionResult, TransactionVersion, TransactionalId,
 };
 
 /// The model with a repair that Fencepost has, if that may change the response to `message`.
-pub(crate) fn repaired(world: &System, state: &Actors, message: &Message) -> Option<System> {
+pub(crate) fn repaired(world: &System, state: &State, message: &Message) -> Option<System> {
     let is_affected = match *message {
         Message::EndTxn(request) => {
             let metadata = stored(state, request.transactional_id)?;
@@ -72,7 +72,7 @@ pub(crate) fn repaired(world: &System, state: &Actors, message: &Message) -> Opt
 
 /// Whether the producer has used this sequence number in a transaction that has ended, or in a retained batch, whose records may differ.
 pub(super) fn is_reused(
-    state: &Actors,
+    state: &State,
     partition: PartitionIndex,
     identity: Identity,
     sequence: Sequence,
@@ -92,9 +92,10 @@ pub(super) fn is_reused(
 }
 
 /// The state if the transaction log has each cached last epoch (KAFKA-20357).
-pub(super) fn with_last_epochs_logged(mut state: Actors) -> Actors {
-    let slots = state.coordinators[0].slots.iter();
-    for (logged, slot) in state.log.committed.iter_mut().zip(slots) {
+pub(super) fn with_last_epochs_logged(mut state: State) -> State {
+    let world = &mut state.world;
+    let slots = world.coordinators[0].slots.iter();
+    for (logged, slot) in world.log.committed.iter_mut().zip(slots) {
         if let Some((logged, cached)) = logged.as_mut().zip(slot.metadata) {
             logged.last_producer_epoch = cached.last_producer_epoch;
         }
@@ -102,7 +103,7 @@ pub(super) fn with_last_epochs_logged(mut state: Actors) -> Actors {
     state
 }
 
-fn stored(state: &Actors, id: TransactionalId) -> Option<TransactionMetadata> {
+fn stored(state: &State, id: TransactionalId) -> Option<TransactionMetadata> {
     state.coordinators[0].slots.get(usize::from(id.0))?.metadata
 }
 

@@ -2,7 +2,7 @@
 
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
-use fencepost_spec::system::Actors;
+use fencepost_spec::system::State;
 use fencepost_spec::types::*;
 
 use super::OUR_ROUND;
@@ -24,7 +24,7 @@ pub(crate) struct ModelResponse {
 }
 
 /// Takes the response to `request` out of the network, if it is there.
-pub(crate) fn take_response(state: &mut Actors, request: &Message) -> Option<ModelResponse> {
+pub(crate) fn take_response(state: &mut State, request: &Message) -> Option<ModelResponse> {
     let at = state
         .network
         .iter()

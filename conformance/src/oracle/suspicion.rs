@@ -2,7 +2,7 @@
 
 use fencepost_spec::message::Message;
 use fencepost_spec::rules::ProtocolRules;
-use fencepost_spec::system::Actors;
+use fencepost_spec::system::State;
 
 use super::{ModelResponse, Oracle};
 
@@ -53,7 +53,7 @@ impl Suspicion {
     /// Follows a read, whose result a state `fits` and `text` describes.
     pub(crate) fn follow_read(
         &mut self,
-        fits: impl Fn(&Actors) -> bool,
+        fits: impl Fn(&State) -> bool,
         text: impl FnOnce() -> String,
     ) {
         if let Self::Open(suspect) = self

@@ -30,10 +30,3 @@ pub use journal::{Events, watch};
 pub use proxy::{Interceptor, Proxy};
 pub use topic_names::TopicNames;
 pub use validator::{Abandoned, Limitation, Rejection, Summary, Validator, Warning, is_rejection};
-
-// Names of earlier releases.
-pub use self::{
-    Abandoned as GivenUp, InternalEventKind as Inside, PartitionId as Place,
-    RecordedMarker as MarkerAsked, RecordedRequest as Asked, RecordedResponse as Answered,
-    Rejection as Refusal,
-};

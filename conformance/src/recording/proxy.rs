@@ -31,10 +31,6 @@ pub struct Proxy {
     shared: Arc<Shared>,
 }
 
-// Released API, which the trait objects inside would otherwise remove.
-impl std::panic::UnwindSafe for Proxy {}
-impl std::panic::RefUnwindSafe for Proxy {}
-
 /// Sees frames before a [`Proxy`] forwards them. A method may block to delay its frame, and returns `false` to close the connection.
 pub trait Interceptor: Send + Sync {
     /// Called first for every request, with its header and body.

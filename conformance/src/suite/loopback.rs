@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 
 use fencepost::coordinator::Config;
 use fencepost::types::TransactionVersion;
-pub use fencepost_broker::node::{Blocks, FaultCommand, Order, Rights, Tamper};
+pub use fencepost_broker::node::{Blocks, FaultCommand, Rights, Tamper};
 use fencepost_broker::node::{Node, NodeConfig, Unwatched, Watch};
 use fencepost_broker::server::{Server, ServerConfig};
 

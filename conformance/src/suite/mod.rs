@@ -66,14 +66,6 @@ pub use walk::Walks;
 #[doc(hidden)]
 pub use {leftovers::leftovers_at_exit, observation::Observation, trace_replay::observe_replay};
 
-// Names of earlier releases.
-pub use self::{
-    InProcessReport as OwnReport, InProcessRun as OwnRun, ManagedBroker as Judge,
-    run_all_in_process as judge_our_own, run_concurrently as run_together,
-    run_fencepost_only_cases as judge_as_our_own, run_in_process as ask_our_own,
-    run_on_program as judge_program,
-};
-
 /// The fixed cases in order: handwritten ones, the tour, then those that restart the broker.
 #[must_use]
 pub fn all() -> Vec<Case> {

@@ -11,7 +11,6 @@ use super::case::{Case, Level, Requirement};
 use super::cases::fencepost_only;
 use super::context::{RunConfig, Stop, rules_of};
 use super::error::SuiteError;
-use super::glob;
 use super::guarantees::Verdicts;
 use super::known_failures::KnownFailures;
 use super::managed_broker::ManagedBroker;
@@ -22,7 +21,7 @@ use super::result::{Assessment, CaseResult, Report, Verdict};
 use super::run_case::{CaseRun, run_case};
 use super::walk::Walks;
 use super::watchdog::{BROKER_GONE, GIVEN_UP, OUT_OF_TIME, Watchdog};
-use super::{seeded, workload};
+use super::{glob, seeded, workload};
 
 /// Case selection and time limits.
 #[derive(Clone, Debug)]
@@ -41,7 +40,7 @@ pub struct Options {
     /// For the run; cases that it leaves no time for are skipped.
     pub total_limit: Duration,
     /// The oracle's rules; none for those of Apache Kafka at the cluster's level.
-    pub rules: Option<fencepost_spec::rules::Rules>,
+    pub rules: Option<ProtocolRules>,
     /// Process control, if the suite started the broker.
     pub judge: Option<ManagedBroker>,
     /// Random walks, after the cases; none where their steps are 0.
@@ -144,8 +143,7 @@ pub(super) fn run_cases(
     let response = api_versions(&bootstrap, options.timeout)?;
     let rules = options
         .rules
-        .as_ref()
-        .map(ProtocolRules::from)
+        .clone()
         .unwrap_or_else(|| rules_of(response.transaction_version()));
     let setting = RunConfig {
         bootstrap,

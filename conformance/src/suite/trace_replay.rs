@@ -3,14 +3,13 @@
 //!
 //! A client controls that order only by waiting, so a replay waits for the markers wherever the trace has written them.
 
-use fencepost_spec::system;
 use std::net::SocketAddr;
 use std::sync::OnceLock;
 
 use fencepost_spec::message::Message;
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::Seed;
-use fencepost_spec::system::{Actors, BaseAction};
+use fencepost_spec::system::{Action, Actors};
 use fencepost_spec::trace::TraceFile;
 use fencepost_spec::types::{
     Ghost, Identity, PartitionIndex, Payload, ProducerId, Sequence, TransactionVersion,
@@ -25,8 +24,7 @@ use super::observation::{Observation, Observed};
 use super::result::{CaseResult, Report};
 use super::runner::{self, Options};
 use super::steps::{compare, setup};
-use super::tour::drive;
-use super::tour::{Command, Target};
+use super::tour::{Command, Target, drive};
 use crate::oracle::Suspicion;
 
 /// Why a trace cannot be driven.
@@ -75,8 +73,8 @@ impl Timed {
 struct RecordValues(Vec<(Identity, PartitionIndex, Sequence, Payload, Ghost)>);
 
 impl RecordValues {
-    fn of(&mut self, action: &BaseAction) -> Option<u8> {
-        let BaseAction::Deliver {
+    fn of(&mut self, action: &Action) -> Option<u8> {
+        let Action::Deliver {
             message: Message::Produce(it),
             ..
         } = action
@@ -124,18 +122,17 @@ fn timed_plan(file: &TraceFile) -> Result<Vec<Timed>, NotDrivable> {
             "its scenario has an `allow` rule, which changes what the network or an operator may do",
         ));
     }
-    let actions = fencepost_lockstep::trace_actions(file)
+    let actions = file
+        .replay()
+        .map(|run| run.actions)
         .map_err(|it| reject(it.step, "the model does not enable it"))?;
     let mut commands = Vec::new();
     let mut id = TransactionalId(0);
-    let mut state = world.initial_actors();
+    let mut state = world.initial();
     let mut has_new_marker = false;
     let mut values = RecordValues::default();
     for (step, action) in (1..).zip(&actions) {
-        let system::Action::Step(action) = action else {
-            return Err(reject(step, "a fault inside a broker"));
-        };
-        if let BaseAction::Deliver { message, .. } = action
+        if let Action::Deliver { message, .. } = action
             && file.scenario.changes_environment()
             && world.is_lost(&state, message)
         {
@@ -150,7 +147,7 @@ fn timed_plan(file: &TraceFile) -> Result<Vec<Timed>, NotDrivable> {
             .take_with_cell(&state, action)
             .ok_or_else(|| reject(step, "the model does not enable it"))?;
         state = next;
-        if let BaseAction::Deliver { message, .. } = action {
+        if let Action::Deliver { message, .. } = action {
             has_new_marker |= matches!(message, Message::WriteTxnMarkers(_));
         }
         let Some((on, command)) = request else {
@@ -187,62 +184,60 @@ fn timed_plan(file: &TraceFile) -> Result<Vec<Timed>, NotDrivable> {
 type TraceRequest = (Option<TransactionalId>, Command);
 
 /// The request for an action; `None` for internal steps of a broker or client.
-fn command(action: &BaseAction) -> Result<Option<TraceRequest>, &'static str> {
+fn command(action: &Action) -> Result<Option<TraceRequest>, &'static str> {
     match action {
-        BaseAction::Deliver { message, .. } => request(message),
-        BaseAction::DeleteTopic(_) => Ok(Some((None, Command::DeleteTopic))),
-        BaseAction::CommitRecord
-        | BaseAction::SendMarker(..)
-        | BaseAction::Replicate(_)
-        | BaseAction::ApplyRecord(_)
-        | BaseAction::Materialise
-        | BaseAction::Start(_)
-        | BaseAction::End(..)
-        | BaseAction::Prepare(_)
-        | BaseAction::ManagerDecides(_)
-        | BaseAction::Decided(_)
-        | BaseAction::ResendRequest(_)
-        | BaseAction::ResendBatch(..)
-        | BaseAction::GiveUp(..)
-        | BaseAction::CrashProducer(_)
-        | BaseAction::TakeBound(_)
-        | BaseAction::TakeData(_)
-        | BaseAction::TakeAborted(_) => Ok(None),
-        BaseAction::Stranger { .. } => {
+        Action::Deliver { message, .. } => request(message),
+        Action::DeleteTopic(_) => Ok(Some((None, Command::DeleteTopic))),
+        Action::CommitRecord
+        | Action::SendMarker(..)
+        | Action::Replicate(_)
+        | Action::ApplyRecord(_)
+        | Action::Materialise
+        | Action::Start(_)
+        | Action::End(..)
+        | Action::Prepare(_)
+        | Action::ManagerDecides(_)
+        | Action::Decided(_)
+        | Action::ResendRequest(_)
+        | Action::ResendBatch(..)
+        | Action::GiveUp(..)
+        | Action::CrashProducer(_)
+        | Action::TakeBound(_)
+        | Action::TakeData(_)
+        | Action::TakeAborted(_) => Ok(None),
+        Action::Stranger { .. } => {
             Err("the model does not record the response to an arbitrary client's request")
         }
-        BaseAction::FailAppend(_) => Err("an append to the transaction-state log fails"),
-        BaseAction::FailVerification(_) => Err("a response between two brokers is lost"),
-        BaseAction::LoseMarker(_)
-        | BaseAction::LoseMarkerAnswer(_)
-        | BaseAction::ResendMarker(..) => Err("a marker is lost or duplicated between brokers"),
-        BaseAction::FindNoLeader(_) => Err("a partition has no leader"),
-        BaseAction::SkipTest(_) => Err("a fault inside the coordinator"),
-        BaseAction::Timeout(..) => Err("a transaction timeout fires at that step"),
-        BaseAction::ExpireId(..) => Err("a transactional ID expires, after a week"),
-        BaseAction::Elect(_)
-        | BaseAction::LearnElected(_)
-        | BaseAction::Load(_)
-        | BaseAction::Resign(_) => Err("the coordinator fails over"),
-        BaseAction::CrashCoordinator(_) | BaseAction::Restart(_) | BaseAction::Recover(_) => {
+        Action::FailAppend(_) => Err("an append to the transaction-state log fails"),
+        Action::FailVerification(_) => Err("a response between two brokers is lost"),
+        Action::LoseMarker(_) | Action::LoseMarkerAnswer(_) | Action::ResendMarker(..) => {
+            Err("a marker is lost or duplicated between brokers")
+        }
+        Action::FindNoLeader(_) => Err("a partition has no leader"),
+        Action::SkipTest(_) => Err("a fault inside the coordinator"),
+        Action::Timeout(..) => Err("a transaction timeout fires at that step"),
+        Action::ExpireId(..) => Err("a transactional ID expires, after a week"),
+        Action::Elect(_) | Action::LearnElected(_) | Action::Load(_) | Action::Resign(_) => {
+            Err("the coordinator fails over")
+        }
+        Action::CrashCoordinator(_) | Action::Restart(_) | Action::Recover(_) => {
             Err("a broker restarts")
         }
-        BaseAction::StepClockBack(_) => Err("a broker's clock steps back"),
-        BaseAction::FailOver(_) | BaseAction::FollowerFetch(_) | BaseAction::Promote(_) => {
+        Action::StepClockBack(_) => Err("a broker's clock steps back"),
+        Action::FailOver(_) | Action::FollowerFetch(_) | Action::Promote(_) => {
             Err("a partition's leader changes")
         }
-        BaseAction::TakeSnapshot(_) | BaseAction::Compact(_) | BaseAction::Evict(..) => {
+        Action::TakeSnapshot(_) | Action::Compact(_) | Action::Evict(..) => {
             Err("a broker's periodic task runs at that step")
         }
-        BaseAction::PrepareRebalance
-        | BaseAction::CompleteRebalance(_)
-        | BaseAction::ExpireMember
-        | BaseAction::ReplaceStaticMember(_)
-        | BaseAction::ExpireOffsets => Err("the group rebalances at that step"),
-        BaseAction::Upgrade => Err("the cluster is upgraded"),
-        BaseAction::OperatorMarker(_) => {
-            Err("an operator writes a marker, bypassing the coordinator")
-        }
+        Action::PrepareRebalance
+        | Action::CompleteRebalance(_)
+        | Action::ExpireMember
+        | Action::ReplaceStaticMember(_)
+        | Action::ExpireOffsets => Err("the group rebalances at that step"),
+        Action::Upgrade => Err("the cluster is upgraded"),
+        Action::OperatorMarker(_) => Err("an operator writes a marker, bypassing the coordinator"),
+        Action::Varied(_) | Action::Resume(..) => Err("a fault inside a broker"),
     }
 }
 

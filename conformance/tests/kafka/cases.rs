@@ -7,7 +7,7 @@ use fencepost_conformance::suite::{
     Format, KnownFailures, Level, Options, Report, Verdict, probe, run, run_concurrently,
 };
 use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer};
-use fencepost_spec::coordinator::EndTxnGuard;
+use fencepost_spec::actors::coordinator::EndTxnGuard;
 use fencepost_spec::rules::{EpochRule, ProtocolRules};
 use fencepost_spec::types::TransactionVersion;
 use fencepost_wire::{Connection, ErrorCode, InitProducerId};
@@ -238,7 +238,7 @@ fn faults_of_the_oracle(bootstrap: SocketAddr) {
         edit(&mut rules);
         let options = Options {
             globs: vec![id.to_owned()],
-            rules: Some((&rules).into()),
+            rules: Some(rules),
             ..Options::default()
         };
         let report = run(bootstrap, &options, |_| {}).expect("a broker");

@@ -37,7 +37,6 @@
 mod api;
 mod broker;
 mod clock;
-mod compat;
 mod data;
 mod descriptors;
 mod faults;

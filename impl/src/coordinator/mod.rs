@@ -54,8 +54,6 @@ pub use requests::{
     AddOffsetsToTxn, AddPartitionsToTxn, AddPartitionsToTxnForm, Authorization, Claim, Correlation,
     DescribeTransactions, EndTxn, InitProducerId, ListTransactions, PartitionAccess, Request,
 };
-/// The released name of [`Response`].
-pub use responses::Response as Answer;
 pub use responses::{InitializedProducer, Response, TransactionDescription, TransactionListing};
 pub use state_transitions::TransactionState;
 #[doc(hidden)]

@@ -6,7 +6,6 @@
 //! commit becomes visible when it is replicated.
 
 mod classic;
-mod compat;
 pub mod consumer;
 mod consumer_error;
 mod consumer_heartbeat;
@@ -45,7 +44,6 @@ use std::collections::VecDeque;
 
 use im::OrdMap;
 
-pub use compat::{DeletedOffsets, Effect, Input};
 pub use describe::{GroupDescription, GroupListing, MemberDescription};
 pub use error::{GroupError, TxnOffsetCommitError};
 pub use event::Event;

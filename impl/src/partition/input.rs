@@ -77,7 +77,7 @@ pub struct ProduceBatch {
     pub acks: Acks,
     /// Whether the batch may be its producer's first. By default it may, as in Kafka.
     pub start: Start,
-    /// The outcome of validation. Only a leader reports a failure; a follower returns NOT_LEADER_OR_FOLLOWER.
+    /// The batch, or why it is rejected. Only a leader reports that; a follower returns NOT_LEADER_OR_FOLLOWER.
     pub(super) batch: Result<RecordBatch, ErrorCode>,
 }
 

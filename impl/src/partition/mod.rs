@@ -10,7 +10,6 @@ mod append;
 mod append_times;
 mod checked_records;
 mod checkpoint;
-mod compat;
 mod effect;
 mod expiry;
 mod false_duplicate;
@@ -42,7 +41,6 @@ pub use checked_records::{
     rejected_records,
 };
 pub use checkpoint::{Checkpoint, Recovery};
-pub use compat::{Input, Produce};
 pub use effect::{Answer, Effect, Produced};
 #[doc(hidden)]
 pub use false_duplicate::BatchAccess;

@@ -24,11 +24,6 @@ impl<A: Clone> Waiting<A> {
         self.answers.insert((reached, request), response);
     }
 
-    /// Withdraws one response.
-    pub(crate) fn remove(&mut self, reached: Offset, request: RequestId) -> Option<A> {
-        self.answers.remove(&(reached, request))
-    }
-
     /// Every response, by the offset that it waits for.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (Offset, RequestId, &A)> {
         self.answers

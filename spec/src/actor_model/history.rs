@@ -1,8 +1,9 @@
 //! The model's auxiliary variable, which no actor reads.
 
 use crate::protocol::fault::Budgets;
+use crate::protocol::property_id::Id;
 use crate::protocol::types::ProducerIndex;
-use crate::system::{Id, State, System};
+use crate::system::{State, System};
 use std::fmt;
 
 /// The remaining fault budgets, and what the properties need to know about the path to a state.

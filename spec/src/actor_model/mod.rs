@@ -18,7 +18,8 @@
 //! ```
 //! use fencepost_spec::actor_model::ActorSystem;
 //! use fencepost_spec::scenario::{RuleSet, named};
-//! use fencepost_spec::system::{Id, System};
+//! use fencepost_spec::properties::Id;
+//! use fencepost_spec::system::System;
 //!
 //! let entry = named("operator").unwrap();
 //! let system = System::of(entry, RuleSet::Tv2);
@@ -34,12 +35,8 @@ mod search;
 mod snapshot;
 mod system;
 mod topology;
-
-pub use crate::compat::bare_actor_model::{Role, RoleState, Tick, actor_model};
 pub use history::History;
 pub use node::{Node, NodeState};
 pub use packet::{Packet, Timer};
 pub use search::{Counterexample, Report};
 pub use system::{ActorSystem, SystemAction, SystemState};
-
-pub use crate::compat::actor_model::UnsupportedProperty;

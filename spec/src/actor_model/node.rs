@@ -6,8 +6,7 @@ use super::topology::Topology;
 use crate::actors::manager::Manager;
 use crate::actors::transaction_log::tail::TimedOut;
 use crate::actors::{Address, Input, Outbox, Step};
-use crate::protocol::action::Action;
-use crate::system::{BaseAction, Part};
+use crate::system::{Action, Part};
 use crate::trace::{FactList, Wording};
 use stateright::actor::{Actor, Id, Out, model_timeout};
 use std::borrow::Cow;
@@ -76,7 +75,7 @@ impl Kind {
 impl Node {
     fn initial(&self) -> Kind {
         let system = &self.topology.model;
-        let start = system.initial_actors();
+        let start = system.initial().world;
         let version = start.version;
         match self.address {
             Address::Producer(p) => Kind::Producer(ProducerNode {
@@ -115,14 +114,6 @@ impl Node {
     fn timers(&self, state: &Kind) -> Vec<Action> {
         let mut timers = Vec::new();
         with_actor!(state, actor => actor.timers(&self.topology.model, &mut timers));
-        let mut timers = Vec::from_iter(timers.into_iter().map(Action::Step));
-        if let Kind::Coordinator(actor) = state {
-            timers.extend(
-                (0..)
-                    .zip(&actor.paused)
-                    .map(|(at, thread)| Action::Resume(thread.broker, at)),
-            );
-        }
         timers
     }
 
@@ -147,13 +138,11 @@ impl Node {
     /// Sends every actor its copy of a value that the compact system shares, after the step that changes it.
     fn broadcast(&self, input: &Input, state: &Kind, o: &mut Out<Self>) {
         let signal = match (input, state) {
-            (Input::Base(BaseAction::ManagerDecides(_)), Kind::Manager(manager)) => {
-                Input::Decision {
-                    prepared: manager.0.prepared,
-                    result: manager.0.decision,
-                }
-            }
-            (Input::Base(BaseAction::Upgrade), Kind::Controller(controller)) => {
+            (Input::Action(Action::ManagerDecides(_)), Kind::Manager(manager)) => Input::Decision {
+                prepared: manager.0.prepared,
+                result: manager.0.decision,
+            },
+            (Input::Action(Action::Upgrade), Kind::Controller(controller)) => {
                 Input::FinalizedVersion(controller.version)
             }
             (_, _) => return,
@@ -219,7 +208,7 @@ impl Actor for Node {
     }
 
     fn on_timeout(&self, _: Id, state: &mut Cow<'_, NodeState>, timer: &Timer, o: &mut Out<Self>) {
-        if self.step(state, &Input::from(timer.0), o) == Step::NotEnabled {
+        if self.step(state, &Input::Action(timer.0), o) == Step::NotEnabled {
             // stateright ignores a timeout only if it does nothing but renew its timer.
             o.set_timer(*timer, model_timeout());
         }

@@ -5,33 +5,19 @@ use crate::system::Action;
 use crate::trace::Line;
 use itertools::Itertools;
 use std::fmt;
-use std::hash::{Hash, Hasher};
 
 /// A message between two actors.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Packet(pub(super) Input);
 
 /// A step that an actor takes on its own initiative, or a fault that happens to it.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Timer(pub(super) Action);
-
-/// stateright orders an actor's timers by their hashes, and Explorer URLs depend on that order.
-impl Hash for Timer {
-    fn hash<H: Hasher>(&self, hasher: &mut H) {
-        match &self.0 {
-            Action::Step(base) => base.hash(hasher),
-            other => other.hash(hasher),
-        }
-    }
-}
 
 impl Packet {
     /// Whether it is a signal, which completes its sender's step, and so is delivered before any other step.
     pub(super) fn is_synchronous(&self) -> bool {
-        !matches!(
-            self.0,
-            Input::Base(_) | Input::Varied(..) | Input::Fetch { .. }
-        )
+        !matches!(self.0, Input::Action(_) | Input::Fetch { .. })
     }
 }
 
@@ -49,7 +35,7 @@ impl fmt::Debug for Timer {
 impl fmt::Debug for Packet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.0 {
-            Input::Base(action) | Input::ArbitraryRequest(action) => {
+            Input::Action(action) | Input::ArbitraryRequest(action) => {
                 f.write_str(&Line::from(action).label())
             }
             Input::Fetch {
@@ -60,9 +46,6 @@ impl fmt::Debug for Packet {
                 write!(f, "Fetch response {{{offsets}}}, next {}", to.0)
             }
             Input::Elect(broker) => write!(f, "new_leader broker={}", broker.0),
-            Input::Varied(base, variation) => {
-                f.write_str(&Action::Varied(*base, *variation).line().label())
-            }
             Input::ElectWithTail(broker, records) => {
                 write!(f, "new_leader broker={} keeps={records}", broker.0)
             }
@@ -74,7 +57,6 @@ impl fmt::Debug for Packet {
             Input::MarkerFailed(marker) => {
                 write!(f, "marker_failed partition=p{}", marker.partition.0)
             }
-            Input::Resume(position) => write!(f, "resume thread={position}"),
             Input::Elected(epoch) => write!(f, "elected epoch={}", epoch.0),
             Input::Deposed(leader, epoch) => {
                 write!(f, "deposed leader={} epoch={}", leader.0, epoch.0)

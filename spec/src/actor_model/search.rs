@@ -2,17 +2,16 @@
 
 use super::system::{ActorSystem, SystemAction, SystemState};
 use crate::properties::Id;
-use crate::protocol::base_action::BaseAction;
 use crate::protocol::message::Message;
 use crate::protocol::short_list::ShortList;
 use crate::scenario::Granularity;
-use crate::system::{self, Action};
+use crate::system::Action;
 use stateright::{Checker, Model, Path};
 
 /// The result of [`ActorSystem::search`].
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Report<I = Id, A = BaseAction> {
+pub struct Report {
     /// The number of distinct states.
     pub distinct: u64,
     /// The number of states generated, including duplicates.
@@ -22,27 +21,27 @@ pub struct Report<I = Id, A = BaseAction> {
     /// False if the search reached its limit, so that more properties may be violated.
     pub is_complete: bool,
     /// One for each violated property, in the order of their IDs.
-    pub counterexamples: Vec<Counterexample<I, A>>,
+    pub counterexamples: Vec<Counterexample>,
 }
 
 /// A path that ends at its first violation of a property. It is not necessarily the shortest: stateright keeps the last path
 /// that it finds.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Counterexample<I = Id, A = BaseAction> {
+pub struct Counterexample {
     /// The violated property.
-    pub property: I,
+    pub property: Id,
     /// Each delivery or timeout as a line of text.
     pub steps: Vec<String>,
     /// The same path in [`ActorSystem::system`], for traces and replay.
-    pub actions: Vec<A>,
+    pub actions: Vec<Action>,
     /// The URL fragment that opens the path in stateright's Explorer: `#/steps/0/2/1`.
     pub explorer_fragment: String,
 }
 
-impl<I: Copy, A> Report<I, A> {
+impl Report {
     /// The violated properties.
-    pub fn violated(&self) -> Vec<I> {
+    pub fn violated(&self) -> Vec<Id> {
         self.counterexamples.iter().map(|it| it.property).collect()
     }
 }
@@ -50,18 +49,14 @@ impl<I: Copy, A> Report<I, A> {
 impl ActorSystem {
     /// Searches with stateright's checker until every state is visited or every property is violated. `max_generated` limits
     /// the states generated; stateright tests it after every 1,500 states that a thread visits.
-    pub fn search(
-        &self,
-        threads: usize,
-        max_generated: Option<usize>,
-    ) -> Report<system::Id, Action> {
+    pub fn search(&self, threads: usize, max_generated: Option<usize>) -> Report {
         let mut builder = self.clone().checker().threads(threads.max(1));
         if let Some(limit) = max_generated {
             builder = builder.target_state_count(limit.max(1));
         }
         let checker = builder.spawn_bfs().join();
         let discoveries = checker.discoveries().into_iter().map(|(name, path)| {
-            let property = system::Id::parse(name).expect("a property is named by its ID");
+            let property = Id::parse(name).expect("a property is named by its ID");
             self.counterexample(property, path)
         });
         let mut counterexamples: Vec<_> = discoveries.collect();
@@ -82,7 +77,7 @@ impl ActorSystem {
         &self,
         lines: &[String],
         granularity: Granularity,
-        property: system::Id,
+        property: Id,
     ) -> Option<Vec<usize>> {
         let (mut state, mut choices) = (self.init_states().pop()?, Vec::new());
         let mut take = |is_wanted: &dyn Fn(Option<Action>) -> bool| {
@@ -139,9 +134,9 @@ impl ActorSystem {
 
     fn counterexample(
         &self,
-        property: system::Id,
+        property: Id,
         path: Path<SystemState, SystemAction>,
-    ) -> Counterexample<system::Id, Action> {
+    ) -> Counterexample {
         let path = path.into_vec();
         let start = path[0].0.clone();
         let before_violation = path
@@ -164,9 +159,9 @@ fn is_merged(action: Option<Action>, granularity: Granularity) -> bool {
     match action {
         None => true,
         Some(_) if granularity == Granularity::E0 => false,
-        Some(Action::Step(BaseAction::Deliver { message, .. })) => {
+        Some(Action::Deliver { message, .. }) => {
             message.is_answer_to_producer() || matches!(message, Message::WriteTxnMarkersAnswer(_))
         }
-        Some(action) => matches!(action, Action::Step(BaseAction::SendMarker(..))),
+        Some(action) => matches!(action, Action::SendMarker(..)),
     }
 }

@@ -5,11 +5,10 @@ use super::node::{Kind, Node, NodeState};
 use super::packet::Packet;
 use crate::actors::Input;
 use crate::actors::manager::Manager;
-use crate::protocol::base_action::BaseAction;
+use crate::protocol::action::Action;
 use crate::protocol::short_list::ShortList;
 use crate::protocol::types::{BrokerId, List};
-use crate::system::State;
-use crate::system::{Actors, System};
+use crate::system::{Actors, State, System};
 use stateright::actor::{ActorModelState, Envelope, Network};
 use std::sync::Arc;
 
@@ -85,7 +84,7 @@ fn world_state(model: &System, system: &ActorModelState<Node, History>) -> Actor
     }
     for (envelope, copies) in in_flight(&system.network) {
         // Exactly one of a message's alternative deliveries has this form.
-        if let Input::Base(BaseAction::Deliver {
+        if let Input::Action(Action::Deliver {
             message,
             broker: None | Some(BrokerId(0)),
         }) = envelope.msg.0

@@ -6,11 +6,11 @@ use super::packet::{Packet, Timer};
 use super::snapshot::{copy_known_coordinators, in_flight, snapshot};
 use super::topology::Topology;
 use crate::actors::{Address, Input};
-use crate::compat::actor_model::ReleasedModel;
 use crate::properties::{self, Kind};
 use crate::protocol::message::Message;
+use crate::protocol::property_id::PROPERTIES;
 use crate::scenario::Granularity;
-use crate::system::{Action, Actors, Admission, BaseAction, PROPERTIES, State, System};
+use crate::system::{Action, Actors, Admission, State, System};
 use crate::trace::{Wording, changes};
 use itertools::Itertools;
 use stateright::actor::{ActorModel, ActorModelAction, ActorModelState, Envelope, Network};
@@ -31,7 +31,6 @@ pub struct ActorSystem {
     /// The properties to check, as a bit mask.
     checked: u32,
     disabled_reductions: Vec<&'static str>,
-    pub(crate) released: ReleasedModel,
 }
 
 impl ActorSystem {
@@ -68,7 +67,6 @@ impl ActorSystem {
             actors,
             topology,
             checked: u32::MAX,
-            released: ReleasedModel::default(),
             disabled_reductions: reductions
                 .into_iter()
                 .filter(|it| it.0)
@@ -101,21 +99,14 @@ impl ActorSystem {
             .then(|| snapshot(self.system(), state))
     }
 
-    /// The step that `action` takes or varies; `None` if it completes an earlier action.
-    pub fn world_action(action: &SystemAction) -> Option<BaseAction> {
-        Self::model_action(action)?.base().copied()
-    }
-
     /// `None` for the delivery of a synchronous message. A resumed thread has its position among those of its own broker.
     #[doc(hidden)]
     pub fn model_action(action: &SystemAction) -> Option<Action> {
-        use Action::{Step, Varied};
         match action {
             ActorModelAction::Timeout(_, timer) => Some(timer.0),
             ActorModelAction::Deliver { msg, .. } => match msg.0 {
-                Input::Base(action) => Some(Step(action)),
-                Input::Varied(action, variation) => Some(Varied(action, variation)),
-                Input::Fetch { consumer, .. } => Some(Step(BaseAction::TakeBound(consumer))),
+                Input::Action(action) => Some(action),
+                Input::Fetch { consumer, .. } => Some(Action::TakeBound(consumer)),
                 _ => None,
             },
             _ => None,
@@ -145,7 +136,7 @@ impl ActorSystem {
         };
         let mut next = match (action, admission) {
             (ActorModelAction::Deliver { src, .. }, Admission::Lost) => {
-                self.withdraw(last.clone(), *src, own?.base()?.carried()?, None)
+                self.withdraw(last.clone(), *src, own?.carried()?, None)
             }
             (_, _) => self.handle(last, &before.world, action),
         }?;
@@ -178,7 +169,7 @@ impl ActorSystem {
         before: &Actors,
         action: &SystemAction,
     ) -> Option<SystemState> {
-        let own = Self::world_action(action);
+        let own = Self::model_action(action);
         let shared = own.and_then(|own| self.with_shared_routing(last, before, &own));
         let next = self
             .actors
@@ -189,7 +180,7 @@ impl ActorSystem {
                 None => Some(next),
             },
             // A batch that its producer's EndTxn overtakes was never written to the connection.
-            (ActorModelAction::Timeout(src, _), Some(BaseAction::End(p, _))) => {
+            (ActorModelAction::Timeout(src, _), Some(Action::End(p, _))) => {
                 let mut batches = self.system().unwritten_batches(before, p).into_iter();
                 batches.try_fold(next, |next, batch| self.withdraw(next, *src, batch, None))
             }
@@ -203,9 +194,10 @@ impl ActorSystem {
         &self,
         last: &SystemState,
         before: &Actors,
-        action: &BaseAction,
+        action: &Action,
     ) -> Option<SystemState> {
-        let (BaseAction::Deliver { message, .. } | BaseAction::Stranger { message, .. }) = action
+        let (Action::Deliver { message, .. } | Action::Stranger { message, .. }) =
+            &action.ordinary()
         else {
             return None;
         };
@@ -246,7 +238,7 @@ impl ActorSystem {
         let world = self.system();
         if let ActorModelAction::Deliver { dst, msg, .. } = action {
             match (self.topology.address(*dst), &msg.0) {
-                (Address::Producer(p), Input::Base(BaseAction::Deliver { message, .. })) => {
+                (Address::Producer(p), Input::Action(Action::Deliver { message, .. })) => {
                     world.monitor_delivered_response(before, p, message, after);
                 }
                 (Address::Consumer(i), Input::FetchResponse { from, to, records }) => {
@@ -256,7 +248,7 @@ impl ActorSystem {
                 (_, _) => {}
             }
         }
-        after.ghost_broken |= match Self::world_action(action) {
+        after.ghost_broken |= match Self::model_action(action) {
             Some(own) => world.broken_by(before, &own, after),
             None => world.broken_by_thread(before, after),
         };

@@ -3,9 +3,7 @@
 use crate::actors::{Address, Input};
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
-use crate::system::{
-    Action, BaseAction, Fault, System, delivery_variations, is_to_coordinator_role,
-};
+use crate::system::{Action, Fault, System, delivery_variations, is_to_coordinator_role};
 use stateright::actor::Id;
 
 /// A scenario's actors, in the order of their stateright IDs.
@@ -18,7 +16,7 @@ pub(super) struct Topology {
 impl Topology {
     pub(super) fn new(model: System) -> Self {
         let scenario = &model.scenario;
-        let start = model.initial_actors();
+        let start = model.initial();
         let may = |fault| scenario.budgets.left(fault) > 0;
         let two_phase = scenario.workloads.iter().any(|it| it.two_phase);
         let optional = [
@@ -80,7 +78,7 @@ impl Topology {
     /// that could affect it.
     pub(super) fn deliveries(&self, message: Message) -> Vec<(Address, Input)> {
         let scenario = &self.model.scenario;
-        let deliver = |broker| BaseAction::Deliver { message, broker };
+        let deliver = |broker| Action::Deliver { message, broker };
         let mut deliveries: Vec<_> = if is_to_coordinator_role(&message) {
             (0..scenario.brokers)
                 .map(|b| deliver(Some(BrokerId(b))))
@@ -90,22 +88,25 @@ impl Topology {
         };
         let budgets = &scenario.budgets;
         let mut varied = Vec::new();
-        for base in &deliveries {
-            delivery_variations(&message, budgets.has(Fault::OffsetsFailOver), |variation| {
+        for delivery in &deliveries {
+            let has_deposed_group = budgets.has(Fault::OffsetsFailOver);
+            let broker = delivery
+                .broker()
+                .filter(|_| is_to_coordinator_role(&message));
+            delivery_variations(message, broker, has_deposed_group, |variation| {
                 if variation.fault().is_none_or(|fault| budgets.has(fault)) {
-                    varied.push((self.recipient(base), Input::Varied(*base, variation)));
+                    varied.push(Action::Varied(variation));
                 }
             });
         }
         self.model
             .message_faults(budgets, &message, |fault| deliveries.push(fault));
-        let plain = deliveries
-            .into_iter()
-            .map(|delivery| (self.recipient(&delivery), Input::Base(delivery)));
-        plain.chain(varied).collect()
+        let all = deliveries.into_iter().chain(varied);
+        all.map(|delivery| (self.recipient(&delivery), Input::Action(delivery)))
+            .collect()
     }
 
-    fn recipient(&self, delivery: &BaseAction) -> Address {
+    fn recipient(&self, delivery: &Action) -> Address {
         self.model
             .recipient(delivery)
             .expect("a delivery to the coordinator names its broker")
@@ -115,8 +116,8 @@ impl Topology {
     /// request, or a timer that a fault varies.
     pub(super) fn injected_into(&self, action: &Action) -> Option<Address> {
         match action {
-            Action::Step(BaseAction::Stranger { .. }) => Some(Address::ArbitraryClient),
-            Action::Varied(timer, _) if timer.carried().is_none() => self.model.recipient(timer),
+            Action::Stranger { .. } => Some(Address::ArbitraryClient),
+            Action::Varied(_) if action.carried().is_none() => self.model.recipient(action),
             _ => None,
         }
     }

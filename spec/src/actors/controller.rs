@@ -1,20 +1,20 @@
 //! The controller, which elects the leader of the transaction log and finalizes `transaction.version`.
 
 use super::{Address, Input, Outbox, Step};
-use crate::protocol::action::Variation::{InPlace, KeepsTail};
-use crate::protocol::base_action::BaseAction::{Elect, Upgrade};
+use crate::protocol::action::Action::{Elect, Upgrade, Varied};
 use crate::protocol::types::TransactionVersion;
+use crate::protocol::variation::Variation::*;
 
 /// Takes one step of the controller, whose state is the finalized version.
 pub(crate) fn step(version: &mut TransactionVersion, input: &Input, outbox: &mut Outbox) -> Step {
     match *input {
-        Input::Base(Elect(broker)) | Input::Varied(Elect(broker), InPlace) => {
+        Input::Action(Elect(broker) | Varied(ElectInPlace(broker))) => {
             outbox.signal(Address::Log, Input::Elect(broker))
         }
-        Input::Varied(Elect(broker), KeepsTail(records)) => {
+        Input::Action(Varied(ElectWithTail(broker, records))) => {
             outbox.signal(Address::Log, Input::ElectWithTail(broker, records))
         }
-        Input::Base(Upgrade) => {
+        Input::Action(Upgrade) => {
             *version = TransactionVersion::Tv2;
             Step::Handled
         }

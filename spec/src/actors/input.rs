@@ -1,12 +1,12 @@
 //! What an actor receives, and how it makes another actor take part in its step.
 
 use super::context::{Out, Step};
-use crate::protocol::action::{Action, AppendError, LoadError, Variation};
-use crate::protocol::base_action::BaseAction;
+use crate::protocol::action::Action;
 use crate::protocol::message::{AppendTxnRecord, WriteTxnMarkers};
 use crate::protocol::record::Record;
 use crate::protocol::transaction_metadata::TransactionMetadata;
 use crate::protocol::types::*;
+use crate::protocol::variation::{AppendError, LoadError};
 
 /// An actor of a scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,12 +29,10 @@ pub(crate) enum Address {
 ///
 /// Some steps involve two actors: a load reads the transaction log, for example. The first actor then sends the second a *signal*,
 /// which is handled before any other step. If the recipient rejects it, the whole step is disabled.
-///
-/// Append a new variant. stateright orders its network by hash, so the Explorer's addresses depend on the order.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Input {
-    /// A delivery or a timer.
-    Base(BaseAction),
+    /// A delivery, a timer or a fault.
+    Action(Action),
     /// Consumer to partition leader. In the compact system, a consumer reads the partition directly.
     Fetch {
         consumer: u8,
@@ -66,8 +64,8 @@ pub(crate) enum Input {
     },
     /// Signal to every producer and broker: the new `transaction.version`. In the compact system, they share it.
     FinalizedVersion(TransactionVersion),
-    /// Signal from the arbitrary client: a [`BaseAction::Stranger`].
-    ArbitraryRequest(BaseAction),
+    /// Signal from the arbitrary client: a [`Action::Stranger`].
+    ArbitraryRequest(Action),
     /// Signal to the transaction log: this broker leads it at the next epoch, and has this many unreplicated records.
     ElectWithTail(BrokerId, u8),
     /// Signal to a coordinator whose load pauses: the transaction log that it has read.
@@ -78,10 +76,6 @@ pub(crate) enum Input {
     AppendFailed(AppendTxnRecord, AppendError),
     /// Signal to a coordinator: its marker has failed with an error that it has no handler for.
     MarkerFailed(WriteTxnMarkers),
-    /// A delivery or a timer that a fault changes.
-    Varied(BaseAction, Variation),
-    /// A coordinator's paused thread, by position, runs to its end.
-    Resume(u8),
 }
 
 /// What a coordinator reads from the transaction log. The fields are those of the log itself.
@@ -91,17 +85,6 @@ pub(crate) struct LoadedLog {
     pub epoch: CoordinatorEpoch,
     pub committed: List<Option<TransactionMetadata>, 2>,
     pub appended: List<AppendTxnRecord, 2>,
-}
-
-impl From<Action> for Input {
-    #[inline]
-    fn from(action: Action) -> Self {
-        match action {
-            Action::Step(base) => Self::Base(base),
-            Action::Varied(base, variation) => Self::Varied(base, variation),
-            Action::Resume(_, position) => Self::Resume(position),
-        }
-    }
 }
 
 /// What an actor's step sends. After [`Step::NotEnabled`], it is discarded with the actor's state.

@@ -1,8 +1,6 @@
 //! Mutants: named edits of the rules, one for each bug found in a real broker or client. [`MUTANTS`] lists them all.
 //! Code that runs the rules never tests which mutant is active.
 
-use crate::rules::ProtocolRules;
-
 mod catalogue;
 mod guards;
 mod liveness;
@@ -10,25 +8,11 @@ mod plan;
 mod reports;
 mod survivors;
 
-pub use catalogue::MUTANTS;
+pub use catalogue::{MUTANTS, Mutant};
 pub use guards::{Cannot, GUARDS, Guard, NO_GUARDS, Side};
 pub use liveness::{FAIR_PLANS, FairPlan};
 pub use plan::{Expect, Plan};
 pub use survivors::{SURVIVORS, Survivor};
-
-pub use crate::compat::mutants::Mutant;
-
-impl Mutant {
-    /// Injects the bug.
-    pub fn apply(&self, rules: &mut ProtocolRules) {
-        let mut definitions = catalogue::DEFINITIONS.iter();
-        match definitions.find(|known| known.id == self.id && known.says == self.says) {
-            Some(definition) => (definition.edit)(rules),
-            // A program has built this mutant itself.
-            None => rules.edit_released(self.edit),
-        }
-    }
-}
 
 /// The mutant of this id.
 #[inline]

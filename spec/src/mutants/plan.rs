@@ -1,7 +1,7 @@
 //! The scenarios in which a mutant is checked, and the expected results.
 
-use crate::compat::rules::Rules;
 use crate::properties::Id;
+use crate::rules::ProtocolRules;
 use crate::scenario::RuleSet;
 
 /// One check of a mutant.
@@ -26,7 +26,7 @@ pub enum Expect {
         /// The guard that masks it.
         masked_by: &'static str,
         /// Disables that guard.
-        guard_off: fn(&mut Rules),
+        guard_off: fn(&mut ProtocolRules),
         /// The property that the two edits violate together.
         pair_breaks: Id,
     },
@@ -59,7 +59,7 @@ pub(super) const fn equivalent(
     scenario: &'static str,
     pair_breaks: Id,
     masked_by: &'static str,
-    guard_off: fn(&mut Rules),
+    guard_off: fn(&mut ProtocolRules),
 ) -> Plan {
     Plan {
         rules,

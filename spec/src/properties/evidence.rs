@@ -78,6 +78,6 @@ mod tests {
             assert!(!shown(last).is_empty(), "{}", id.name());
             assert!(shown(before).is_empty(), "{}", id.name());
         }
-        assert_eq!(safety::violated(&world, &world.initial_actors()), 0);
+        assert_eq!(safety::violated(&world, &world.initial()), 0);
     }
 }

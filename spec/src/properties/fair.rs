@@ -4,11 +4,8 @@
 //! application's decision to end a transaction. Faults are never fair, since none has to occur. Nor is a lost wake-up:
 //! work that no actor retries is never done.
 
-pub use crate::compat::properties::settled;
-
 use super::Id;
 use crate::protocol::action::Action;
-use crate::protocol::base_action::BaseAction;
 use crate::protocol::message::Message;
 use crate::protocol::types::{BrokerId, ProducerIndex, Sequence};
 use crate::system::{Actors, System};
@@ -83,54 +80,56 @@ pub const FAIR_CLASSES: &[FairClass] = &[
 ];
 
 /// The class of an action, as an index into [`FAIR_CLASSES`]; `None` for faults and consumers.
-pub fn fair_class(action: &BaseAction) -> Option<usize> {
+pub fn fair_class(action: &Action) -> Option<usize> {
     match action {
-        BaseAction::Deliver { message, broker } => Some(delivery_class(message, *broker)),
-        BaseAction::CommitRecord => Some(6),
-        BaseAction::SendMarker(..) => Some(12),
-        BaseAction::LearnElected(_) | BaseAction::Load(_) | BaseAction::Resign(_) => Some(13),
-        BaseAction::Replicate(_) | BaseAction::ApplyRecord(_) | BaseAction::Recover(_) => Some(14),
-        BaseAction::Materialise => Some(15),
-        BaseAction::CompleteRebalance(_) => Some(16),
-        BaseAction::Start(p)
-        | BaseAction::End(p, _)
-        | BaseAction::Prepare(p)
-        | BaseAction::Decided(p) => Some(17 + second(*p)),
-        BaseAction::ManagerDecides(_) => Some(17),
-        BaseAction::Timeout(..) => Some(35),
-        BaseAction::FailAppend(_)
-        | BaseAction::FailVerification(_)
-        | BaseAction::LoseMarker(_)
-        | BaseAction::LoseMarkerAnswer(_)
-        | BaseAction::Stranger { .. }
-        | BaseAction::FindNoLeader(_)
-        | BaseAction::SkipTest(_)
-        | BaseAction::ResendRequest(_)
-        | BaseAction::ResendBatch(..)
-        | BaseAction::GiveUp(..)
-        | BaseAction::CrashProducer(_)
-        | BaseAction::ResendMarker(..)
-        | BaseAction::ExpireId(..)
-        | BaseAction::Elect(_)
-        | BaseAction::CrashCoordinator(_)
-        | BaseAction::StepClockBack(_)
-        | BaseAction::FailOver(_)
-        | BaseAction::Restart(_)
-        | BaseAction::TakeSnapshot(_)
-        | BaseAction::Evict(..)
-        | BaseAction::Compact(_)
-        | BaseAction::FollowerFetch(_)
-        | BaseAction::Promote(_)
-        | BaseAction::DeleteTopic(_)
-        | BaseAction::PrepareRebalance
-        | BaseAction::ExpireMember
-        | BaseAction::ReplaceStaticMember(_)
-        | BaseAction::ExpireOffsets
-        | BaseAction::TakeBound(_)
-        | BaseAction::TakeData(_)
-        | BaseAction::TakeAborted(_)
-        | BaseAction::Upgrade
-        | BaseAction::OperatorMarker(_) => None,
+        Action::Deliver { message, broker } => Some(delivery_class(message, *broker)),
+        Action::CommitRecord => Some(6),
+        Action::SendMarker(..) => Some(12),
+        Action::LearnElected(_) | Action::Load(_) | Action::Resign(_) => Some(13),
+        Action::Replicate(_) | Action::ApplyRecord(_) | Action::Recover(_) => Some(14),
+        Action::Materialise => Some(15),
+        Action::CompleteRebalance(_) => Some(16),
+        Action::Start(p) | Action::End(p, _) | Action::Prepare(p) | Action::Decided(p) => {
+            Some(17 + second(*p))
+        }
+        Action::ManagerDecides(_) => Some(17),
+        Action::Timeout(..) => Some(35),
+        Action::FailAppend(_)
+        | Action::FailVerification(_)
+        | Action::LoseMarker(_)
+        | Action::LoseMarkerAnswer(_)
+        | Action::Stranger { .. }
+        | Action::FindNoLeader(_)
+        | Action::SkipTest(_)
+        | Action::ResendRequest(_)
+        | Action::ResendBatch(..)
+        | Action::GiveUp(..)
+        | Action::CrashProducer(_)
+        | Action::ResendMarker(..)
+        | Action::ExpireId(..)
+        | Action::Elect(_)
+        | Action::CrashCoordinator(_)
+        | Action::StepClockBack(_)
+        | Action::FailOver(_)
+        | Action::Restart(_)
+        | Action::TakeSnapshot(_)
+        | Action::Evict(..)
+        | Action::Compact(_)
+        | Action::FollowerFetch(_)
+        | Action::Promote(_)
+        | Action::DeleteTopic(_)
+        | Action::PrepareRebalance
+        | Action::ExpireMember
+        | Action::ReplaceStaticMember(_)
+        | Action::ExpireOffsets
+        | Action::TakeBound(_)
+        | Action::TakeData(_)
+        | Action::TakeAborted(_)
+        | Action::Upgrade
+        | Action::OperatorMarker(_)
+        | Action::Varied(_) => None,
+        // Neither lies on a cycle, so neither can starve the other.
+        Action::Resume(broker, _) => fair_class(&Action::Load(*broker)),
     }
 }
 
@@ -175,19 +174,6 @@ fn delivery_class(message: &Message, broker: Option<BrokerId>) -> usize {
 /// Whether `state` satisfies the liveness property `id`. Every fair run must visit such a state infinitely often.
 pub fn is_settled(world: &System, state: &Actors, id: Id) -> bool {
     world.violated_terminally_by_actors(state) & id.bit() == 0
-}
-
-impl Action {
-    /// Its index in [`FAIR_CLASSES`]; `None` if a fair run need not take it.
-    #[doc(hidden)]
-    pub fn fair_class(&self) -> Option<usize> {
-        match self {
-            Self::Step(base) => fair_class(base),
-            Self::Varied(..) => None,
-            // Neither lies on a cycle, so neither can starve the other.
-            Self::Resume(broker, _) => fair_class(&BaseAction::Load(*broker)),
-        }
-    }
 }
 
 /// The liveness properties that are checked on cycles.

@@ -3,14 +3,12 @@
 use super::{safety, terminal};
 use crate::actors::coordinator::Slot;
 use crate::actors::transaction_log::tail::{as_loaded, has_tail};
+use crate::protocol::property_id::Id;
 use crate::scenario::RuleSet;
-use crate::system::{Action, Actors, Id, State, System};
+use crate::system::{Action, Actors, State, System};
 use stateright::{Model, Property};
 
-/// The liveness properties that are checked on cycles.
-pub const ON_CYCLES: [Id; 4] = [Id::L1, Id::L2, Id::L3, Id::L4];
-
-/// Those, and S1 for its clause that an acknowledged commit becomes visible.
+/// The properties that are checked on cycles, and S1 for its clause that an acknowledged commit becomes visible.
 pub const WITH_LASSOS: [Id; 5] = [Id::L1, Id::L2, Id::L3, Id::L4, Id::S1];
 
 impl System {
@@ -73,13 +71,7 @@ impl System {
     }
 }
 
-/// The mutants that violate a property without a released ID, each with its scenario, under TV1 and TV2.
-pub const MUTANT_PLANS: &[(&str, &str, Id)] = &[
-    ("M13b", "failed-append", Id::S15),
-    ("M60", "clock", Id::S15),
-];
-
-/// A run that shows that an added property is not vacuous, by violating it under Kafka's own rules.
+/// A run that shows that a property is not vacuous, by violating it under Kafka's own rules.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Witness {
@@ -91,7 +83,7 @@ pub struct Witness {
     pub says: &'static str,
 }
 
-/// The witness of a property that has no released ID.
+/// The witness of a property whose precondition no predicate on a state describes.
 pub fn witness(id: Id) -> Option<Witness> {
     let (scenario, rules, says) = match id {
         Id::S15 => (
@@ -116,7 +108,7 @@ macro_rules! invariants {
     };
     ($model:ty, $violates:ident, $($bit:literal)+) => {{
         let conditions: [fn(&$model, &_) -> bool; 32] = [$(|model, state| !model.$violates(state, 1 << $bit)),+];
-        let rows = $crate::system::PROPERTIES.iter().zip(conditions);
+        let rows = $crate::protocol::property_id::PROPERTIES.iter().zip(conditions);
         rows.filter(|(row, _)| row.kind == $crate::protocol::property_id::Kind::Safety)
             .map(|(row, holds)| (row.id, stateright::Property::<$model>::always(row.id.name(), holds)))
     }};

@@ -19,10 +19,6 @@ pub use crate::system::exemptions::excused as is_excused;
 pub use evidence::{Place, evidence};
 pub(crate) use invariants::invariants;
 #[doc(hidden)]
-pub use invariants::{MUTANT_PLANS, ON_CYCLES, WITH_LASSOS, Witness, witness};
+pub use invariants::{WITH_LASSOS, Witness, witness};
 #[doc(hidden)]
 pub use outcome::{commit_requested, outcome as known_outcome};
-
-pub use crate::compat::properties::{
-    as_stateright, blamed, excused, violated, violated_terminally,
-};

@@ -1,8 +1,6 @@
 //! Reachability: for each property, a state in which its precondition holds, and a scenario in which the search finds
 //! one. A property without a witness could hold vacuously.
 
-pub use crate::compat::properties::reached;
-
 use super::Id;
 use crate::actors::coordinator::{Role, TransactionState};
 use crate::actors::partition::{Partition, Record, RecordKind, decided, read_committed_view};
@@ -278,7 +276,7 @@ mod tests {
         for witness in WITNESSES {
             let world = world(witness);
             assert!(
-                !(witness.reached)(&world, &world.initial_actors()),
+                !(witness.reached)(&world, &world.initial()),
                 "{}",
                 witness.id.name()
             );

@@ -1,130 +1,199 @@
-//! The actions.
+//! The steps of the actors.
 
-use crate::protocol::base_action::BaseAction;
 use crate::protocol::fault::{Budgets, Fault};
-use crate::protocol::message::Message;
-use crate::protocol::types::{BrokerId, Identity};
+use crate::protocol::message::{AppendTxnRecord, MarkerAnswer, Message, WriteTxnMarkers};
+use crate::protocol::types::*;
+use crate::protocol::variation::Variation;
 
-/// One step.
+/// One step: a delivery, a timer or a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[non_exhaustive]
 pub enum Action {
-    /// A delivery, a timer, or a fault that is a step of its own.
-    Step(BaseAction),
-    /// A step that a fault changes.
-    Varied(BaseAction, Variation),
+    /// A message reaches its actor; a request to the coordinator role reaches one broker.
+    Deliver {
+        /// Which message.
+        message: Message,
+        /// Which broker, for requests to the coordinator role.
+        broker: Option<BrokerId>,
+    },
+    /// An append to the transaction-state log fails.
+    FailAppend(AppendTxnRecord),
+    /// A verification request times out at the partition leader after the coordinator has responded.
+    FailVerification(Message),
+    /// A marker is lost with its connection.
+    LoseMarker(WriteTxnMarkers),
+    /// A marker is written and its response is lost.
+    LoseMarkerAnswer(WriteTxnMarkers),
+    /// A request from an arbitrary client outside the scenario is handled and its response discarded. This covers
+    /// requests that the scenario's own clients never send.
+    Stranger {
+        /// Which request.
+        message: Message,
+        /// Which broker, for requests to the coordinator role.
+        broker: Option<BrokerId>,
+    },
+    /// A coordinator finds no leader for a partition that needs a marker.
+    FindNoLeader(WriteTxnMarkers),
+    /// An acknowledgement is counted and the completion test is missed.
+    SkipTest(MarkerAnswer),
+    /// The oldest appended record of the transaction-state log is replicated.
+    CommitRecord,
+    /// A producer starts.
+    Start(ProducerIndex),
+    /// The application commits or aborts.
+    End(ProducerIndex, TransactionResult),
+    /// The application flushes and prepares (KIP-939).
+    Prepare(ProducerIndex),
+    /// The external manager decides (KIP-939).
+    ManagerDecides(TransactionResult),
+    /// The manager's decision reaches the instance that prepared (KIP-939).
+    Decided(ProducerIndex),
+    /// A client sends its request again.
+    ResendRequest(ProducerIndex),
+    /// A client resends the in-flight batch at this index.
+    ResendBatch(ProducerIndex, u8),
+    /// A client gives up on the in-flight batch at this index.
+    GiveUp(ProducerIndex, u8),
+    /// A producer crashes and never restarts.
+    CrashProducer(ProducerIndex),
+    /// A coordinator sends a queued marker.
+    SendMarker(BrokerId, TransactionalId, PartitionIndex),
+    /// A coordinator sends a marker again.
+    ResendMarker(BrokerId, TransactionalId, PartitionIndex),
+    /// A transaction times out.
+    Timeout(BrokerId, TransactionalId),
+    /// A transactional id expires.
+    ExpireId(BrokerId, TransactionalId),
+    /// The transaction-state partition gets a new leader.
+    Elect(BrokerId),
+    /// A broker learns that it leads.
+    LearnElected(BrokerId),
+    /// A broker has read the log.
+    Load(BrokerId),
+    /// A broker learns that it no longer leads.
+    Resign(BrokerId),
+    /// The coordinator's broker restarts.
+    CrashCoordinator(BrokerId),
+    /// A coordinator's clock steps back.
+    StepClockBack(BrokerId),
+    /// A record reaches every replica of a partition.
+    Replicate(PartitionIndex),
+    /// A record is applied to the state that fetches read.
+    ApplyRecord(PartitionIndex),
+    /// A partition gets a new leader.
+    FailOver(PartitionIndex),
+    /// A partition's broker restarts.
+    Restart(PartitionIndex),
+    /// A partition's leader has rebuilt its producer state.
+    Recover(PartitionIndex),
+    /// A partition writes a snapshot.
+    TakeSnapshot(PartitionIndex),
+    /// A partition evicts the state of an idle producer.
+    Evict(PartitionIndex, ProducerId),
+    /// The cleaner takes a step.
+    Compact(PartitionIndex),
+    /// An out-of-sync replica fetches a record.
+    FollowerFetch(PartitionIndex),
+    /// A replica that was out of sync becomes the leader.
+    Promote(PartitionIndex),
+    /// A topic is deleted.
+    DeleteTopic(PartitionIndex),
+    /// A marker's offsets are applied.
+    Materialise,
+    /// A rebalance begins.
+    PrepareRebalance,
+    /// A rebalance ends: this member owns the input.
+    CompleteRebalance(ProducerIndex),
+    /// The session of the member that owns the input expires, and it leaves the group.
+    ExpireMember,
+    /// A member takes over the instance ID of the input's owner, and with it the input.
+    ReplaceStaticMember(ProducerIndex),
+    /// The group's offsets expire.
+    ExpireOffsets,
+    /// A consumer's fetch computes its upper bound.
+    TakeBound(u8),
+    /// A consumer's fetch reads its data.
+    TakeData(u8),
+    /// A consumer's fetch reads the aborted transactions, and the consumer delivers the records.
+    TakeAborted(u8),
+    /// The finalized `transaction.version` becomes 2.
+    Upgrade,
+    /// An operator writes an abort marker for a producer's open transaction.
+    OperatorMarker(PartitionIndex),
+    /// One of the steps above, changed by a fault inside a broker.
+    Varied(Variation),
     /// A paused thread runs to its end. The number is its position among all paused threads.
     Resume(BrokerId, u8),
 }
 
-/// How a fault changes a step.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[non_exhaustive]
-pub enum Variation {
-    /// The leader after an election or restart has this many of the unreplicated records.
-    KeepsTail(u8),
-    /// An election raises the epoch of the broker that already leads.
-    InPlace,
-    /// The step's thread stops at this point.
-    Pauses(Pause),
-    /// An append to the transaction log fails.
-    AppendFails(AppendError),
-    /// A partition rejects a marker.
-    MarkerFails(MarkerError),
-    /// A load of the transaction log fails.
-    LoadFails(LoadError),
-    /// The failover is that of the offsets partition.
-    MovesGroup,
-    /// An OffsetFetch reaches the deposed group coordinator.
-    ReachesDeposedGroup,
-    /// As [`LoadError::CorruptMessage`], for the record after the one that gave an instance this producer ID and epoch.
-    LoadFailsAfter(Identity),
-}
-
-/// A point at which a thread of Kafka's coordinator holds no lock.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[non_exhaustive]
-pub enum Pause {
-    /// Between `timedOutTransactions` and the lock of one of its results.
-    AfterScan,
-    /// Between `prepareFenceProducerEpoch` and `endTransaction`.
-    AfterFence,
-    /// Between `completeTransitionTo` and `sendTxnMarkersCallback`.
-    AfterPrepare,
-    /// Between the epoch check of `sendTxnMarkersCallback` and `addTxnMarkersToSend`.
-    BeforeMarkers,
-    /// Between the replication of a tombstone and `removeFromCacheCallback`.
-    BeforeRemoval,
-    /// Between `loadTransactionMetadata` and `addLoadedTransactionsToCache`.
-    BeforeInstall,
-}
-
-/// One error for each arm of `updateCacheCallback`, except those that `failed-append` and `election` inject.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[non_exhaustive]
-pub enum AppendError {
-    /// The record stays in the log, as after NOT_ENOUGH_REPLICAS_AFTER_APPEND.
-    RequestTimedOut,
-    /// The caller gets NOT_COORDINATOR, although the epoch has not ended.
-    KafkaStorageError,
-    /// The caller gets UNKNOWN_SERVER_ERROR.
-    MessageTooLarge,
-}
-
-/// One error for each arm of `TransactionMarkerRequestCompletionHandler`, except that for old message formats.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[non_exhaustive]
-pub enum MarkerError {
-    /// The coordinator retries.
-    KafkaStorageError,
-    /// The coordinator gives up on the transaction's markers.
-    InvalidProducerEpoch,
-    /// The handler throws, as for every code that it does not list.
-    UnknownTopicId,
-}
-
-/// The ways in which `loadTransactionsForTxnTopicPartition` ends without having read the log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[non_exhaustive]
-pub enum LoadError {
-    /// The first record is unreadable. The coordinator logs the exception, and serves the records before it.
-    CorruptMessage,
-    /// On trunk, the partition fails while the load waits for the high watermark. Nothing retries the load.
-    KafkaStorageError,
-}
-
 impl Action {
-    /// The step that it takes or varies.
-    pub fn base(&self) -> Option<&BaseAction> {
-        match self {
-            Self::Step(base) | Self::Varied(base, _) => Some(base),
-            Self::Resume(..) => None,
+    /// The step that it varies, or else itself.
+    #[inline]
+    pub fn ordinary(&self) -> Self {
+        let Self::Varied(variation) = *self else {
+            return *self;
+        };
+        let deliver = |message| Self::Deliver {
+            message,
+            broker: None,
+        };
+        match variation {
+            Variation::ElectWithTail(broker, _) | Variation::ElectInPlace(broker) => {
+                Self::Elect(broker)
+            }
+            Variation::CrashWithTail(broker, _) => Self::CrashCoordinator(broker),
+            Variation::PauseHandler {
+                message, broker, ..
+            } => Self::Deliver { message, broker },
+            Variation::PauseTimeout(broker, id, _) => Self::Timeout(broker, id),
+            Variation::PauseLoad(broker)
+            | Variation::LoadFails(broker, _)
+            | Variation::LoadFailsAfter(broker, _) => Self::Load(broker),
+            Variation::AppendFails(record, _) => deliver(Message::AppendTxnRecord(record)),
+            Variation::MarkerFails(marker, _) => deliver(Message::WriteTxnMarkers(marker)),
+            Variation::MoveGroup(partition) => Self::FailOver(partition),
+            Variation::FetchFromDeposedGroup(request) => deliver(Message::OffsetFetch(request)),
         }
     }
 
     /// The broker whose coordinator runs a handler, append callback, timer or load in it.
     pub(crate) fn broker(&self) -> Option<BrokerId> {
-        use BaseAction::{Deliver, Load, Stranger, Timeout};
-        match *self.base()? {
-            Deliver {
+        match self.ordinary() {
+            Self::Deliver {
                 message: Message::AppendTxnRecordAnswer(result),
                 ..
             } => Some(result.broker),
-            Deliver { broker, .. } | Stranger { broker, .. } => broker,
-            Timeout(broker, _) | Load(broker) => Some(broker),
+            Self::Deliver { broker, .. } | Self::Stranger { broker, .. } => broker,
+            Self::Timeout(broker, _) | Self::Load(broker) => Some(broker),
             _ => None,
         }
     }
 
-    /// The faults whose budgets it spends: that of its step, and that of its variation.
+    /// The message that it takes out of the network, if any.
+    #[inline]
+    pub fn carried(&self) -> Option<Message> {
+        match self.ordinary() {
+            Self::Deliver { message, .. } | Self::FailVerification(message) => Some(message),
+            Self::FailAppend(record) => Some(Message::AppendTxnRecord(record)),
+            Self::LoseMarker(marker)
+            | Self::LoseMarkerAnswer(marker)
+            | Self::FindNoLeader(marker) => Some(Message::WriteTxnMarkers(marker)),
+            Self::SkipTest(response) => Some(Message::WriteTxnMarkersAnswer(response)),
+            _ => None,
+        }
+    }
+
+    /// The faults whose budgets it spends: its own, and that of the step which it varies.
     #[inline]
     pub(crate) fn faults(&self) -> [Option<Fault>; 2] {
         match self {
-            Self::Step(base) => [base.fault(), None],
-            // `partition-fail-over` is the fault of data partitions.
-            Self::Varied(_, variation @ Variation::MovesGroup) => [None, variation.fault()],
-            Self::Varied(base, variation) => [base.fault(), variation.fault()],
-            Self::Resume(..) => [None, None],
+            Self::Varied(Variation::ElectWithTail(..) | Variation::ElectInPlace(_)) => {
+                [self.fault(), Some(Fault::Election)]
+            }
+            Self::Varied(Variation::CrashWithTail(..)) => {
+                [self.fault(), Some(Fault::CoordinatorCrash)]
+            }
+            Self::Varied(Variation::PauseTimeout(..)) => [self.fault(), Some(Fault::Timer)],
+            _ => [self.fault(), None],
         }
     }
 
@@ -135,22 +204,63 @@ impl Action {
             budgets.spend(fault);
         }
     }
-}
 
-impl Variation {
-    /// The fault whose budget it spends; `None` if it only follows from another variation.
-    pub(crate) fn fault(self) -> Option<Fault> {
-        use Pause::*;
+    /// Its own fault, if it is one.
+    #[inline]
+    pub(crate) fn fault(&self) -> Option<Fault> {
         Some(match self {
-            Self::KeepsTail(_) => Fault::UnreplicatedTail,
-            Self::Pauses(AfterScan | AfterFence | AfterPrepare) => Fault::PausedHandler,
-            Self::Pauses(BeforeMarkers | BeforeRemoval | BeforeInstall) => Fault::LateCallback,
-            Self::AppendFails(_)
-            | Self::MarkerFails(_)
-            | Self::LoadFails(_)
-            | Self::LoadFailsAfter(_) => Fault::UnexpectedError,
-            Self::MovesGroup => Fault::OffsetsFailOver,
-            Self::InPlace | Self::ReachesDeposedGroup => return None,
+            Self::FailAppend(..) => Fault::FailedAppend,
+            Self::FailVerification(..) => Fault::FailedVerification,
+            Self::LoseMarker(..) => Fault::LoseMarker,
+            Self::LoseMarkerAnswer(..) => Fault::LoseMarkerAnswer,
+            Self::Stranger { .. } => Fault::Stranger,
+            Self::FindNoLeader(..) => Fault::Leaderless,
+            Self::SkipTest(..) => Fault::SkippedTest,
+            Self::ResendRequest(..) => Fault::ResendRequest,
+            Self::ResendBatch(..) => Fault::ResendBatch,
+            Self::GiveUp(..) => Fault::GiveUp,
+            Self::CrashProducer(..) => Fault::ProducerCrash,
+            Self::ResendMarker(..) => Fault::ResendMarker,
+            Self::Timeout(..) => Fault::Timer,
+            Self::ExpireId(..) => Fault::IdExpiry,
+            Self::Elect(..) => Fault::Election,
+            Self::CrashCoordinator(..) => Fault::CoordinatorCrash,
+            Self::StepClockBack(..) => Fault::ClockBack,
+            Self::FailOver(..) => Fault::FailOver,
+            Self::Restart(..) => Fault::Restart,
+            Self::TakeSnapshot(..) => Fault::Snapshot,
+            Self::Evict(..) => Fault::Eviction,
+            Self::Compact(..) => Fault::Compaction,
+            Self::Promote(..) => Fault::Promotion,
+            Self::DeleteTopic(..) => Fault::TopicDeletion,
+            Self::PrepareRebalance => Fault::Rebalance,
+            Self::ExpireMember => Fault::MemberExpiry,
+            Self::ReplaceStaticMember(..) => Fault::StaticReplacement,
+            Self::ExpireOffsets => Fault::OffsetExpiry,
+            Self::Upgrade => Fault::Upgrade,
+            Self::OperatorMarker(..) => Fault::OperatorMarker,
+            Self::Varied(variation) => return variation.fault(),
+            Self::Deliver { .. }
+            | Self::Resume(..)
+            | Self::CommitRecord
+            | Self::Start(..)
+            | Self::End(..)
+            | Self::Prepare(..)
+            | Self::ManagerDecides(..)
+            | Self::Decided(..)
+            | Self::SendMarker(..)
+            | Self::LearnElected(..)
+            | Self::Load(..)
+            | Self::Resign(..)
+            | Self::Replicate(..)
+            | Self::ApplyRecord(..)
+            | Self::Recover(..)
+            | Self::FollowerFetch(..)
+            | Self::Materialise
+            | Self::CompleteRebalance(..)
+            | Self::TakeBound(..)
+            | Self::TakeData(..)
+            | Self::TakeAborted(..) => return None,
         })
     }
 }

@@ -26,6 +26,7 @@ macro_rules! error_codes {
     };
 }
 
+// Append a new code: the digests in checkpoints depend on the order.
 error_codes! {
     /// An internal error: no guard covers the request.
     UnknownServerError = -1 "UNKNOWN_SERVER_ERROR",
@@ -73,6 +74,10 @@ error_codes! {
     ProducerFenced = 90 "PRODUCER_FENCED",
     /// The transaction must be aborted; the producer may go on.
     TransactionAbortable = 120 "TRANSACTION_ABORTABLE",
+    /// The broker does not implement the request.
+    UnsupportedVersion = 35 "UNSUPPORTED_VERSION",
+    /// The log directory has failed.
+    KafkaStorageError = 56 "KAFKA_STORAGE_ERROR",
 }
 
 impl ErrorCode {
@@ -86,6 +91,7 @@ impl ErrorCode {
                 | Self::NotEnoughReplicas
                 | Self::ConcurrentTransactions
                 | Self::NotLeaderOrFollower
+                | Self::KafkaStorageError
                 | Self::UnstableOffsetCommit
         )
     }

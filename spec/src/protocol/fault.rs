@@ -107,8 +107,8 @@ faults! {
     UnexpectedError "unexpected-error" needs "an append, a marker or a load",
 }
 
-/// The number of faults whose steps are all [`BaseAction`](super::base_action::BaseAction)s.
-const BASE: usize = Fault::UnreplicatedTail as usize;
+/// The first of the faults that [vary](Fault::is_variation) another step.
+const FIRST_VARIATION: usize = Fault::UnreplicatedTail as usize;
 
 impl Fault {
     /// Parses a fault's name, ignoring case.
@@ -117,43 +117,38 @@ impl Fault {
         faults.find(|fault| fault.name().eq_ignore_ascii_case(name))
     }
 
-    /// Whether it changes an ordinary step, as a [`Variation`](super::action::Variation), instead of having a step of its own.
+    /// Whether it changes an ordinary step, as a [`Variation`](super::variation::Variation), instead of having a step of its own.
     pub fn is_variation(self) -> bool {
-        self as usize >= BASE
+        self as usize >= FIRST_VARIATION
     }
 
     /// The faults that are [variations](Self::is_variation).
     pub fn variations() -> impl DoubleEndedIterator<Item = Self> + Clone {
-        Self::ALL[BASE..].iter().copied()
+        Self::ALL[FIRST_VARIATION..].iter().copied()
     }
 }
 
 /// The remaining budget of each fault.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
-pub struct Budgets {
-    // State digests cover the two parts separately.
-    pub(crate) base: [u8; BASE],
-    pub(crate) variations: [u8; Fault::ALL.len() - BASE],
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Budgets(#[serde(with = "serde_bytes")] [u8; Fault::ALL.len()]);
+
+impl Default for Budgets {
+    fn default() -> Self {
+        Self([0; Fault::ALL.len()])
+    }
 }
 
 impl Budgets {
     /// How much of `fault` is left.
     #[inline]
-    pub fn left(&self, fault: impl Into<Fault>) -> u8 {
-        match fault.into() as usize {
-            at @ ..BASE => self.base[at],
-            at => self.variations[at - BASE],
-        }
+    pub fn left(&self, fault: Fault) -> u8 {
+        self.0[fault as usize]
     }
 
+    /// The budgets of the faults with a step of their own, and those of the [variations](Fault::is_variation).
     #[inline]
-    fn slot(&mut self, fault: Fault) -> &mut u8 {
-        match fault as usize {
-            at @ ..BASE => &mut self.base[at],
-            at => &mut self.variations[at - BASE],
-        }
+    pub(crate) fn split(&self) -> (&[u8], &[u8]) {
+        self.0.split_at(FIRST_VARIATION)
     }
 
     /// Whether any of `fault` is left.
@@ -165,7 +160,8 @@ impl Budgets {
     /// Whether any fault that is a [variation](Fault::is_variation) is left.
     #[inline]
     pub fn has_variations(&self) -> bool {
-        self.variations.iter().any(|count| *count > 0)
+        let (_, variations) = self.split();
+        variations.iter().any(|count| *count > 0)
     }
 
     /// Whether the step `LoseMarker` is no fault, but a coordinator that discards a marker that it has not yet sent.
@@ -177,15 +173,15 @@ impl Budgets {
     }
 
     /// These budgets with that of `fault` set to `n`.
-    pub fn with(mut self, fault: impl Into<Fault>, n: u8) -> Self {
-        *self.slot(fault.into()) = n;
+    pub fn with(mut self, fault: Fault, n: u8) -> Self {
+        self.0[fault as usize] = n;
         self
     }
 
     /// Spends one; false where nothing is left.
     #[inline]
-    pub fn spend(&mut self, fault: impl Into<Fault>) -> bool {
-        let left = self.slot(fault.into());
+    pub fn spend(&mut self, fault: Fault) -> bool {
+        let left = &mut self.0[fault as usize];
         if *left == 0 {
             return false;
         }
@@ -203,8 +199,7 @@ impl Budgets {
 
     /// The sum of all budgets.
     pub fn total(&self) -> u32 {
-        let counts = self.base.iter().chain(&self.variations);
-        counts.copied().map(u32::from).sum()
+        self.0.into_iter().map(u32::from).sum()
     }
 
     /// What a run has spent of these budgets if `left` remains.

@@ -1,7 +1,6 @@
 //! The vocabulary of the model: the values that actors store and exchange, and the names of actions, faults and properties.
 
 pub(crate) mod action;
-pub(crate) mod base_action;
 pub(crate) mod clone_in_place;
 pub mod coverage;
 pub(crate) mod end_txn_table;
@@ -14,3 +13,4 @@ pub(crate) mod record;
 pub(crate) mod short_list;
 pub(crate) mod transaction_metadata;
 pub mod types;
+pub(crate) mod variation;

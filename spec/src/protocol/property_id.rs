@@ -9,11 +9,10 @@ pub enum Kind {
     Liveness,
 }
 
-macro_rules! table {
-    ($(#[$attribute:meta])? $($id:ident $kind:ident $name:literal $says:literal $source:literal),+ $(,)?) => {
+macro_rules! properties {
+    ($($id:ident $kind:ident $name:literal $says:literal $source:literal),+ $(,)?) => {
         /// A property's id.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        $(#[$attribute])?
         pub enum Id { $(#[doc = $says] $id),+ }
 
         impl Id {
@@ -80,22 +79,8 @@ macro_rules! table {
     };
 }
 
-/// Declares the released properties here, and all of them in [`extended`].
-macro_rules! properties {
-    (released { $($released:tt)+ } added { $($added:tt)+ }) => {
-        table! { $($released)+ }
-
-        /// The same items for every property. The released `Id` is exhaustive, so it cannot gain a variant.
-        pub(crate) mod extended {
-            use super::Kind;
-
-            table! { #[non_exhaustive] $($released)+ $($added)+ }
-        }
-    };
-}
-
+// Append a new property: its position is its bit, which checkpoints store.
 properties! {
-  released {
     S1 Safety "no lost commit"
         "Once a commit is acknowledged, every record and offset of the transaction stays committed, and read_committed consumers receive the records."
         "KIP-98, Guarantees",
@@ -150,23 +135,7 @@ properties! {
     L4 Liveness "a live producer makes progress"
         "A live producer finishes its transaction and can begin another."
         "KIP-98; KIP-890",
-  }
-  added {
     S15 Safety "no handler throws"
         "No request handler, callback or timer of the coordinator throws an exception."
         "KAFKA-5357; KAFKA-5416; KAFKA-9749",
-  }
-}
-
-impl From<Id> for extended::Id {
-    fn from(id: Id) -> Self {
-        extended::PROPERTIES[id as usize].id
-    }
-}
-
-impl extended::Id {
-    /// The same property as a released ID, if it has one.
-    pub fn released(self) -> Option<Id> {
-        PROPERTIES.get(self as usize).map(|row| row.id)
-    }
 }

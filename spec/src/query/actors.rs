@@ -2,14 +2,15 @@
 
 use super::condition::*;
 use super::term::{MetadataField, Term};
-use super::{cells, consumers, responses};
+use super::{consumers, responses};
 use crate::actors::partition::{Partition, RecordKind};
 use crate::actors::producer::Outcome;
 use crate::properties::outcome::outcome;
-use crate::protocol::base_action::BaseAction;
-use crate::protocol::coverage::Cell;
+use crate::protocol::action::Action;
+use crate::protocol::fault::Fault;
+use crate::protocol::property_id::Id;
 use crate::protocol::types::*;
-use crate::system::{Actors, System};
+use crate::system::{Actors, State, System};
 
 pub(crate) fn observes(system: &System, fact: Fact) -> bool {
     let scenario = &system.scenario;
@@ -22,13 +23,13 @@ pub(crate) fn observes(system: &System, fact: Fact) -> bool {
         Txn::Of(..) => transactions(system).contains(&txn),
         Txn::It => true,
     };
-    let number = |number: Number| match number {
-        Number::Literal(_) => true,
-        Number::LastStableOffset(p) | Number::HighWatermark(p) | Number::LogEnd(p) => partition(p),
-        Number::IdEpoch(n) => id(n),
-        Number::ProducerEpoch(p) => producer(p),
-        Number::Position(n) => reader(n),
-        Number::CommittedOffset | Number::Generation => scenario.offsets,
+    let number = |number: Term| match number {
+        Term::Literal(_) => true,
+        Term::LastStableOffset(p) | Term::HighWatermark(p) | Term::LogEnd(p) => partition(p),
+        Term::IdEpoch(n) | Term::Logged(n, _) => id(n),
+        Term::ProducerEpoch(p) | Term::ProducerId(p) => producer(p),
+        Term::Position(n) => reader(n),
+        Term::CommittedOffset | Term::Generation => scenario.offsets,
     };
     match fact {
         Fact::Compare(left, _, right) => number(left) && number(right),
@@ -39,10 +40,8 @@ pub(crate) fn observes(system: &System, fact: Fact) -> bool {
         Fact::Holds(p, _, it) => p.is_none_or(partition) && it.is_none_or(txn),
         Fact::Open(p) => p.is_none_or(partition),
         Fact::PassedBy(who, it) | Fact::Returned(who, it) => who.is_none_or(reader) && txn(it),
-        Fact::Happened(word) => {
-            !OTHER_FAULTS.contains(&word) && extended_events().all(|event| event != word)
-        }
-        Fact::Broken(_) => true,
+        Fact::Happened(word) => !OTHER_FAULTS.contains(&word) && !is_internal(fact),
+        Fact::Broken(_) => !is_internal(fact),
     }
 }
 
@@ -54,47 +53,19 @@ pub(crate) fn transactions(system: &System) -> Vec<Txn> {
         .collect()
 }
 
-pub(crate) fn observes_term(system: &System, term: Term) -> bool {
-    let number = match term {
-        Term::Number(number) => number,
-        Term::ProducerId(producer) => Number::ProducerEpoch(producer),
-        Term::Logged(id, _) => Number::IdEpoch(id),
+/// Whether the fact is about a fault or an exception inside a broker, which only the protocol model has.
+pub(super) fn is_internal(fact: Fact) -> bool {
+    fact == Fact::Broken(Id::S15)
+        || Fault::variations().any(|fault| fact == Fact::Happened(fault.name()))
+}
+
+/// Whether the fact is that this step, or one of its faults, has happened.
+pub(super) fn is_named(action: &Action, fact: Fact) -> bool {
+    let Fact::Happened(word) = fact else {
+        return false;
     };
-    observes(system, Fact::Compare(number, Order::Equal, number))
-}
-
-pub(crate) fn value_in(term: Term, state: &Actors) -> Option<i32> {
-    match term {
-        Term::Number(it) => number(it, state),
-        Term::ProducerId(who) => Some(
-            state.producers[usize::from(who.0)]
-                .identity?
-                .producer_id
-                .0
-                .into(),
-        ),
-        Term::Logged(id, field @ MetadataField::LastProducerEpoch) => {
-            field.of(&state.leader()?.slots[usize::from(id)].metadata?)
-        }
-        Term::Logged(id, field) => field.of(&state.log.committed[usize::from(id)]?),
-    }
-}
-
-pub(crate) fn happens_in(
-    fact: Fact,
-    from: &Actors,
-    action: &BaseAction,
-    cell: Option<Cell>,
-) -> bool {
-    match fact {
-        Fact::Happened(word) => {
-            action.verb().word == word || action.fault().is_some_and(|fault| fault.name() == word)
-        }
-        Fact::Answered(who, request, error) => {
-            cell.is_some_and(|cell| cells::decides((who, request, error), from, action, cell))
-        }
-        _ => false,
-    }
+    let mut faults = action.faults().into_iter().flatten();
+    action.verb().word == word || faults.any(|fault| fault.name() == word)
 }
 
 pub(crate) fn is_event(system: &System, fact: Fact) -> bool {
@@ -106,33 +77,29 @@ pub(crate) fn is_event(system: &System, fact: Fact) -> bool {
     }
 }
 
-pub(crate) fn happens(
-    system: &System,
-    fact: Fact,
-    from: &Actors,
-    action: &BaseAction,
-    cell: Option<Cell>,
-) -> bool {
+pub(crate) fn happens(system: &System, fact: Fact, from: &State, action: &Action) -> bool {
     match fact {
         Fact::Answered(who, request, error) => {
             responses::sends(system, from, action, (who, request, error))
         }
         Fact::PassedBy(..) | Fact::Returned(..) => consumers::in_fetch(system, from, action, fact),
-        _ => happens_in(fact, from, action, cell),
+        _ => is_named(action, fact),
     }
 }
 
-pub(crate) fn holds_in(world: &System, fact: Fact, state: &Actors) -> bool {
+pub(crate) fn holds_in(world: &System, fact: Fact, state: &State) -> bool {
     let at = |wanted: Option<PartitionIndex>| {
         let all = state.partitions.iter();
         all.filter(move |p| wanted.is_none_or(|wanted| p.index == wanted))
     };
     match fact {
-        Fact::Compare(left, order, right) => match (number(left, state), number(right, state)) {
-            (Some(left), Some(right)) => order.holds(left, right),
-            // A comparison with an undefined value is false.
-            (_, _) => false,
-        },
+        Fact::Compare(left, order, right) => {
+            match (value_in(left, state), value_in(right, state)) {
+                (Some(left), Some(right)) => order.holds(left, right),
+                // A comparison with an undefined value is false.
+                (_, _) => false,
+            }
+        }
         Fact::Id(id, wanted) => {
             let logged = state.log.committed.get(usize::from(id)).copied().flatten();
             logged.is_some_and(|m| m.state == wanted)
@@ -178,7 +145,7 @@ pub(crate) fn holds_in(world: &System, fact: Fact, state: &Actors) -> bool {
         Fact::Broken(id) => {
             world.violated_by_actors(state) & id.bit() != 0
                 || world.violated_terminally_by_actors(state) & id.bit() != 0
-                    && world.enabled_base(state).is_empty()
+                    && world.enabled(state).is_empty()
         }
         // `it` has already been substituted, and facts about steps are tracked by watches.
         Fact::Told(Txn::It, _)
@@ -201,36 +168,44 @@ fn fate(outcome: Outcome) -> Option<Fate> {
     }
 }
 
-fn number(number: Number, state: &Actors) -> Option<i32> {
+pub(crate) fn value_in(term: Term, state: &Actors) -> Option<i32> {
     let partition = |p: PartitionIndex| state.partitions.get(usize::from(p.0));
     let offset = |offset: Offset| i32::from(offset.0);
-    match number {
-        Number::Literal(n) => Some(n),
-        Number::LastStableOffset(p) => {
+    match term {
+        Term::Literal(n) => Some(n),
+        Term::LastStableOffset(p) => {
             let served = partition(p).filter(|p| !p.recovering);
             served.map(|p| offset(p.last_stable_offset()))
         }
-        Number::HighWatermark(p) => partition(p).map(|p| offset(p.high_watermark)),
-        Number::LogEnd(p) => partition(p).map(|p| offset(p.log_end)),
-        Number::IdEpoch(id) => {
+        Term::HighWatermark(p) => partition(p).map(|p| offset(p.high_watermark)),
+        Term::LogEnd(p) => partition(p).map(|p| offset(p.log_end)),
+        Term::IdEpoch(id) => {
             let logged = state.log.committed.get(usize::from(id)).copied().flatten();
             logged.map(|m| i32::from(m.producer_epoch.0))
         }
-        Number::ProducerEpoch(who) => {
+        Term::ProducerEpoch(who) => {
             let identity = state
                 .producers
                 .get(usize::from(who.0))
                 .and_then(|p| p.identity);
             identity.map(|it| i32::from(it.producer_epoch.0))
         }
-        Number::Position(n) => state
+        Term::ProducerId(who) => {
+            let identity = state.producers.get(usize::from(who.0))?.identity?;
+            Some(identity.producer_id.0.into())
+        }
+        Term::Logged(id, field @ MetadataField::LastProducerEpoch) => {
+            field.of(&state.leader()?.slots.get(usize::from(id))?.metadata?)
+        }
+        Term::Logged(id, field) => field.of(state.log.committed.get(usize::from(id))?.as_ref()?),
+        Term::Position(n) => state
             .readers
             .get(usize::from(n))
             .map(|r| offset(r.position)),
-        Number::CommittedOffset => {
+        Term::CommittedOffset => {
             let is_loaded = !state.offsets_partition()?.recovering;
             is_loaded.then_some(state.group.as_ref()?.committed.0.into())
         }
-        Number::Generation => state.group.as_ref().map(|g| i32::from(g.generation.0)),
+        Term::Generation => state.group.as_ref().map(|g| i32::from(g.generation.0)),
     }
 }

@@ -4,7 +4,6 @@ use super::condition::{Fact, Txn};
 use super::observable::{Observable, has_verb};
 use super::term::Term;
 use crate::models::cluster::{Action, Cluster, State};
-use crate::models::journal::Node;
 use crate::protocol::coverage::Cell;
 use stateright::Model;
 
@@ -42,17 +41,13 @@ impl Observable for Cluster {
         }
     }
 
-    fn observes_term(&self, term: Term) -> bool {
-        self.leader.observes_term(term)
-    }
-
     fn value_in(&self, term: Term, state: &State) -> Option<i32> {
         self.leader.value_in(term, &state.leader)
     }
 
-    fn happens_in(fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
+    fn happens(&self, fact: Fact, from: &State, action: &Action) -> bool {
         match action {
-            Action::Leader(step) => Node::happens_in(fact, &from.leader, step, cell),
+            Action::Leader(step) => self.leader.happens(fact, &from.leader, step),
             Action::Elect(..) => fact == Fact::Happened("election"),
             Action::Deposed(step) => {
                 matches!(fact, Fact::Happened(word) if word == "stale-request" || word == step.verb().word)

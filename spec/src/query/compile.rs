@@ -5,7 +5,6 @@
 
 use super::condition::{Condition, Fact};
 use super::observable::Observable;
-use super::term::Atom;
 
 /// The number of history bits in a state.
 const MAX_WATCHES: usize = 64;
@@ -20,7 +19,7 @@ pub(super) enum Node {
     Not(Box<Self>),
     /// The watch at this index has fired.
     Seen(usize),
-    Is(Atom),
+    Is(Fact),
 }
 
 /// An event to record during a run.
@@ -44,7 +43,7 @@ pub(super) struct Compiled {
 
 impl Compiled {
     /// `None` if the condition needs too much history.
-    pub(super) fn new(model: &impl Observable, condition: &Condition<Atom>) -> Option<Self> {
+    pub(super) fn new(model: &impl Observable, condition: &Condition) -> Option<Self> {
         let mut compiler = Compiler {
             is_event: &|fact| model.is_event(fact),
             watches: Vec::new(),
@@ -66,11 +65,11 @@ struct Compiler<'a> {
 
 impl Compiler<'_> {
     /// Compiles a condition on the assumption that the current state is terminal.
-    fn node(&mut self, condition: &Condition<Atom>) -> Option<Node> {
+    fn node(&mut self, condition: &Condition) -> Option<Node> {
         let not = |node| Node::Not(Box::new(node));
         Some(match condition {
-            Condition::Is(atom @ Atom::Fact(fact)) if (self.is_event)(*fact) => {
-                Node::Any(vec![self.seen(Watch::Step(*fact))?, Node::Is(*atom)])
+            Condition::Is(fact) if (self.is_event)(*fact) => {
+                Node::Any(vec![self.seen(Watch::Step(*fact))?, Node::Is(*fact)])
             }
             Condition::Is(atom) => Node::Is(*atom),
             Condition::All(parts) => Node::All(self.nodes(parts)?),
@@ -82,12 +81,12 @@ impl Compiler<'_> {
         })
     }
 
-    fn nodes(&mut self, parts: &[Condition<Atom>]) -> Option<Vec<Node>> {
+    fn nodes(&mut self, parts: &[Condition]) -> Option<Vec<Node>> {
         parts.iter().map(|it| self.node(it)).collect()
     }
 
     /// A watch cannot see the end of the run, so there is one for each value that an `in the end` in its operand may have.
-    fn ever(&mut self, operand: &Condition<Atom>) -> Option<Node> {
+    fn ever(&mut self, operand: &Condition) -> Option<Node> {
         self.cases += 1;
         if self.cases > MAX_CASES {
             return None;
@@ -115,7 +114,7 @@ impl Compiler<'_> {
     }
 }
 
-fn constant(value: bool) -> Condition<Atom> {
+fn constant(value: bool) -> Condition {
     match value {
         true => Condition::All(Vec::new()),
         false => Condition::Any(Vec::new()),
@@ -123,7 +122,7 @@ fn constant(value: bool) -> Condition<Atom> {
 }
 
 /// Replaces each `in the end` by `value`, or under a negation by its opposite.
-fn without_ends(condition: &Condition<Atom>, value: bool) -> Condition<Atom> {
+fn without_ends(condition: &Condition, value: bool) -> Condition {
     let list = |parts: &[_]| parts.iter().map(|it| without_ends(it, value)).collect();
     match condition {
         Condition::All(parts) => Condition::All(list(parts)),
@@ -137,7 +136,7 @@ fn without_ends(condition: &Condition<Atom>, value: bool) -> Condition<Atom> {
 }
 
 /// Replaces the first `in the end` by `value`, and returns it.
-fn replace_first_end(condition: &mut Condition<Atom>, value: bool) -> Option<Condition<Atom>> {
+fn replace_first_end(condition: &mut Condition, value: bool) -> Option<Condition> {
     match condition {
         Condition::All(parts) | Condition::Any(parts) => {
             parts.iter_mut().find_map(|it| replace_first_end(it, value))
@@ -152,7 +151,7 @@ fn replace_first_end(condition: &mut Condition<Atom>, value: bool) -> Option<Con
 
 impl Node {
     /// Its value, given that of each atom and the history bits.
-    pub(super) fn holds(&self, is: &impl Fn(Atom) -> bool, seen: u64) -> bool {
+    pub(super) fn holds(&self, is: &impl Fn(Fact) -> bool, seen: u64) -> bool {
         match self {
             Self::All(parts) => parts.iter().all(|it| it.holds(is, seen)),
             Self::Any(parts) => parts.iter().any(|it| it.holds(is, seen)),

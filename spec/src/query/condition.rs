@@ -1,11 +1,11 @@
 //! The syntax tree of a condition, and its text form, which round-trips through the parser.
 
+use super::term::Term;
 use crate::actors::coordinator::TransactionState;
 use crate::actors::producer::Phase;
 use crate::properties::Id;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::types::{PartitionIndex, ProducerIndex};
-use std::convert::Infallible;
 use std::fmt;
 
 /// The faults that only models other than the protocol model have.
@@ -24,22 +24,11 @@ pub(super) const OTHER_FAULTS: [&str; 12] = [
     "rejected-request",
 ];
 
-/// The faults and properties that the released enums lack. The released [`Fact::Broken`] cannot name such a property, so its
-/// violation is an event.
-pub(super) fn extended_events() -> impl Iterator<Item = &'static str> + Clone {
-    let properties = crate::protocol::property_id::extended::NAMES
-        .iter()
-        .copied();
-    let faults = crate::protocol::fault::Fault::variations().map(|fault| fault.name());
-    faults.chain(properties.skip(crate::protocol::property_id::NAMES.len()))
-}
-
 /// A predicate on a state and the path to it.
 ///
-/// `{}` formats it in the stable wording of JSON reports, and `{:#}` in Kafka's terms. Both parse back to it.
-/// A [`Query`](super::Query) is a condition with more kinds of atom than [`Fact`].
+/// Its text parses back to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Condition<A = Fact> {
+pub enum Condition {
     /// Each of them holds.
     All(Vec<Self>),
     /// One of them holds.
@@ -53,45 +42,34 @@ pub enum Condition<A = Fact> {
     /// It holds in a terminal state.
     End(Box<Self>),
     /// A fact holds.
-    Is(A),
+    Is(Fact),
 }
 
-impl<A: Copy> Condition<A> {
-    /// Its atoms, from left to right.
-    pub(super) fn atoms(&self) -> Vec<A> {
+impl Condition {
+    /// Its facts, from left to right.
+    pub(super) fn facts(&self) -> Vec<Fact> {
         match self {
-            Self::All(parts) | Self::Any(parts) => parts.iter().flat_map(Self::atoms).collect(),
+            Self::All(parts) | Self::Any(parts) => parts.iter().flat_map(Self::facts).collect(),
             Self::Not(part) | Self::Ever(part) | Self::Always(part) | Self::End(part) => {
-                part.atoms()
+                part.facts()
             }
             Self::Is(atom) => vec![*atom],
         }
     }
 
-    /// The same with each atom replaced; the first error if one cannot be.
-    pub(super) fn try_map<B, E>(&self, f: &impl Fn(A) -> Result<B, E>) -> Result<Condition<B>, E> {
-        let list = |parts: &[Self]| {
-            parts
-                .iter()
-                .map(|it| it.try_map(f))
-                .collect::<Result<_, E>>()
-        };
-        let one = |part: &Self| part.try_map(f).map(Box::new);
-        Ok(match self {
-            Self::All(parts) => Condition::All(list(parts)?),
-            Self::Any(parts) => Condition::Any(list(parts)?),
-            Self::Not(part) => Condition::Not(one(part)?),
-            Self::Ever(part) => Condition::Ever(one(part)?),
-            Self::Always(part) => Condition::Always(one(part)?),
-            Self::End(part) => Condition::End(one(part)?),
-            Self::Is(atom) => Condition::Is(f(*atom)?),
-        })
-    }
-
-    /// The same with each atom replaced.
-    pub(super) fn map<B>(&self, f: impl Fn(A) -> B) -> Condition<B> {
-        let Ok(mapped) = self.try_map(&|atom| Ok::<_, Infallible>(f(atom)));
-        mapped
+    /// The same with each fact replaced.
+    pub(super) fn map(&self, replace: &impl Fn(Fact) -> Fact) -> Self {
+        let list = |parts: &[Self]| parts.iter().map(|it| it.map(replace)).collect();
+        let one = |part: &Self| Box::new(part.map(replace));
+        match self {
+            Self::All(parts) => Self::All(list(parts)),
+            Self::Any(parts) => Self::Any(list(parts)),
+            Self::Not(part) => Self::Not(one(part)),
+            Self::Ever(part) => Self::Ever(one(part)),
+            Self::Always(part) => Self::Always(one(part)),
+            Self::End(part) => Self::End(one(part)),
+            Self::Is(fact) => Self::Is(replace(*fact)),
+        }
     }
 }
 
@@ -99,53 +77,30 @@ impl<A: Copy> Condition<A> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fact {
     /// `p0 last stable offset < p0 high watermark`
-    Compare(Number, Order, Number),
+    Compare(Term, Order, Term),
     /// `id 0 CompleteCommit`: according to the transaction-state log.
     Id(u8, TransactionState),
     /// `coordinator/1 id 0 Ongoing`: according to a broker, which may have been deposed.
     Believes(u8, u8, TransactionState),
     /// `P Fatal`
     Stands(Option<ProducerIndex>, Stage),
-    /// `P0 told committed`
+    /// `P0's commit is acknowledged`
     Told(Txn, Fate),
     /// `p0 has a commit marker of P0`
     Holds(Option<PartitionIndex>, Kind, Option<Txn>),
     /// `p0 has an open transaction`
     Open(Option<PartitionIndex>),
-    /// `reader/0 passed P0 by`: a record of the transaction is below the consumer's position but was not returned.
-    /// `a reader` is a consumer that has read up to the last stable offset.
+    /// `reader/0 skipped P0`: a record of the transaction is below the consumer's position but was not returned.
+    /// `a consumer` is one that has read up to the last stable offset.
     PassedBy(Option<u8>, Txn),
-    /// `reader/0 returned P0`
+    /// `reader/0 received P0`
     Returned(Option<u8>, Txn),
-    /// `S1 broken`
+    /// `S1 is violated`
     Broken(Id),
-    /// `P end_txn answered INVALID_TXN_STATE`: at some time before.
+    /// `P's end_txn returns INVALID_TXN_STATE`: at some time before.
     Answered(Option<ProducerIndex>, Option<&'static str>, ErrorCode),
     /// `timeout happened`: at some time before.
     Happened(&'static str),
-}
-
-/// A numeric term, evaluated in a state.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Number {
-    /// A constant.
-    Literal(i32),
-    /// The first offset that is not decided, or the high watermark.
-    LastStableOffset(PartitionIndex),
-    /// Everything below is replicated.
-    HighWatermark(PartitionIndex),
-    /// The offset after the last record.
-    LogEnd(PartitionIndex),
-    /// The epoch of a transactional ID in the transaction-state log.
-    IdEpoch(u8),
-    /// The epoch that a producer holds.
-    ProducerEpoch(ProducerIndex),
-    /// A consumer's position.
-    Position(u8),
-    /// The group's committed offset.
-    CommittedOffset,
-    /// The group's generation.
-    Generation,
 }
 
 /// How two numbers compare.
@@ -309,85 +264,16 @@ impl fmt::Display for Txn {
     }
 }
 
-impl fmt::Display for Number {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Literal(n) => write!(f, "{n}"),
-            Self::LastStableOffset(p) => write!(f, "p{} last stable offset", p.0),
-            Self::HighWatermark(p) => write!(f, "p{} high watermark", p.0),
-            Self::LogEnd(p) => write!(f, "p{} log end", p.0),
-            Self::IdEpoch(id) => write!(f, "id {id} epoch"),
-            Self::ProducerEpoch(p) => write!(f, "{p} epoch"),
-            Self::Position(reader) => write!(f, "reader/{reader} position"),
-            Self::CommittedOffset => f.write_str("group committed offset"),
-            Self::Generation => f.write_str("group generation"),
-        }
-    }
-}
-
-impl Fact {
-    /// Its text in Kafka's terms, where that differs from the stable wording.
-    fn in_standard_terms(&self) -> Option<String> {
-        let consumer =
-            |who: Option<u8>| who.map_or("a consumer".to_owned(), |n| format!("reader/{n}"));
-        Some(match *self {
-            Self::Told(txn, fate) => {
-                let whose = match txn {
-                    Txn::It => "its".to_owned(),
-                    Txn::Of(..) => format!("{txn}'s"),
-                };
-                match fate {
-                    Fate::CommitAsked => format!("{whose} commit is requested"),
-                    Fate::AbortAsked => format!("{whose} abort is requested"),
-                    Fate::Committed => format!("{whose} commit is acknowledged"),
-                    Fate::Aborted => format!("{whose} abort is acknowledged"),
-                    Fate::Refused => format!("{txn} has a definite error"),
-                    Fate::Unknown => format!("{whose} outcome is unknown"),
-                }
-            }
-            Self::PassedBy(who, txn) => format!("{} skipped {txn}", consumer(who)),
-            Self::Returned(who, txn) => format!("{} received {txn}", consumer(who)),
-            Self::Broken(id) => format!("{} is violated", id.name()),
-            Self::Happened(word)
-                if crate::protocol::property_id::extended::NAMES.contains(&word) =>
-            {
-                format!("{word} is violated")
-            }
-            Self::Answered(who, request, error) => match (who, request, error.name()) {
-                (None, None, error) => format!("a producer receives {error}"),
-                (Some(who), None, error) => format!("{who} receives {error}"),
-                (None, Some(request), error) => format!("{request} returns {error}"),
-                (Some(who), Some(request), error) => format!("{who}'s {request} returns {error}"),
-            },
-            Self::Compare(..)
-            | Self::Id(..)
-            | Self::Believes(..)
-            | Self::Stands(..)
-            | Self::Holds(..)
-            | Self::Open(_)
-            | Self::Happened(_) => return None,
-        })
-    }
-}
-
 impl fmt::Display for Fact {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if f.alternate()
-            && let Some(text) = self.in_standard_terms()
-        {
-            return f.write_str(&text);
-        }
-        let reader = |reader: &Option<u8>| match reader {
-            Some(n) => format!("reader/{n}"),
-            None => "a reader".to_owned(),
+        let consumer =
+            |who: Option<u8>| who.map_or("a consumer".to_owned(), |n| format!("reader/{n}"));
+        let partition = |index: Option<PartitionIndex>| {
+            index.map_or("a partition".to_owned(), |p| format!("p{}", p.0))
         };
-        let partition = |partition: &Option<PartitionIndex>| match partition {
-            Some(p) => format!("p{}", p.0),
-            None => "a partition".to_owned(),
-        };
-        match self {
+        match *self {
             Self::Compare(left, order, right) => {
-                write!(f, "{left} {} {right}", word(&Order::ALL, order))
+                write!(f, "{left} {} {right}", word(&Order::ALL, &order))
             }
             Self::Id(id, state) => write!(f, "id {id} {state:?}"),
             Self::Believes(broker, id, state) => {
@@ -395,7 +281,20 @@ impl fmt::Display for Fact {
             }
             Self::Stands(Some(producer), stage) => write!(f, "{producer} {stage:?}"),
             Self::Stands(None, stage) => write!(f, "a producer {stage:?}"),
-            Self::Told(txn, fate) => write!(f, "{txn} {}", word(&Fate::ALL, fate)),
+            Self::Told(txn, fate) => {
+                let whose = match txn {
+                    Txn::It => "its".to_owned(),
+                    Txn::Of(..) => format!("{txn}'s"),
+                };
+                match fate {
+                    Fate::CommitAsked => write!(f, "{whose} commit is requested"),
+                    Fate::AbortAsked => write!(f, "{whose} abort is requested"),
+                    Fate::Committed => write!(f, "{whose} commit is acknowledged"),
+                    Fate::Aborted => write!(f, "{whose} abort is acknowledged"),
+                    Fate::Refused => write!(f, "{txn} has a definite error"),
+                    Fate::Unknown => write!(f, "{whose} outcome is unknown"),
+                }
+            }
             Self::Holds(p, kind, txn) => {
                 let kind = match kind {
                     Kind::Data => "data",
@@ -406,15 +305,14 @@ impl fmt::Display for Fact {
                 txn.iter().try_for_each(|txn| write!(f, " of {txn}"))
             }
             Self::Open(p) => write!(f, "{} has an open transaction", partition(p)),
-            Self::PassedBy(who, txn) => write!(f, "{} passed {txn} by", reader(who)),
-            Self::Returned(who, txn) => write!(f, "{} returned {txn}", reader(who)),
-            Self::Broken(id) => write!(f, "{} broken", id.name()),
-            Self::Answered(who, request, error) => {
-                who.iter().try_for_each(|who| write!(f, "{who} "))?;
-                request
-                    .iter()
-                    .try_for_each(|request| write!(f, "{request} "))?;
-                write!(f, "answered {}", error.name())
+            Self::PassedBy(who, txn) => write!(f, "{} skipped {txn}", consumer(who)),
+            Self::Returned(who, txn) => write!(f, "{} received {txn}", consumer(who)),
+            Self::Broken(id) => write!(f, "{} is violated", id.name()),
+            Self::Answered(None, None, error) => write!(f, "a producer receives {error}"),
+            Self::Answered(Some(who), None, error) => write!(f, "{who} receives {error}"),
+            Self::Answered(None, Some(request), error) => write!(f, "{request} returns {error}"),
+            Self::Answered(Some(who), Some(request), error) => {
+                write!(f, "{who}'s {request} returns {error}")
             }
             Self::Happened(verb) => write!(f, "{verb} happened"),
         }
@@ -422,9 +320,8 @@ impl fmt::Display for Fact {
 }
 
 /// Parenthesizes compound conditions.
-impl<A: fmt::Display> fmt::Display for Condition<A> {
+impl fmt::Display for Condition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Calling `fmt` directly passes `{:#}` on to the parts.
         let operand = |f: &mut fmt::Formatter<'_>, part: &Self, is_compound: bool| {
             let (open, close) = if is_compound { ("(", ")") } else { ("", "") };
             f.write_str(open)?;

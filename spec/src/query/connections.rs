@@ -38,7 +38,7 @@ impl Observable for Connections {
         matches!(fact, Fact::Broken(id) if state.violated() & id.bit() != 0)
     }
 
-    fn happens_in(fact: Fact, _: &State, action: &Action, _: Option<Cell>) -> bool {
+    fn happens(&self, fact: Fact, _: &State, action: &Action) -> bool {
         matches!(fact, Fact::Happened(fault) if action.fault() == Some(fault))
     }
 

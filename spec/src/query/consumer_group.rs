@@ -1,7 +1,8 @@
 //! Conditions on the consumer group model. `group committed offset` is the sum over the partitions.
 
-use super::condition::{Fact, Number, Txn};
+use super::condition::{Fact, Txn};
 use super::observable::{Observable, has_verb};
+use super::term::Term;
 use crate::models::consumer_group::{Action, ConsumerGroup, Event, State};
 use crate::protocol::coverage::Cell;
 use crate::protocol::property_id::Id;
@@ -20,7 +21,7 @@ impl Observable for ConsumerGroup {
             fact,
             Fact::Broken(Id::S6 | Id::S7)
                 | Fact::Happened("member-expiry" | "lost-heartbeat")
-                | Fact::Compare(Number::CommittedOffset, _, Number::Literal(_))
+                | Fact::Compare(Term::CommittedOffset, _, Term::Literal(_))
         )
     }
 
@@ -31,14 +32,14 @@ impl Observable for ConsumerGroup {
     fn holds_in(&self, fact: Fact, state: &State) -> bool {
         match fact {
             Fact::Broken(id) => state.violated() & id.bit() != 0,
-            Fact::Compare(Number::CommittedOffset, order, Number::Literal(n)) => {
+            Fact::Compare(Term::CommittedOffset, order, Term::Literal(n)) => {
                 order.holds(state.committed.iter().sum::<u8>().into(), n)
             }
             _ => false,
         }
     }
 
-    fn happens_in(fact: Fact, _: &State, action: &Action, _: Option<Cell>) -> bool {
+    fn happens(&self, fact: Fact, _: &State, action: &Action) -> bool {
         matches!(
             (fact, action.event),
             (Fact::Happened("member-expiry"), Event::Expire)

@@ -2,7 +2,7 @@
 
 use super::condition::{Fact, Txn};
 use crate::actors::partition::{Partition, Record, RecordKind, decided, read_committed_view};
-use crate::protocol::base_action::BaseAction;
+use crate::protocol::action::Action;
 use crate::protocol::types::{IsolationLevel, Offset};
 use crate::system::{Actors, System};
 use std::ops::Range;
@@ -17,9 +17,8 @@ pub(super) fn named(world: &System, who: Option<u8>) -> impl Iterator<Item = u8>
 }
 
 /// Whether the step completes a fetch that makes the fact true.
-pub(super) fn in_fetch(world: &System, from: &Actors, action: &BaseAction, fact: Fact) -> bool {
-    let (Fact::PassedBy(who, _) | Fact::Returned(who, _), BaseAction::TakeAborted(n)) =
-        (fact, *action)
+pub(super) fn in_fetch(world: &System, from: &Actors, action: &Action, fact: Fact) -> bool {
+    let (Fact::PassedBy(who, _) | Fact::Returned(who, _), Action::TakeAborted(n)) = (fact, *action)
     else {
         return false;
     };

@@ -1,17 +1,55 @@
 //! Explains a query's result: the values that it compared, or why it cannot be searched for.
 
-use super::condition::extended_events;
-use super::condition::{Condition, Fact, Fate, Number, Order, Stage, Txn};
+use super::actors::is_internal;
+use super::condition::{Condition, Fact, Fate, Order, Stage, Txn};
 use super::model::QueryModel;
 use super::observable::Observable;
-use super::term::{Atom, Query, Term};
+use super::term::Term;
 use crate::protocol::fault::Fault;
 use crate::protocol::property_id::{Id, Kind};
 use crate::protocol::types::{PartitionIndex, ProducerIndex};
 use crate::system::System;
 use crate::trace::vocabulary::VERBS;
 
-impl Query {
+/// The verbs of the steps that `answers: at once` merges with the one before.
+pub(super) const MERGED: [&str; 6] = [
+    "coordinator_answer",
+    "produce_answer",
+    "txn_offset_commit_answer",
+    "offset_fetch_answer",
+    "send_marker",
+    "write_txn_markers_answer",
+];
+
+impl Condition {
+    /// Whether it asks for a retriable error, which no client receives in a scenario that delays such requests instead.
+    pub fn names_retriable_error(&self) -> bool {
+        let mut atoms = self.facts().into_iter();
+        atoms.any(|it| matches!(it, Fact::Answered(.., error) if error.is_retriable()))
+    }
+
+    /// Whether it names a step that `answers: at once` merges with the one before.
+    pub fn names_immediate_step(&self) -> bool {
+        let mut atoms = self.facts().into_iter();
+        atoms.any(|it| matches!(it, Fact::Happened(verb) if MERGED.contains(&verb)))
+    }
+
+    /// Whether part of it is about the end of a run.
+    pub fn names_end_of_run(&self) -> bool {
+        fn is_of_end(condition: &Condition) -> bool {
+            match condition {
+                Condition::All(parts) | Condition::Any(parts) => parts.iter().any(is_of_end),
+                Condition::Not(part) | Condition::Ever(part) | Condition::Always(part) => {
+                    is_of_end(part)
+                }
+                Condition::End(_) => true,
+                Condition::Is(Fact::Broken(id)) => id.row().kind == Kind::Liveness,
+                Condition::Is(_) => false,
+            }
+        }
+        is_of_end(self)
+    }
+
     /// The value in `state` of each term that it compares, unless the comparison itself states that value.
     #[doc(hidden)]
     pub fn values<M: Observable>(&self, model: &M, state: &M::State) -> Vec<(Term, i32)> {
@@ -22,7 +60,6 @@ impl Query {
             }
             for term in [left, right] {
                 if literal(term).is_none()
-                    && model.observes_term(term)
                     && let Some(value) = model.value_in(term, state)
                     && !values.contains(&(term, value))
                 {
@@ -48,15 +85,16 @@ impl Query {
     /// Whether it asks for the violation of a liveness property, or of S1, which has a liveness clause.
     #[doc(hidden)]
     pub fn names_liveness_property(&self) -> bool {
-        let is_liveness = |it| matches!(it, Atom::Fact(Fact::Broken(id)) if id.row().kind == Kind::Liveness || id == Id::S1);
-        self.0.atoms().into_iter().any(is_liveness)
+        let is_liveness =
+            |it| matches!(it, Fact::Broken(id) if id.row().kind == Kind::Liveness || id == Id::S1);
+        self.facts().into_iter().any(is_liveness)
     }
 
     /// Whether it names the producer state that an application usually leaves in the step that enters it.
     #[doc(hidden)]
     pub fn names_abortable_error(&self) -> bool {
-        let mut atoms = self.0.atoms().into_iter();
-        atoms.any(|it| matches!(it, Atom::Fact(Fact::Stands(_, Stage::AbortableError))))
+        let mut atoms = self.facts().into_iter();
+        atoms.any(|it| matches!(it, Fact::Stands(_, Stage::AbortableError)))
     }
 
     /// Whether it names a step of the protocol model other than by the name of a fault.
@@ -66,51 +104,45 @@ impl Query {
             VERBS.iter().any(|verb| verb.word == word)
                 && Fault::ALL.iter().all(|fault| fault.name() != word)
         };
-        let mut atoms = self.0.atoms().into_iter();
-        atoms.any(|it| matches!(it, Atom::Fact(Fact::Happened(word)) if is_step(word)))
+        let mut atoms = self.facts().into_iter();
+        atoms.any(|it| matches!(it, Fact::Happened(word) if is_step(word)))
     }
 
     /// Whether it names an exception, a fault inside a broker, or a step of such a fault.
     #[doc(hidden)]
     pub fn names_internal_event(&self) -> bool {
-        let mut words = extended_events().chain(System::WORDS.iter().copied());
-        let atoms = self.0.atoms();
-        words.any(|word| {
-            atoms
-                .iter()
-                .any(|atom| matches!(atom, Atom::Fact(Fact::Happened(named)) if *named == word))
+        self.facts().into_iter().any(|fact| {
+            is_internal(fact)
+                || matches!(fact, Fact::Happened(word) if System::WORDS.contains(&word))
         })
     }
 
     /// Whether it names one of the properties in this mask.
     #[doc(hidden)]
     pub fn names_property(&self, mask: u32) -> bool {
-        let is_named = |atom| matches!(atom, Atom::Fact(Fact::Broken(id)) if id.bit() & mask != 0);
-        self.0.atoms().into_iter().any(is_named)
+        let is_named = |atom| matches!(atom, Fact::Broken(id) if id.bit() & mask != 0);
+        self.facts().into_iter().any(is_named)
     }
 
     /// Whether it names PrepareCommit or PrepareAbort, which last only while markers are written.
     #[doc(hidden)]
     pub fn names_prepare_state(&self) -> bool {
-        self.0.atoms().into_iter().any(|atom| {
-            matches!(atom, Atom::Fact(Fact::Id(_, state) | Fact::Believes(_, _, state)) if state.prepared().is_some())
+        self.facts().into_iter().any(|atom| {
+            matches!(atom, Fact::Id(_, state) | Fact::Believes(_, _, state) if state.prepared().is_some())
         })
     }
 
     /// Whether it may hold only while a response is on its way to a producer, a state that `answers: at once` omits.
     #[doc(hidden)]
     pub fn may_need_response_in_flight(&self) -> bool {
-        is_falsified_by_response(&self.0, true, false)
+        is_falsified_by_response(self, true, false)
     }
 
     /// The operands of its outermost `or`, or else itself.
     #[doc(hidden)]
     pub fn alternatives(&self) -> Vec<Self> {
-        match &self.0 {
-            Condition::Any(parts) => {
-                let parts = parts.iter().cloned().map(Self);
-                parts.flat_map(|part| part.alternatives()).collect()
-            }
+        match self {
+            Condition::Any(parts) => parts.iter().flat_map(Self::alternatives).collect(),
             _ => vec![self.clone()],
         }
     }
@@ -120,7 +152,7 @@ impl Query {
     #[must_use]
     pub fn or(&self, other: &Self) -> Self {
         let parts = [self, other].into_iter().flat_map(Self::alternatives);
-        Self(Condition::Any(parts.map(|part| part.0).collect()))
+        Self::Any(parts.collect())
     }
 
     /// Why [`QueryModel::new`] rejects it, as the predicate of a sentence about the scenario; `None` if it does not. With the
@@ -131,27 +163,27 @@ impl Query {
         if applies(self) {
             return None;
         }
-        let mut atoms = self.0.atoms().into_iter();
-        let Some(atom) = atoms.find(|it| !applies(&Self(Condition::Is(*it)))) else {
+        let mut atoms = self.facts().into_iter();
+        let Some(atom) = atoms.find(|it| !applies(&Self::Is(*it))) else {
             return Some(
                 "cannot be searched for a condition that needs more than 64 facts about the past"
                     .to_owned(),
             );
         };
         Some(match actors.and_then(|world| missing(world, atom)) {
-            Some(name) => format!("has no {name}, which `{atom:#}` refers to"),
-            None => format!("belongs to a model that lacks what `{atom:#}` refers to"),
+            Some(name) => format!("has no {name}, which `{atom}` refers to"),
+            None => format!("belongs to a model that lacks what `{atom}` refers to"),
         })
     }
 
     fn comparisons(&self) -> impl Iterator<Item = (Term, Order, Term)> {
-        self.0.atoms().into_iter().filter_map(comparison)
+        self.facts().into_iter().filter_map(comparison)
     }
 }
 
 /// Whether a producer's receipt of a response can make a condition false or, unless `is_positive`, true. No response is in flight
 /// `at_end` of a run.
-fn is_falsified_by_response(condition: &Condition<Atom>, is_positive: bool, at_end: bool) -> bool {
+fn is_falsified_by_response(condition: &Condition, is_positive: bool, at_end: bool) -> bool {
     let is_of_producer = |term| matches!(subject_of(term), Some(Subject::Producer(_)));
     match condition {
         Condition::All(parts) | Condition::Any(parts) => parts
@@ -164,30 +196,27 @@ fn is_falsified_by_response(condition: &Condition<Atom>, is_positive: bool, at_e
         }
         Condition::Is(_) if at_end => false,
         // These are final, so an earlier response only makes them true sooner.
-        Condition::Is(Atom::Fact(
+        Condition::Is(
             Fact::Stands(_, Stage::Done | Stage::Fatal)
             | Fact::Told(_, Fate::Committed | Fate::Aborted),
-        )) => !is_positive,
-        Condition::Is(Atom::Fact(Fact::Stands(..) | Fact::Told(..))) => true,
+        ) => !is_positive,
+        Condition::Is(Fact::Stands(..) | Fact::Told(..)) => true,
         Condition::Is(atom) => comparison(*atom)
             .is_some_and(|(left, _, right)| is_of_producer(left) || is_of_producer(right)),
     }
 }
 
-fn comparison(atom: Atom) -> Option<(Term, Order, Term)> {
-    match atom {
-        Atom::Compare(left, order, right) => Some((left, order, right)),
-        Atom::Fact(Fact::Compare(left, order, right)) => {
-            Some((Term::Number(left), order, Term::Number(right)))
-        }
-        Atom::Fact(_) => None,
+fn comparison(fact: Fact) -> Option<(Term, Order, Term)> {
+    match fact {
+        Fact::Compare(left, order, right) => Some((left, order, right)),
+        _ => None,
     }
 }
 
 fn literal(term: Term) -> Option<i32> {
     match term {
-        Term::Number(Number::Literal(value)) => Some(value),
-        Term::Number(_) | Term::ProducerId(_) | Term::Logged(..) => None,
+        Term::Literal(value) => Some(value),
+        _ => None,
     }
 }
 
@@ -203,7 +232,7 @@ enum Subject {
     Group,
 }
 
-fn missing(world: &System, atom: Atom) -> Option<String> {
+fn missing(world: &System, atom: Fact) -> Option<String> {
     let scenario = &world.scenario;
     subjects(atom).into_iter().flatten().find_map(|subject| {
         let (exists, name) = match subject {
@@ -237,37 +266,32 @@ fn missing(world: &System, atom: Atom) -> Option<String> {
     })
 }
 
-fn subjects(atom: Atom) -> [Option<Subject>; 2] {
+fn subjects(atom: Fact) -> [Option<Subject>; 2] {
     use Subject::{Consumer, Coordinator, Id, Partition, Producer, Transaction};
     match atom {
-        Atom::Compare(left, _, right) => [left, right].map(subject_of),
-        Atom::Fact(Fact::Compare(left, _, right)) => {
-            [left, right].map(Term::Number).map(subject_of)
-        }
-        Atom::Fact(Fact::Id(id, _)) => [Some(Id(id)), None],
-        Atom::Fact(Fact::Believes(broker, id, _)) => [Some(Coordinator(broker)), Some(Id(id))],
-        Atom::Fact(Fact::Stands(who, _) | Fact::Answered(who, ..)) => [who.map(Producer), None],
-        Atom::Fact(Fact::Told(txn, _)) => [Some(Transaction(txn)), None],
-        Atom::Fact(Fact::Holds(p, _, txn)) => [p.map(Partition), txn.map(Transaction)],
-        Atom::Fact(Fact::Open(p)) => [p.map(Partition), None],
-        Atom::Fact(Fact::PassedBy(who, txn) | Fact::Returned(who, txn)) => {
+        Fact::Compare(left, _, right) => [left, right].map(subject_of),
+        Fact::Id(id, _) => [Some(Id(id)), None],
+        Fact::Believes(broker, id, _) => [Some(Coordinator(broker)), Some(Id(id))],
+        Fact::Stands(who, _) | Fact::Answered(who, ..) => [who.map(Producer), None],
+        Fact::Told(txn, _) => [Some(Transaction(txn)), None],
+        Fact::Holds(p, _, txn) => [p.map(Partition), txn.map(Transaction)],
+        Fact::Open(p) => [p.map(Partition), None],
+        Fact::PassedBy(who, txn) | Fact::Returned(who, txn) => {
             [who.map(Consumer), Some(Transaction(txn))]
         }
-        Atom::Fact(Fact::Broken(_) | Fact::Happened(_)) => [None, None],
+        Fact::Broken(_) | Fact::Happened(_) => [None, None],
     }
 }
 
 fn subject_of(term: Term) -> Option<Subject> {
-    use Number::*;
+    use Term::*;
     Some(match term {
-        Term::ProducerId(it) | Term::Number(ProducerEpoch(it)) => Subject::Producer(it),
-        Term::Logged(it, _) | Term::Number(IdEpoch(it)) => Subject::Id(it),
-        Term::Number(LastStableOffset(it) | HighWatermark(it) | LogEnd(it)) => {
-            Subject::Partition(it)
-        }
-        Term::Number(Position(it)) => Subject::Consumer(it),
-        Term::Number(CommittedOffset | Generation) => Subject::Group,
-        Term::Number(Literal(_)) => return None,
+        ProducerId(it) | ProducerEpoch(it) => Subject::Producer(it),
+        Logged(it, _) | IdEpoch(it) => Subject::Id(it),
+        LastStableOffset(it) | HighWatermark(it) | LogEnd(it) => Subject::Partition(it),
+        Position(it) => Subject::Consumer(it),
+        CommittedOffset | Generation => Subject::Group,
+        Literal(_) => return None,
     })
 }
 
@@ -281,7 +305,7 @@ mod tests {
         let entry = named("P: no id, send p0").expect("a scenario");
         let world = System::of(entry, RuleSet::Tv2);
         let obstacle = |text: &str| {
-            let query: Query = text.parse().expect(text);
+            let query: Condition = text.parse().expect(text);
             query.obstacle(&world, Some(&world))
         };
         assert_eq!(obstacle("P Done"), None);

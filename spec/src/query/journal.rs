@@ -1,10 +1,9 @@
 //! Conditions on the journal model.
 
-use super::actors;
 use super::condition::{Fact, Txn};
-use super::consumers;
 use super::observable::{Observable, has_verb};
 use super::term::Term;
+use super::{actors, consumers};
 use crate::models::journal::{Action, Node, Record, State};
 use crate::protocol::coverage::Cell;
 use crate::protocol::types::Offset;
@@ -47,17 +46,13 @@ impl Observable for Node {
         }
     }
 
-    fn observes_term(&self, term: Term) -> bool {
-        actors::observes_term(&self.system, term)
-    }
-
     fn value_in(&self, term: Term, state: &State) -> Option<i32> {
         actors::value_in(term, &state.world)
     }
 
-    fn happens_in(fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
+    fn happens(&self, fact: Fact, _: &State, action: &Action) -> bool {
         match action {
-            Action::Step(step) => actors::happens_in(fact, &from.world, step, cell),
+            Action::Step(step) => actors::is_named(step, fact),
             Action::CutPower => fact == Fact::Happened("power-cut"),
             Action::Kill(_) => fact == Fact::Happened("kill"),
             Action::Fetch(_) | Action::ReserveProducerIds | Action::Write(_) | Action::Flush(_) => {

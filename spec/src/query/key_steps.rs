@@ -3,51 +3,30 @@
 use super::condition::Condition;
 use super::model::QueryModel;
 use super::observable::Observable;
-use super::term::{Atom, Query};
 use crate::protocol::short_list::ShortList;
 use stateright::Model;
 
 /// A part of a condition that holds from a step on.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct KeyStep<P = Condition> {
+pub struct KeyStep {
     /// The index of the step, from 0.
     pub step: usize,
     /// The part.
-    pub part: P,
+    pub part: Condition,
 }
 
 /// The last step that makes each part of a condition true, in order. Parts that held throughout are omitted.
-pub fn turns_in<M: Observable<Action: Copy>>(
-    world: &M,
-    condition: &Condition,
-    actions: &[M::Action],
-) -> Vec<KeyStep> {
-    let steps = key_steps(world, &condition.into(), actions).into_iter();
-    let released = |KeyStep { step, part }: KeyStep<Query>| KeyStep {
-        step,
-        part: part
-            .0
-            .try_map(&Atom::fact)
-            .expect("a part of a condition has only facts"),
-    };
-    steps.map(released).collect()
-}
-
-/// [`turns_in`] for a [`Query`].
 pub fn key_steps<M: Observable<Action: Copy>>(
     world: &M,
-    query: &Query,
+    query: &Condition,
     actions: &[M::Action],
-) -> Vec<KeyStep<Query>> {
+) -> Vec<KeyStep> {
     let mut turns = Vec::new();
-    for part in parts(world, &query.0.about_one(world), actions) {
+    for part in parts(world, &query.about_one(world), actions) {
         let along = along(world, &part, actions);
         let turned = along.windows(2).rposition(|pair| pair == [false, true]);
         if let Some(step) = turned.filter(|_| along.last() == Some(&true)) {
-            turns.push(KeyStep {
-                step,
-                part: Query(part),
-            });
+            turns.push(KeyStep { step, part });
         }
     }
     turns.sort_short_by_key(|turn| turn.step);
@@ -57,16 +36,16 @@ pub fn key_steps<M: Observable<Action: Copy>>(
 /// The parts that make the condition hold at the end. Of a disjunction, the first alternative that holds.
 fn parts<M: Observable<Action: Copy>>(
     world: &M,
-    condition: &Condition<Atom>,
+    condition: &Condition,
     actions: &[M::Action],
-) -> Vec<Condition<Atom>> {
+) -> Vec<Condition> {
     match condition {
         Condition::All(all) => all
             .iter()
             .flat_map(|part| parts(world, part, actions))
             .collect(),
         Condition::Any(any) => {
-            let holds = |part: &&Condition<Atom>| along(world, part, actions).last() == Some(&true);
+            let holds = |part: &&Condition| along(world, part, actions).last() == Some(&true);
             let one = any.iter().find(holds);
             one.map_or_else(Vec::new, |part| parts(world, part, actions))
         }
@@ -80,10 +59,10 @@ fn parts<M: Observable<Action: Copy>>(
 /// Whether a condition holds in the first state of a run and after each of its steps.
 fn along<M: Observable<Action: Copy>>(
     world: &M,
-    condition: &Condition<Atom>,
+    condition: &Condition,
     actions: &[M::Action],
 ) -> Vec<bool> {
-    let Some(model) = QueryModel::new(world.clone(), &Query(condition.clone())) else {
+    let Some(model) = QueryModel::new(world.clone(), condition) else {
         return Vec::new();
     };
     let Some(mut moment) = model.init_states().pop() else {

@@ -4,7 +4,6 @@
 //! `p0 last stable offset < high watermark forever and id 0 CompleteCommit`
 
 pub(crate) mod actors;
-mod cells;
 mod cluster;
 mod compile;
 mod condition;
@@ -30,16 +29,10 @@ mod term;
 mod tests;
 mod tokens;
 
-pub use condition::{Condition, Fact, Fate, Kind, Number, Order, Stage, Txn};
+pub use condition::{Condition, Fact, Fate, Kind, Order, Stage, Txn};
 pub use examples::{EXAMPLES, Example};
-pub use key_steps::{KeyStep, key_steps, turns_in};
+pub use key_steps::{KeyStep, key_steps};
 pub use model::{QueryModel, QueryState};
 pub use observable::Observable;
 pub use parse::ParseError;
-pub use term::{MetadataField, Query, Term};
-
-// The released names.
-pub use self::{
-    KeyStep as Turn, ParseError as NotUnderstood, QueryModel as Asked, QueryState as Moment,
-};
-pub use crate::compat::query::turns;
+pub use term::{MetadataField, Term};

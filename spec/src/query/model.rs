@@ -3,17 +3,16 @@
 use super::compile::{Compiled, Watch};
 use super::condition::{Condition, Fact, Txn};
 use super::observable::Observable;
-use super::term::{Atom, Query};
 use crate::properties::Id;
 use crate::properties::fair::{ON_CYCLES, is_settled};
 use crate::protocol::types::ProducerIndex;
 use crate::system;
-use crate::system::{Actors, System};
+use crate::system::System;
 use stateright::Model;
 
 /// A state with the history of the path to it.
 #[derive(Debug, PartialEq, Eq, Hash)]
-pub struct QueryState<S = Actors> {
+pub struct QueryState<S> {
     /// The state.
     pub state: S,
     /// One bit for each event on the path that the query refers to.
@@ -36,7 +35,7 @@ impl<S: Clone> Clone for QueryState<S> {
 
 /// A model combined with a query.
 #[derive(Clone, Debug)]
-pub struct QueryModel<M = crate::compat::world::World> {
+pub struct QueryModel<M> {
     world: M,
     condition: Compiled,
 }
@@ -44,25 +43,17 @@ pub struct QueryModel<M = crate::compat::world::World> {
 impl<M: Observable> QueryModel<M> {
     /// Compiles the query for a model; `None` if it refers to something that the model lacks, or needs too many history
     /// bits.
-    pub fn of(world: M, condition: &Condition) -> Option<Self> {
-        Self::new(world, &condition.into())
-    }
-
-    /// The same for a [`Query`].
-    pub fn new(world: M, query: &Query) -> Option<Self> {
+    pub fn new(world: M, query: &Condition) -> Option<Self> {
         let is_observed = |atom| match atom {
-            Atom::Fact(Fact::Happened(word)) if M::WORDS.contains(&word) => true,
-            Atom::Fact(fact) => world.observes(fact),
-            Atom::Compare(left, _, right) => {
-                world.observes_term(left) && world.observes_term(right)
-            }
+            Fact::Happened(word) if M::WORDS.contains(&word) => true,
+            fact => world.observes(fact),
         };
-        if !query.0.atoms().into_iter().all(is_observed) {
+        if !query.facts().into_iter().all(is_observed) {
             return None;
         }
-        let condition = query.0.about_one(&world);
+        let condition = query.about_one(&world);
         // `it` has no transaction to stand for.
-        if condition == Condition::Any(Vec::new()) && query.0 != condition {
+        if condition == Condition::Any(Vec::new()) && *query != condition {
             return None;
         }
         let condition = Compiled::new(&world, &condition)?;
@@ -87,15 +78,8 @@ impl<M: Observable> QueryModel<M> {
     }
 
     /// The value of each atom in `state`.
-    fn atoms(&self, state: &M::State) -> impl Fn(Atom) -> bool {
-        move |atom| match atom {
-            Atom::Fact(fact) => self.world.holds_in(fact, state),
-            Atom::Compare(left, order, right) => {
-                let value = |term| self.world.value_in(term, state);
-                let values = value(left).zip(value(right));
-                values.is_some_and(|(left, right)| order.holds(left, right))
-            }
-        }
+    fn atoms(&self, state: &M::State) -> impl Fn(Fact) -> bool {
+        move |fact| self.world.holds_in(fact, state)
     }
 
     /// Overwrites `to` with the successor. Returns false if the action is not enabled.
@@ -105,14 +89,13 @@ impl<M: Observable> QueryModel<M> {
         action: &M::Action,
         to: &mut QueryState<M::State>,
     ) -> bool {
-        let mut cell = None;
         let taken = self
             .world
-            .step_into(&from.state, action, &mut to.state, &mut cell);
+            .step_into(&from.state, action, &mut to.state, &mut None);
         if taken {
             let happens = |fact| {
                 matches!(fact, Fact::Happened(word) if M::WORDS.contains(&word) && M::has_word(action, word))
-                    || self.world.happens(fact, &from.state, action, cell)
+                    || self.world.happens(fact, &from.state, action)
             };
             to.seen = self.seen(from.seen, happens, &self.atoms(&to.state));
         }
@@ -120,7 +103,7 @@ impl<M: Observable> QueryModel<M> {
     }
 
     /// The history bits after a step to the state in which the atoms have these values. Each watch can read the bits of earlier watches.
-    fn seen(&self, before: u64, happens: impl Fn(Fact) -> bool, is: &impl Fn(Atom) -> bool) -> u64 {
+    fn seen(&self, before: u64, happens: impl Fn(Fact) -> bool, is: &impl Fn(Fact) -> bool) -> u64 {
         let mut seen = before;
         for (bit, watch) in self.condition.watches.iter().enumerate() {
             let fires = seen >> bit & 1 == 0
@@ -140,10 +123,10 @@ impl QueryModel<System> {
     pub fn holds_on_cycle(&self, moment: &QueryState<system::State>) -> bool {
         let in_state = self.atoms(&moment.state);
         let is = |atom| match atom {
-            Atom::Fact(Fact::Broken(id)) if ON_CYCLES.contains(&id) => {
+            Fact::Broken(id) if ON_CYCLES.contains(&id) => {
                 !is_settled(&self.world, &moment.state.world, id)
             }
-            Atom::Fact(Fact::Broken(Id::S1)) => {
+            Fact::Broken(Id::S1) => {
                 in_state(atom) || !is_settled(&self.world, &moment.state.world, Id::S1)
             }
             _ => in_state(atom),
@@ -179,7 +162,7 @@ impl<M: Observable> Model for QueryModel<M> {
     }
 }
 
-impl Condition<Atom> {
+impl Condition {
     /// Instantiates `it`, if the condition uses it, with each transaction in turn.
     pub(super) fn about_one(&self, world: &impl Observable) -> Self {
         // Any transaction serves to find out whether something is substituted.
@@ -191,14 +174,12 @@ impl Condition<Atom> {
     }
 
     fn about(&self, txn: Txn) -> Self {
-        self.map(|atom| {
-            Atom::Fact(match atom {
-                Atom::Fact(Fact::Told(Txn::It, fate)) => Fact::Told(txn, fate),
-                Atom::Fact(Fact::Holds(p, kind, Some(Txn::It))) => Fact::Holds(p, kind, Some(txn)),
-                Atom::Fact(Fact::PassedBy(who, Txn::It)) => Fact::PassedBy(who, txn),
-                Atom::Fact(Fact::Returned(who, Txn::It)) => Fact::Returned(who, txn),
-                other => return other,
-            })
+        self.map(&|fact| match fact {
+            Fact::Told(Txn::It, fate) => Fact::Told(txn, fate),
+            Fact::Holds(p, kind, Some(Txn::It)) => Fact::Holds(p, kind, Some(txn)),
+            Fact::PassedBy(who, Txn::It) => Fact::PassedBy(who, txn),
+            Fact::Returned(who, Txn::It) => Fact::Returned(who, txn),
+            other => other,
         })
     }
 }

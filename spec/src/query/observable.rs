@@ -26,11 +26,6 @@ pub trait Observable: Model<State: Clone> + Clone {
     /// Evaluates a fact about a state.
     fn holds_in(&self, fact: Fact, state: &Self::State) -> bool;
 
-    /// Whether the model has what `term` refers to. Only such terms are evaluated.
-    fn observes_term(&self, _term: Term) -> bool {
-        false
-    }
-
     /// Evaluates a term; `None` where it is undefined, which makes a comparison false.
     fn value_in(&self, _term: Term, _state: &Self::State) -> Option<i32> {
         None
@@ -41,24 +36,8 @@ pub trait Observable: Model<State: Clone> + Clone {
         matches!(fact, Fact::Answered(..) | Fact::Happened(_))
     }
 
-    /// Evaluates a fact about a step, which took the decision-table cell `cell`.
-    fn happens_in(
-        fact: Fact,
-        from: &Self::State,
-        action: &Self::Action,
-        cell: Option<Cell>,
-    ) -> bool;
-
-    /// [`happens_in`](Self::happens_in), for a model that needs itself to decide. Searches call this.
-    fn happens(
-        &self,
-        fact: Fact,
-        from: &Self::State,
-        action: &Self::Action,
-        cell: Option<Cell>,
-    ) -> bool {
-        Self::happens_in(fact, from, action, cell)
-    }
+    /// Evaluates a fact about a step.
+    fn happens(&self, fact: Fact, from: &Self::State, action: &Self::Action) -> bool;
 
     /// Overwrites `to` with the successor and sets `cell` if the step took one. False if the action is not enabled.
     fn step_into(

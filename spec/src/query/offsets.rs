@@ -1,7 +1,8 @@
 //! Conditions on the offsets model. `group committed offset` is that of topic 0.
 
-use super::condition::{Fact, Number, Txn};
+use super::condition::{Fact, Txn};
 use super::observable::{Observable, has_verb};
+use super::term::Term;
 use crate::models::offsets::{Action, Group, State, violated};
 use crate::protocol::coverage::Cell;
 use crate::protocol::property_id::Id;
@@ -20,7 +21,7 @@ impl Observable for Group {
             fact,
             Fact::Broken(Id::S1 | Id::S6 | Id::S7)
                 | Fact::Happened("plain-commit" | "refused-partition" | "topic-deletion")
-                | Fact::Compare(Number::CommittedOffset, _, Number::Literal(_))
+                | Fact::Compare(Term::CommittedOffset, _, Term::Literal(_))
         )
     }
 
@@ -31,7 +32,7 @@ impl Observable for Group {
     fn holds_in(&self, fact: Fact, state: &State) -> bool {
         match fact {
             Fact::Broken(id) => violated(self, state) & id.bit() != 0,
-            Fact::Compare(Number::CommittedOffset, order, Number::Literal(n)) => {
+            Fact::Compare(Term::CommittedOffset, order, Term::Literal(n)) => {
                 let committed = state.offsets.committed[0].map_or(0, |it| it.offset);
                 order.holds(committed.into(), n)
             }
@@ -39,7 +40,7 @@ impl Observable for Group {
         }
     }
 
-    fn happens_in(fact: Fact, _: &State, action: &Action, _: Option<Cell>) -> bool {
+    fn happens(&self, fact: Fact, _: &State, action: &Action) -> bool {
         match action {
             Action::CommitPlainly(..) => fact == Fact::Happened("plain-commit"),
             Action::StageWithout(_) => fact == Fact::Happened("refused-partition"),

@@ -2,12 +2,12 @@
 
 use super::condition::*;
 use super::examples::EXAMPLES;
-use super::term::{Atom, MetadataField, Query, Term};
+use super::term::{MetadataField, Term};
 use super::tokens::{events, fate, known, meant, spelled, words};
 use crate::actors::coordinator::TransactionState;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::fault::Fault;
-use crate::protocol::property_id::extended::Id;
+use crate::protocol::property_id::Id;
 use crate::protocol::types::{PartitionIndex, ProducerIndex};
 use crate::spelling::nearest;
 use std::str::FromStr;
@@ -46,18 +46,6 @@ impl FromStr for Condition {
     type Err = ParseError;
 
     fn from_str(text: &str) -> Result<Self, ParseError> {
-        let query: Query = text.parse()?;
-        query.0.try_map(&Atom::fact).map_err(|atom| ParseError {
-            what: format!("a `Condition` cannot hold `{atom}`"),
-            expected: "it to be parsed as a `Query`".to_owned(),
-        })
-    }
-}
-
-impl FromStr for Query {
-    type Err = ParseError;
-
-    fn from_str(text: &str) -> Result<Self, ParseError> {
         if text.len() > LONGEST {
             return Err(ParseError {
                 what: "the condition is too long".to_owned(),
@@ -74,10 +62,10 @@ impl FromStr for Query {
         let condition = reader.any()?;
         match reader.peek() {
             None => match reader.repaired {
-                None => Ok(Self(condition)),
+                None => Ok(condition),
                 Some(what) => Err(ParseError {
                     what,
-                    expected: format!("a condition as in `{condition:#}`"),
+                    expected: format!("a condition as in `{condition}`"),
                 }),
             },
             Some(word) => Err(ParseError {
@@ -109,7 +97,7 @@ impl Parser<'_> {
         is_it
     }
 
-    fn any(&mut self) -> Result<Condition<Atom>, ParseError> {
+    fn any(&mut self) -> Result<Condition, ParseError> {
         let mut parts = vec![self.all()?];
         while self.takes("or") {
             parts.push(self.all()?);
@@ -117,7 +105,7 @@ impl Parser<'_> {
         Ok(one_or(parts, Condition::Any))
     }
 
-    fn all(&mut self) -> Result<Condition<Atom>, ParseError> {
+    fn all(&mut self) -> Result<Condition, ParseError> {
         let mut parts = vec![self.part(true)?];
         loop {
             let comma = self.takes(",");
@@ -137,7 +125,7 @@ impl Parser<'_> {
     }
 
     /// `forever` belongs to the innermost part, except that `always X forever` and `never X forever` are about the whole run.
-    fn part(&mut self, takes_suffix: bool) -> Result<Condition<Atom>, ParseError> {
+    fn part(&mut self, takes_suffix: bool) -> Result<Condition, ParseError> {
         self.depth += 1;
         if self.depth > DEEPEST {
             return Err(ParseError {
@@ -174,7 +162,7 @@ impl Parser<'_> {
         Ok(part)
     }
 
-    fn fact(&mut self) -> Result<Condition<Atom>, ParseError> {
+    fn fact(&mut self) -> Result<Condition, ParseError> {
         const ENDS: [&str; 6] = ["and", "or", ",", "(", ")", "forever"];
         let rest = &self.words[self.at..];
         let ends = |word: &String| ENDS.iter().any(|end| word.eq_ignore_ascii_case(end));
@@ -185,8 +173,8 @@ impl Parser<'_> {
             .iter()
             .position(|word| word.eq_ignore_ascii_case("never"));
         let is_never = at.map(|at| words.remove(at)).is_some();
-        let condition = match atom(&words) {
-            Some(atom) => Condition::Is(atom),
+        let condition = match fact(&words) {
+            Some(fact) => Condition::Is(fact),
             None => {
                 let error = unknown(&words);
                 self.repaired.get_or_insert_with(|| error.what.clone());
@@ -202,7 +190,7 @@ impl Parser<'_> {
 }
 
 /// Nothing has happened yet in the initial state, so `never` is about complete runs.
-fn never(condition: Condition<Atom>) -> Condition<Atom> {
+fn never(condition: Condition) -> Condition {
     let ever = Condition::Ever(Box::new(condition));
     Condition::End(Box::new(Condition::Not(Box::new(ever))))
 }
@@ -212,35 +200,6 @@ fn one_or<T>(mut parts: Vec<T>, list: fn(Vec<T>) -> T) -> T {
         1 => parts.remove(0),
         _ => list(parts),
     }
-}
-
-fn atom(words: &[&str]) -> Option<Atom> {
-    if let Some(fact) = fact(words) {
-        return Some(Atom::Fact(fact));
-    }
-    let at = words.iter().position(|word| order(word).is_some())?;
-    let left = term(&words[..at], None)?;
-    let right = term(&words[at + 1..], Some(left))?;
-    Some(Atom::Compare(left, order(words[at])?, right))
-}
-
-/// Parses a term. On the right of a comparison, the transactional ID of a field may be omitted.
-fn term(words: &[&str], left: Option<Term>) -> Option<Term> {
-    let named = match (words, left) {
-        (["id", id, name], _) => id
-            .parse()
-            .ok()
-            .zip(field(name))
-            .map(|(id, it)| Term::Logged(id, it)),
-        ([name], Some(Term::Logged(id, _) | Term::Number(Number::IdEpoch(id)))) => {
-            field(name).map(|it| Term::Logged(id, it))
-        }
-        ([who, name], _) if field(name) == Some(MetadataField::ProducerId) => {
-            producer(who).map(Term::ProducerId)
-        }
-        (_, _) => None,
-    };
-    named.or_else(|| number(words, None).map(Term::Number))
 }
 
 /// Accepts Kafka's name of a field or its spelling in traces, such as `prev_producer_id`.
@@ -257,8 +216,8 @@ fn field(word: &str) -> Option<MetadataField> {
 fn fact(words: &[&str]) -> Option<Fact> {
     let sign = words.iter().position(|word| order(word).is_some());
     if let Some(at) = sign {
-        let left = number(&words[..at], None)?;
-        let right = number(&words[at + 1..], Some(left))?;
+        let left = term(&words[..at], None)?;
+        let right = term(&words[at + 1..], Some(left))?;
         return Some(Fact::Compare(left, order(words[at])?, right));
     }
     Some(match *words {
@@ -267,11 +226,9 @@ fn fact(words: &[&str]) -> Option<Fact> {
             let broker = broker.strip_prefix("coordinator/")?.parse().ok()?;
             Fact::Believes(broker, id.parse().ok()?, transaction_state(state)?)
         }
-        [id, "broken"] => {
-            let id = Id::parse(id)?;
-            id.released()
-                .map_or(Fact::Happened(id.name()), Fact::Broken)
-        }
+        [id, "broken"] => Fact::Broken(Id::parse(id)?),
+        // The exception is an event too.
+        [id, "happened"] if Id::parse(id) == Some(Id::S15) => Fact::Broken(Id::S15),
         [what, "happened"] => {
             Fact::Happened(events().find(|event| event.eq_ignore_ascii_case(what))?)
         }
@@ -317,31 +274,34 @@ fn fact(words: &[&str]) -> Option<Fact> {
 }
 
 /// Parses a numeric term. On the right of a comparison its owner may be omitted.
-fn number(words: &[&str], left: Option<Number>) -> Option<Number> {
+fn term(words: &[&str], left: Option<Term>) -> Option<Term> {
     let of = |p: PartitionIndex, what: &str| match what {
-        "last_stable_offset" => Some(Number::LastStableOffset(p)),
-        "high_watermark" => Some(Number::HighWatermark(p)),
-        "log_end" => Some(Number::LogEnd(p)),
+        "last_stable_offset" => Some(Term::LastStableOffset(p)),
+        "high_watermark" => Some(Term::HighWatermark(p)),
+        "log_end" => Some(Term::LogEnd(p)),
         _ => None,
     };
     match *words {
-        [n] if n.parse::<i32>().is_ok() => n.parse().ok().map(Number::Literal),
+        [n] if n.parse::<i32>().is_ok() => n.parse().ok().map(Term::Literal),
         [what] => match left? {
-            Number::LastStableOffset(p) | Number::HighWatermark(p) | Number::LogEnd(p) => {
-                of(p, what)
-            }
-            Number::Literal(_)
-            | Number::IdEpoch(_)
-            | Number::ProducerEpoch(_)
-            | Number::Position(_)
-            | Number::CommittedOffset
-            | Number::Generation => None,
+            Term::LastStableOffset(p) | Term::HighWatermark(p) | Term::LogEnd(p) => of(p, what),
+            Term::Logged(id, _) | Term::IdEpoch(id) => Some(Term::Logged(id, field(what)?)),
+            Term::Literal(_)
+            | Term::ProducerId(_)
+            | Term::ProducerEpoch(_)
+            | Term::Position(_)
+            | Term::CommittedOffset
+            | Term::Generation => None,
         },
-        ["id", id, "epoch"] => id.parse().ok().map(Number::IdEpoch),
-        ["group", "committed_offset"] => Some(Number::CommittedOffset),
-        ["group", "generation"] => Some(Number::Generation),
-        [who, "epoch"] => producer(who).map(Number::ProducerEpoch),
-        [who, "position"] => reader(who)?.map(Number::Position),
+        ["id", id, "epoch"] => id.parse().ok().map(Term::IdEpoch),
+        ["id", id, name] => Some(Term::Logged(id.parse().ok()?, field(name)?)),
+        ["group", "committed_offset"] => Some(Term::CommittedOffset),
+        ["group", "generation"] => Some(Term::Generation),
+        [who, "epoch"] => producer(who).map(Term::ProducerEpoch),
+        [who, name] if field(name) == Some(MetadataField::ProducerId) => {
+            producer(who).map(Term::ProducerId)
+        }
+        [who, "position"] => reader(who)?.map(Term::Position),
         [who, what] => of(partition(who)??, what),
         _ => None,
     }
@@ -440,14 +400,14 @@ fn unknown(words: &[&str]) -> ParseError {
 }
 
 /// The condition that was probably meant: a known paraphrase, or the same words with one of them corrected.
-fn guess(tokens: &[&str]) -> Option<Condition<Atom>> {
+fn guess(tokens: &[&str]) -> Option<Condition> {
     /// No fact has more words.
     const LONGEST_FACT: usize = 12;
     if let Some(meant) = tokens.iter().find_map(|token| meant(token)) {
-        return meant.parse().ok().map(|it: Query| it.0);
+        return meant.parse().ok();
     }
     if let [error, "happened"] = tokens
-        && let Ok(Query(meant)) = format!("P gets {error}").parse()
+        && let Ok(meant) = format!("P gets {error}").parse()
     {
         return Some(meant);
     }
@@ -469,7 +429,7 @@ fn guess(tokens: &[&str]) -> Option<Condition<Atom>> {
             let mut corrected = tokens.to_vec();
             corrected[at] = correction;
             let corrected = words(&corrected.join(" "));
-            atom(&corrected.iter().map(String::as_str).collect::<Vec<_>>()).map(Condition::Is)
+            fact(&corrected.iter().map(String::as_str).collect::<Vec<_>>()).map(Condition::Is)
         })
     })
 }

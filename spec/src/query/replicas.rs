@@ -2,8 +2,9 @@
 
 use super::actors;
 use super::condition::{Fact, Txn};
+use super::diagnosis::MERGED;
 use super::observable::{Observable, has_verb};
-use super::term::{MERGED, Term};
+use super::term::Term;
 use crate::models::replicas::{Action, Replicas, State};
 use crate::protocol::coverage::Cell;
 use stateright::Model;
@@ -41,27 +42,16 @@ impl Observable for Replicas {
         }
     }
 
-    fn observes_term(&self, term: Term) -> bool {
-        actors::observes_term(&self.system, term)
-    }
-
     fn value_in(&self, term: Term, state: &State) -> Option<i32> {
         actors::value_in(term, &state.world)
     }
 
-    fn happens_in(fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
+    fn happens(&self, fact: Fact, from: &State, action: &Action) -> bool {
         match action {
-            Action::Step(step) => actors::happens_in(fact, &from.world, step, cell),
+            Action::Step(step) => actors::happens(&self.system, fact, &from.world, step),
             Action::Replica(.., event) => {
                 matches!(fact, Fact::Happened(word) if word == event.verb() || Some(word) == event.fault())
             }
-        }
-    }
-
-    fn happens(&self, fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
-        match action {
-            Action::Step(step) => actors::happens(&self.system, fact, &from.world, step, cell),
-            Action::Replica(..) => Self::happens_in(fact, from, action, cell),
         }
     }
 
@@ -72,6 +62,6 @@ impl Observable for Replicas {
         to: &mut State,
         cell: &mut Option<Cell>,
     ) -> bool {
-        self.take_into(from, action, to, |taken| *cell = Some(taken))
+        self.take_into(from, action, to, cell)
     }
 }

@@ -1,29 +1,25 @@
 //! Facts about responses, read from the messages that a step sends.
 
 use crate::actors::partition::ParkedRequest;
-use crate::protocol::base_action::BaseAction;
+use crate::protocol::action::Action;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{Message, RequestKind};
 use crate::protocol::types::ProducerIndex;
-use crate::system::{Actors, System};
+use crate::system::{Actors, State, System};
 use crate::trace::request_word;
 
 /// The producer, the request's keyword and the error code.
 type Pattern<'a> = (Option<ProducerIndex>, Option<&'a str>, ErrorCode);
 
 /// Whether the step sends a matching response. Without a request, only responses to producers match.
-pub(super) fn sends(
-    world: &System,
-    from: &Actors,
-    action: &BaseAction,
-    pattern: Pattern<'_>,
-) -> bool {
+pub(super) fn sends(world: &System, from: &State, action: &Action, pattern: Pattern<'_>) -> bool {
     // Repeating the step costs as much as taking it, and producers never respond.
     let is_of_producer =
-        matches!(action, BaseAction::Deliver { message, .. } if message.is_answer_to_producer());
+        matches!(action, Action::Deliver { message, .. } if message.is_answer_to_producer());
     !is_of_producer
         && world
-            .sent(from, action)
+            .output(from, action)
+            .messages
             .iter()
             .any(|it| matches(world, from, it, pattern))
 }

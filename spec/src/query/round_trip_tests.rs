@@ -10,18 +10,21 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
-fn numbers() -> impl Strategy<Value = Number> {
+fn numbers() -> impl Strategy<Value = Term> {
     let p = || (0..4u8).prop_map(PartitionIndex);
     prop_oneof![
-        any::<i32>().prop_map(Number::Literal),
-        p().prop_map(Number::LastStableOffset),
-        p().prop_map(Number::HighWatermark),
-        p().prop_map(Number::LogEnd),
-        (0..3u8).prop_map(Number::IdEpoch),
-        (0..4u8).prop_map(|p| Number::ProducerEpoch(ProducerIndex(p))),
-        (0..3u8).prop_map(Number::Position),
-        Just(Number::CommittedOffset),
-        Just(Number::Generation),
+        any::<i32>().prop_map(Term::Literal),
+        p().prop_map(Term::LastStableOffset),
+        p().prop_map(Term::HighWatermark),
+        p().prop_map(Term::LogEnd),
+        (0..3u8).prop_map(Term::IdEpoch),
+        (0..4u8).prop_map(|p| Term::ProducerEpoch(ProducerIndex(p))),
+        (0..3u8).prop_map(Term::Position),
+        Just(Term::CommittedOffset),
+        Just(Term::Generation),
+        (0..4u8).prop_map(|p| Term::ProducerId(ProducerIndex(p))),
+        (0..3u8, select(MetadataField::ALL.to_vec()))
+            .prop_map(|(id, field)| Term::Logged(id, field)),
     ]
 }
 
@@ -88,9 +91,8 @@ fn conditions_round_trip_through_text() {
     let mut runner =
         TestRunner::new_with_rng(config, TestRng::deterministic_rng(RngAlgorithm::ChaCha));
     let reads_back = |condition: Condition| {
-        for text in [format!("{condition}"), format!("{condition:#}")] {
-            prop_assert_eq!(text.parse(), Ok(condition.clone()), "{}", text);
-        }
+        let text = condition.to_string();
+        prop_assert_eq!(text.parse(), Ok(condition), "{}", text);
         Ok(())
     };
     if let Err(error) = runner.run(&conditions(), reads_back) {

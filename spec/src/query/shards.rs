@@ -1,13 +1,13 @@
 //! Conditions on the shards model. Consumers and responses reveal only what is committed; other facts refer to the leaders.
 
-use super::actors;
 use super::condition::{Fact, Txn};
+use super::diagnosis::MERGED;
 use super::observable::{Observable, has_verb};
-use super::term::{MERGED, Term};
-use super::{consumers, responses};
+use super::term::Term;
+use super::{actors, consumers, responses};
 use crate::models::shards::{Action, Event, Shards, State};
-use crate::protocol::base_action::BaseAction;
 use crate::protocol::coverage::Cell;
+use crate::system;
 use stateright::Model;
 
 impl Observable for Shards {
@@ -50,16 +50,12 @@ impl Observable for Shards {
         }
     }
 
-    fn observes_term(&self, term: Term) -> bool {
-        actors::observes_term(&self.system, term)
-    }
-
     fn value_in(&self, term: Term, state: &State) -> Option<i32> {
         actors::value_in(term, &state.world)
     }
 
-    fn happens_in(fact: Fact, _: &State, action: &Action, _: Option<Cell>) -> bool {
-        match action {
+    fn happens(&self, fact: Fact, from: &State, action: &Action) -> bool {
+        let mut happens = match action {
             Action::Shard(_, Event::Elect | Event::ElectUpToDate) => {
                 matches!(fact, Fact::Happened("election" | "elect"))
             }
@@ -67,19 +63,15 @@ impl Observable for Shards {
                 matches!(fact, Fact::Happened("topic-deletion" | "delete_topic"))
             }
             _ => false,
-        }
-    }
-
-    fn happens(&self, fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
-        let mut happens = Self::happens_in(fact, from, action, cell);
-        let next = self.take(from, action, &mut |before, step, cell| {
+        };
+        let next = self.take(from, action, &mut |before, step, _| {
             happens |= match (fact, step) {
                 // A response counts when it is delivered: an election discards one that still waits for a commit.
-                (Fact::Answered(who, request, error), BaseAction::Deliver { message, .. }) => {
+                (Fact::Answered(who, request, error), system::Action::Deliver { message, .. }) => {
                     responses::matches(&self.system, before, message, (who, request, error))
                 }
                 (Fact::Answered(..), _) => false,
-                _ => actors::happens(&self.system, fact, before, step, cell),
+                _ => actors::happens(&self.system, fact, before, step),
             }
         });
         let Fact::Happened(fault) = fact else {

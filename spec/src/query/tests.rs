@@ -19,7 +19,7 @@ fn shortest(text: &str, scenario: &str) -> Option<usize> {
 
 /// The world and the shortest trace that satisfies a condition.
 fn shortest_trace(text: &str, scenario: &str) -> Option<(System, Vec<Action>)> {
-    let query: Query = text
+    let query: Condition = text
         .parse()
         .unwrap_or_else(|error| panic!("{text}: {error}"));
     let entry = named(scenario).unwrap_or_else(|error| panic!("{scenario}: {error}"));
@@ -49,7 +49,7 @@ fn the_steps_that_satisfy_a_condition_are_identified() {
     let turned = |text: &str| {
         let (world, actions) = shortest_trace(text, "smoke").expect(text);
         let condition = read(text).expect(text);
-        let turns = turns_in(&world, &condition, &actions);
+        let turns = key_steps(&world, &condition, &actions);
         let last = turns.last().map(|turn| turn.step + 1);
         assert_eq!(last, Some(actions.len()), "{text}");
         let parts = turns.iter().map(|turn| turn.part.to_string());
@@ -265,7 +265,7 @@ fn queries_name_the_producer_ids_of_an_epoch_overflow() {
 
 #[test]
 fn queries_with_producer_ids_round_trip_and_get_suggestions() {
-    let query: Query = "not id 0 prev_producer_id < nextproducerid"
+    let query: Condition = "not id 0 prev_producer_id < nextproducerid"
         .parse()
         .expect("a query");
     assert_eq!(
@@ -273,7 +273,7 @@ fn queries_with_producer_ids_round_trip_and_get_suggestions() {
         "not id 0 PrevProducerId < id 0 NextProducerId"
     );
     assert_eq!(query.to_string().parse(), Ok(query.clone()));
-    assert!(read(&query.to_string()).is_err_and(|it| it.contains("`Query`")));
+    assert!(read(&query.to_string()).is_err_and(|it| it.contains("`Condition`")));
     assert!(
         read("id 0 PrevProducrId = 1").is_err_and(|it| it.contains("`id 0 PrevProducerId = 1`"))
     );

@@ -1,14 +1,13 @@
 //! The query tokenizer: multi-word phrases and ignored words.
 
-use super::condition::{Fate, OTHER_FAULTS, Stage, extended_events};
+use super::condition::{Fate, OTHER_FAULTS, Stage};
 use super::observable::Observable;
 use super::term::MetadataField;
 use crate::actors::coordinator::TransactionState;
 use crate::models::{cluster, connections, consumer_group, journal, offsets, replicas, shards};
-use crate::properties::NAMES;
+use crate::properties::{Id, NAMES, PROPERTIES};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::fault::Fault;
-use crate::system;
 use crate::system::System;
 use crate::trace::vocabulary::VERBS;
 
@@ -168,14 +167,8 @@ pub(super) fn events() -> impl Iterator<Item = &'static str> {
     ];
     let verbs = VERBS.iter().map(|verb| verb.word);
     verbs
-        .chain(
-            Fault::ALL
-                .iter()
-                .filter(|fault| !fault.is_variation())
-                .map(|fault| fault.name()),
-        )
+        .chain(Fault::ALL.iter().map(|fault| fault.name()))
         .chain(OTHER_FAULTS)
-        .chain(extended_events())
         .chain(of_models.into_iter().flatten().copied())
 }
 
@@ -265,8 +258,8 @@ fn is_copula(word: &str) -> bool {
 
 /// The property whose name the words begin with, and how many words that name has. It must become one token, because it may
 /// contain keywords, as `exactly once and in order` does.
-fn property_name(words: &[&str]) -> Option<(system::Id, usize)> {
-    system::PROPERTIES.iter().find_map(|row| {
+fn property_name(words: &[&str]) -> Option<(Id, usize)> {
+    PROPERTIES.iter().find_map(|row| {
         let name = row.name.split(' ').filter(|word| !is_copula(word));
         let here = words.get(..name.clone().count())?;
         let matches = name.zip(here).all(|(a, b)| a.eq_ignore_ascii_case(b));

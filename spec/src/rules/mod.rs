@@ -18,11 +18,6 @@ pub use clients::{Client, Clients};
 pub use groups::{ProtocolRules, Rule};
 pub use setting::{NoSetting, Setting};
 
-pub use crate::compat::rules::{
-    AddRules, ClientRules, EndTxnRules, FetchRules, GroupRules, InitRules, LogRules, MarkerRules,
-    ProduceRules, Rules, StorageRules,
-};
-
 use crate::protocol::guard::{ADD_GUARDS, ADD_GUARDS_BEFORE_KAFKA_18660, AddGuard};
 use crate::protocol::types::TransactionVersion;
 

@@ -6,7 +6,7 @@ use super::fixes::Variant;
 pub use super::rule_set::RuleSet;
 use super::seed::Seed;
 use crate::protocol::fault::Fault;
-use crate::protocol::property_id::{Id, extended};
+use crate::protocol::property_id::Id;
 use crate::protocol::types::*;
 use crate::rules::{Client, Clients, ProtocolRules, Setting};
 
@@ -42,8 +42,6 @@ pub(super) enum Build {
     Coded(fn(RuleSet) -> Scenario),
     /// The catalogue, with other producers than the default.
     With(fn(RuleSet) -> Scenario, Producers),
-    /// The catalogue, with known violations of properties that the released [`Entry::runs`] cannot list.
-    AlsoViolating(fn(RuleSet) -> Scenario, &'static [(RuleSet, extended::Id)]),
     /// A scenario of the catalogue from another initial state.
     Seeded(&'static Entry, Seed),
     /// A scenario file or a fault combination.
@@ -94,7 +92,7 @@ pub(super) struct Definition {
     pub name: String,
     pub description: String,
     /// Its rule sets, each with the known violations.
-    pub runs: Vec<(RuleSet, Vec<extended::Id>)>,
+    pub runs: Vec<(RuleSet, Vec<Id>)>,
     pub scenario: Scenario,
     pub variant: Variant,
     pub producers: Producers,
@@ -112,9 +110,7 @@ impl Entry {
             name: self.name,
             says: self.says,
             ..match self.build {
-                Build::Coded(build) | Build::With(build, _) | Build::AlsoViolating(build, _) => {
-                    build(rules)
-                }
+                Build::Coded(build) | Build::With(build, _) => build(rules),
                 Build::Seeded(original, seed) => original.scenario(RuleSet::Tv2).from(seed),
                 Build::Defined(it) => it.scenario.clone(),
             }
@@ -152,7 +148,7 @@ impl Entry {
     }
 
     /// Whether it has a fault that is a [variation](Fault::is_variation), or a rule that changes the environment.
-    pub fn is_extended(&self) -> bool {
+    pub fn has_internal_faults(&self) -> bool {
         self.scenario(RuleSet::Tv2).budgets.has_variations() || self.changes_environment()
     }
 
@@ -163,41 +159,22 @@ impl Entry {
         has_rules && self.protocol_rules(RuleSet::Tv2).changes_environment()
     }
 
-    /// The properties that it is known to violate, including those that [`Self::runs`] cannot hold.
-    #[doc(hidden)]
-    pub fn known_violations(&self, rules: RuleSet) -> Vec<extended::Id> {
+    /// The properties that it is known to violate under a rule set.
+    pub fn known_violations(&self, rules: RuleSet) -> Vec<Id> {
         let run = self.runs.iter().filter(|(set, _)| *set == rules);
-        let mut ids = Vec::from_iter(run.flat_map(|(_, ids)| *ids).map(|id| (*id).into()));
-        match self.build {
-            Build::Coded(_) | Build::With(..) => {}
-            Build::AlsoViolating(_, added) => {
-                let added = added.iter().filter(|(set, _)| *set == rules);
-                ids.extend(added.map(|(_, id)| *id));
-            }
-            Build::Seeded(original, _) => {
-                let inherited = original.known_violations(rules).into_iter();
-                ids.extend(inherited.filter(|id| id.released().is_none()));
-            }
-            Build::Defined(definition) => {
-                let run = definition.runs.iter().filter(|(set, _)| *set == rules);
-                ids = run.flat_map(|(_, ids)| ids).copied().collect();
-            }
-        }
-        ids
+        run.flat_map(|(_, ids)| *ids).copied().collect()
     }
 
     pub(super) fn variant(&self) -> Variant {
         match self.build {
-            Build::Coded(_) | Build::With(..) | Build::AlsoViolating(..) | Build::Seeded(..) => {
-                Variant::Release
-            }
+            Build::Coded(_) | Build::With(..) | Build::Seeded(..) => Variant::Release,
             Build::Defined(definition) => definition.variant,
         }
     }
 
     pub(super) fn producers(&self) -> Producers {
         match self.build {
-            Build::Coded(_) | Build::AlsoViolating(..) => Producers::DEFAULT,
+            Build::Coded(_) => Producers::DEFAULT,
             Build::With(_, producers) => producers,
             Build::Seeded(original, _) => original.producers(),
             Build::Defined(it) => it.producers,
@@ -233,7 +210,7 @@ impl Entry {
     /// Its rule changes.
     pub fn settings(&self) -> &'static [Setting] {
         match self.build {
-            Build::Coded(_) | Build::With(..) | Build::AlsoViolating(..) | Build::Seeded(..) => &[],
+            Build::Coded(_) | Build::With(..) | Build::Seeded(..) => &[],
             Build::Defined(it) => &it.settings,
         }
     }
@@ -241,9 +218,7 @@ impl Entry {
     /// The fault combination that generated it, if any.
     pub fn strike(&self) -> Option<FaultCombination> {
         match self.build {
-            Build::Coded(_) | Build::With(..) | Build::AlsoViolating(..) | Build::Seeded(..) => {
-                None
-            }
+            Build::Coded(_) | Build::With(..) | Build::Seeded(..) => None,
             Build::Defined(it) => it.combination,
         }
     }
@@ -251,9 +226,7 @@ impl Entry {
     /// Its key in traces and URLs: the name of a built-in scenario, or the whole text of a user-defined one.
     pub fn word(&self) -> &'static str {
         match self.build {
-            Build::Coded(_) | Build::With(..) | Build::AlsoViolating(..) | Build::Seeded(..) => {
-                self.name
-            }
+            Build::Coded(_) | Build::With(..) | Build::Seeded(..) => self.name,
             Build::Defined(it) => &it.key,
         }
     }
@@ -262,11 +235,9 @@ impl Entry {
     pub(super) fn origin(&self) -> Option<&'static str> {
         match self.build {
             Build::Defined(definition) if definition.combination.is_none() => definition.like,
-            Build::Coded(_)
-            | Build::With(..)
-            | Build::AlsoViolating(..)
-            | Build::Seeded(..)
-            | Build::Defined(_) => Some(self.name),
+            Build::Coded(_) | Build::With(..) | Build::Seeded(..) | Build::Defined(_) => {
+                Some(self.name)
+            }
         }
     }
 

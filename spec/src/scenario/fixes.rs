@@ -49,7 +49,7 @@ const FIXES: &[&str] = &[
     "client.drain_before_bump=on",
     // The sender checks for incomplete batches under the lock of the request queue.
     "client.end_waits_for_registration=on",
-    // The rest matter only with an extended fault.
+    // The rest matter only with a fault inside a broker.
     "later.load_waits_for_high_watermark=on",
     "repair.timeout_rechecks_transaction=on",
     "repair.fence_is_exclusive=on",

@@ -16,10 +16,7 @@ impl Definition {
             return entry;
         }
         let definition: &Self = Box::leak(Box::new(self));
-        let runs = definition.runs.iter().map(|(set, ids)| {
-            let released = Vec::from_iter(ids.iter().filter_map(|id| id.released()));
-            (*set, &*released.leak())
-        });
+        let runs = definition.runs.iter().map(|(set, ids)| (*set, &ids[..]));
         let entry = Box::leak(Box::new(Entry {
             name: &definition.name,
             says: &definition.description,

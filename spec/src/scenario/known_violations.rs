@@ -7,7 +7,7 @@ use super::lookup::find;
 use super::pairs::reasons;
 use super::{fencepost, overflow};
 use crate::protocol::fault::Fault;
-use crate::protocol::property_id::extended::Id::{self, *};
+use crate::protocol::property_id::Id::{self, *};
 
 /// The explanation of a scenario's expected violations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -217,8 +217,8 @@ fn remedy(scenario: &str, rules: RuleSet) -> Option<&'static str> {
     })
 }
 
-/// The cause in a scenario with an extended fault or a named client, or where `trunk` has another one than TV2. `rules` is a value of `--rules`.
-fn extended_cause(scenario: &str, rules: &str) -> Option<Cause> {
+/// The cause in a scenario with a fault inside a broker or a named client, or where `trunk` has another one than TV2. `rules` is a value of `--rules`.
+fn cause_with_remedy(scenario: &str, rules: &str) -> Option<Cause> {
     let (says, reported, remedy) = match (scenario, rules) {
         ("uncommitted-load" | "uncommitted-add", _) => (
             "a new coordinator acts on records above the high watermark",
@@ -339,7 +339,7 @@ impl Entry {
             return Some(cause);
         }
         let name = overflow::original(name);
-        let mut cause = extended_cause(name, self.rules_name(rules)).or_else(|| {
+        let mut cause = cause_with_remedy(name, self.rules_name(rules)).or_else(|| {
             let known = KnownBreak::of(name, rules)?;
             Some(Cause {
                 says: known.says,
@@ -401,7 +401,7 @@ fn is_repaired(entry: &Entry, rules: RuleSet) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::{CATALOGUE, EXTENDED, named, pairs};
+    use crate::scenario::{CATALOGUE, named, pairs};
 
     #[test]
     fn a_file_has_the_cause_of_its_namesake_only_while_it_is_a_copy() {
@@ -422,7 +422,10 @@ mod tests {
             known.scenario == name && known.rules.is_none_or(|only| only == rules)
         };
         let mut used = vec![false; KNOWN_BREAKS.len()];
-        for entry in CATALOGUE {
+        for entry in CATALOGUE
+            .iter()
+            .filter(|it| cause_with_remedy(it.name, "tv1").is_none())
+        {
             let broken = entry.runs.iter().filter(|(_, broken)| !broken.is_empty());
             for (rules, _) in broken {
                 let of_it: Vec<_> = (0..KNOWN_BREAKS.len())
@@ -439,7 +442,6 @@ mod tests {
     fn every_known_violation_has_a_remedy() {
         for entry in CATALOGUE
             .iter()
-            .chain(EXTENDED)
             .chain(overflow::variants())
             .chain(pairs::scenarios())
         {

@@ -1,18 +1,13 @@
 //! Finds a built-in scenario by name.
 
-use super::catalogue::{CATALOGUE, EXTENDED};
+use super::catalogue::CATALOGUE;
 use super::entry::Entry;
 use super::{overflow, pairs};
 
-/// Every named scenario of the protocol model.
-#[doc(hidden)]
-pub fn all() -> impl Iterator<Item = &'static Entry> + Clone {
-    CATALOGUE.iter().chain(EXTENDED)
-}
-
 /// The scenario with this name, ignoring case: a catalogue entry, its `-overflow` variant, or a combination of [faults](pairs).
 pub fn find(name: &str) -> Option<&'static Entry> {
-    let known = all()
+    let known = CATALOGUE
+        .iter()
         .chain(overflow::variants())
         .find(|e| e.name.eq_ignore_ascii_case(name));
     known.or_else(|| match pairs::named(name).as_slice() {

@@ -18,8 +18,6 @@ mod rule_set;
 pub(crate) mod seed;
 
 pub use catalogue::CATALOGUE;
-#[doc(hidden)]
-pub use catalogue::EXTENDED;
 pub use entry::{Entry, Profile, RuleSet};
 pub(crate) use file_format::of_trace;
 pub use file_format::{KEYS, named};
@@ -27,7 +25,7 @@ pub use fixes::{TRUNK, TRUNK_NOTE, TV2_FIXED};
 #[doc(hidden)]
 pub use known_violations::Cause;
 pub use known_violations::{KNOWN_BREAKS, KnownBreak};
-pub use lookup::{all, find};
+pub use lookup::find;
 
 /// The scenarios that are too large to search, and are only walked at random.
 #[doc(hidden)]

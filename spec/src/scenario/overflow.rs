@@ -3,7 +3,7 @@
 //! A few are written for that purpose, but they lack most faults and requests. So each small default scenario also has a
 //! *variant*, such as `zombie-overflow`, that starts at the last epoch. Without a transactional ID, it starts at the last sequence.
 
-use super::catalogue::{CATALOGUE, EXTENDED};
+use super::catalogue::CATALOGUE;
 use super::entry::{Build, Entry, Profile, RuleSet};
 use super::seed::Seed;
 use crate::protocol::property_id::Id::{self, *};
@@ -35,12 +35,7 @@ pub fn variants() -> &'static [Entry] {
         let has_variant = |entry: &&Entry| {
             entry.profile == Profile::Default && !is_seeded(entry) && !LARGE.contains(&entry.name)
         };
-        CATALOGUE
-            .iter()
-            .chain(EXTENDED)
-            .filter(has_variant)
-            .map(variant)
-            .collect()
+        CATALOGUE.iter().filter(has_variant).map(variant).collect()
     });
     &VARIANTS
 }

@@ -3,7 +3,6 @@
 use super::{Actors, System};
 use crate::actors::producer::{Item, Outcome, Phase};
 use crate::protocol::action::Action;
-use crate::protocol::base_action::BaseAction;
 use crate::protocol::fault::Fault;
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
@@ -51,14 +50,10 @@ impl Activity {
     /// The events of a step that leads to `next`.
     #[inline]
     pub fn of(action: &Action, next: &Actors) -> Self {
-        let Action::Step(base) = action else {
-            let faults = action.faults().into_iter().flatten();
-            return Self(faults.map(|fault| Event::Injected(fault).bit()).sum());
-        };
-        let event = match *base {
-            BaseAction::Start(producer) => Some(Event::Started(producer)),
-            BaseAction::TakeAborted(consumer) => Some(Event::Fetched(consumer)),
-            BaseAction::Deliver { message, .. } => match message {
+        let event = match *action {
+            Action::Start(producer) => Some(Event::Started(producer)),
+            Action::TakeAborted(consumer) => Some(Event::Fetched(consumer)),
+            Action::Deliver { message, .. } => match message {
                 Message::Produce(it) => Some(Event::Wrote(it.correlation.producer)),
                 Message::TxnOffsetCommit(it) => Some(Event::Wrote(it.correlation.producer)),
                 Message::EndTxn(it) => {
@@ -67,7 +62,10 @@ impl Activity {
                 }
                 _ => None,
             },
-            _ => base.fault().map(Event::Injected),
+            _ => {
+                let faults = action.faults().into_iter().flatten();
+                return Self(faults.map(|fault| Event::Injected(fault).bit()).sum());
+            }
         };
         Self(event.map_or(0, Event::bit))
     }
@@ -152,7 +150,7 @@ impl Activity {
             images.chain([producer]).any(|it| self.contains(event(it)))
         };
         let workload = world.workload(producer);
-        if world.initial_actors().producers[usize::from(producer.0)].phase == Phase::Crashed {
+        if world.initial().producers[usize::from(producer.0)].phase == Phase::Crashed {
             let is_alone = world.scenario.workloads.len() == 1;
             return is_alone
                 .then(|| "never started: in this initial state it has crashed".to_owned());

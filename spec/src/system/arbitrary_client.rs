@@ -2,7 +2,7 @@
 
 use super::{Actors, System};
 use crate::actors::coordinator::{Role, TransactionMetadata};
-use crate::protocol::base_action::BaseAction;
+use crate::protocol::action::Action;
 use crate::protocol::message::*;
 use crate::protocol::short_list::ShortList;
 use crate::protocol::types::*;
@@ -18,7 +18,7 @@ const CORRELATION: Correlation = Correlation {
 
 impl System {
     /// Every candidate request of an arbitrary client.
-    pub(crate) fn arbitrary_requests(&self, state: &Actors, actions: &mut Vec<BaseAction>) {
+    pub(crate) fn arbitrary_requests(&self, state: &Actors, actions: &mut Vec<Action>) {
         for coordinator in &state.coordinators {
             if coordinator.role == Role::Follower && self.scenario.blocking {
                 continue;
@@ -41,7 +41,7 @@ impl System {
             }
             messages.sort_short();
             messages.dedup();
-            actions.extend(messages.into_iter().map(|message| BaseAction::Stranger {
+            actions.extend(messages.into_iter().map(|message| Action::Stranger {
                 message,
                 broker: Some(coordinator.broker),
             }));
@@ -59,7 +59,7 @@ impl System {
                 identities.extend(client.filter(|it| !identities.contains(it)));
                 for identity in identities {
                     let requests = self.partition_requests(partition.index, id, identity);
-                    actions.extend(requests.into_iter().map(|message| BaseAction::Stranger {
+                    actions.extend(requests.into_iter().map(|message| Action::Stranger {
                         message,
                         broker: None,
                     }));

@@ -5,7 +5,7 @@ use super::{Actors, System};
 use crate::actors::coordinator::{Coordinator, Role};
 use crate::actors::partition::{ParkedRequest, RecordKind};
 use crate::actors::producer::{InFlight, Phase, Producer};
-use crate::protocol::base_action::BaseAction::{self, *};
+use crate::protocol::action::Action::{self, *};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::fault::Fault;
 use crate::protocol::message::{
@@ -17,7 +17,7 @@ use crate::rules::Client;
 impl System {
     /// Whether the assumptions allow `action`. The fault budgets and the actor's own conditions are not checked.
     #[inline]
-    pub(super) fn assumptions_allow(&self, state: &Actors, action: &BaseAction) -> bool {
+    pub(super) fn assumptions_allow(&self, state: &Actors, action: &Action) -> bool {
         let coordinator = |broker: BrokerId| state.coordinators.get(usize::from(broker.0));
         match *action {
             Deliver {

@@ -1,42 +1,42 @@
 //! Which actions to try in a state. A candidate may turn out not to be enabled.
 //!
-//! Checkpoints and the Explorer's addresses number the candidates, so their order must stay.
+//! Checkpoints number the candidates, so their order must stay.
 
 use super::routing::is_to_coordinator_role;
 use super::{Actors, State, System};
 use crate::actors::coordinator::{Coordinator, Role};
 use crate::actors::{coordinator, group, manager, partition, producer, transaction_log};
-use crate::protocol::action::{Action, AppendError, LoadError, MarkerError, Pause, Variation};
-use crate::protocol::base_action::BaseAction;
+use crate::protocol::action::Action;
 use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::message::Message;
-use crate::protocol::types::Identity;
+use crate::protocol::types::{BrokerId, Identity};
+use crate::protocol::variation::{AppendError, LoadError, MarkerError, Pause, Variation};
 use itertools::Itertools;
 
 impl System {
     /// Every candidate action in `state`, in a fixed order.
     pub fn candidates(&self, state: &State, actions: &mut Vec<Action>) {
         let start = actions.len();
-        self.offer_base_actions(&state.world, &mut |base| actions.push(Action::Step(base)));
+        self.offer_ordinary(&state.world, &mut |action| actions.push(action));
         if !self.scenario.budgets.has_variations() {
             return;
         }
-        let bases = Vec::from_iter(actions[start..].iter().filter_map(Action::base).copied());
+        let ordinary = actions[start..].to_vec();
         for (position, thread) in (0..).zip(&state.effects.paused) {
             actions.push(Action::Resume(thread.broker, position));
         }
-        self.offer_variations(state, bases, |base, variation| {
+        self.offer_variations(state, ordinary, |variation| {
             if variation
                 .fault()
                 .is_none_or(|fault| state.world.budgets.has(fault))
             {
-                actions.push(Action::Varied(base, variation));
+                actions.push(Action::Varied(variation));
             }
         });
     }
 
     /// The deliveries, then each actor's timers.
-    pub(crate) fn offer_base_actions(&self, world: &Actors, offer: &mut impl FnMut(BaseAction)) {
+    pub(crate) fn offer_ordinary(&self, world: &Actors, offer: &mut impl FnMut(Action)) {
         let budgets = &world.budgets;
         for message in world.network.iter().dedup() {
             self.offer_deliveries(world, *message, offer);
@@ -73,12 +73,12 @@ impl System {
             );
         }
         for consumer in 0..world.readers.len() as u8 {
-            offer(BaseAction::TakeBound(consumer));
-            offer(BaseAction::TakeData(consumer));
-            offer(BaseAction::TakeAborted(consumer));
+            offer(Action::TakeBound(consumer));
+            offer(Action::TakeData(consumer));
+            offer(Action::TakeAborted(consumer));
         }
         if budgets.has(Fault::Upgrade) {
-            offer(BaseAction::Upgrade);
+            offer(Action::Upgrade);
         }
         if budgets.has(Fault::Stranger) {
             let mut requests = Vec::new();
@@ -91,21 +91,16 @@ impl System {
                 if let Message::WriteTxnMarkers(marker) = message
                     && self.may_be_unsent(world, marker)
                 {
-                    offer(BaseAction::LoseMarker(*marker));
+                    offer(Action::LoseMarker(*marker));
                 }
             }
         }
     }
 
     #[inline]
-    fn offer_deliveries(
-        &self,
-        world: &Actors,
-        message: Message,
-        offer: &mut impl FnMut(BaseAction),
-    ) {
+    fn offer_deliveries(&self, world: &Actors, message: Message, offer: &mut impl FnMut(Action)) {
         if !is_to_coordinator_role(&message) {
-            return offer(BaseAction::Deliver {
+            return offer(Action::Deliver {
                 message,
                 broker: None,
             });
@@ -113,7 +108,7 @@ impl System {
         for coordinator in &world.coordinators {
             if !self.holds_requests(coordinator) {
                 let broker = Some(coordinator.broker);
-                offer(BaseAction::Deliver { message, broker });
+                offer(Action::Deliver { message, broker });
             }
         }
     }
@@ -124,30 +119,30 @@ impl System {
         &self,
         budgets: &Budgets,
         message: &Message,
-        mut offer: impl FnMut(BaseAction),
+        mut offer: impl FnMut(Action),
     ) {
         match message {
             Message::AppendTxnRecord(record) if budgets.has(Fault::FailedAppend) => {
-                offer(BaseAction::FailAppend(*record));
+                offer(Action::FailAppend(*record));
             }
             Message::VerifyAnswer { .. } if budgets.has(Fault::FailedVerification) => {
-                offer(BaseAction::FailVerification(*message));
+                offer(Action::FailVerification(*message));
             }
             Message::WriteTxnMarkers(marker) => {
                 if budgets.has(Fault::LoseMarker) {
-                    offer(BaseAction::LoseMarker(*marker));
+                    offer(Action::LoseMarker(*marker));
                 }
                 if budgets.has(Fault::Leaderless) {
-                    offer(BaseAction::FindNoLeader(*marker));
+                    offer(Action::FindNoLeader(*marker));
                 }
                 if budgets.has(Fault::LoseMarkerAnswer) {
-                    offer(BaseAction::LoseMarkerAnswer(*marker));
+                    offer(Action::LoseMarkerAnswer(*marker));
                 }
             }
             Message::WriteTxnMarkersAnswer(response)
                 if !self.rules.markers.test_after_every_ack && budgets.has(Fault::SkippedTest) =>
             {
-                offer(BaseAction::SkipTest(*response));
+                offer(Action::SkipTest(*response));
             }
             Message::AppendTxnRecord(_)
             | Message::VerifyAnswer { .. }
@@ -170,9 +165,9 @@ impl System {
 
     /// Whether a timer that a coordinator has armed is worth trying.
     #[inline]
-    fn may_fire(&self, world: &Actors, timer: &BaseAction) -> bool {
+    fn may_fire(&self, world: &Actors, timer: &Action) -> bool {
         match *timer {
-            BaseAction::Timeout(broker, id) => {
+            Action::Timeout(broker, id) => {
                 world.budgets.has(Fault::Timer) || self.must_time_out(world, broker, id)
             }
             _ => self.assumptions_allow(world, timer),
@@ -183,44 +178,48 @@ impl System {
     fn offer_variations(
         &self,
         state: &State,
-        bases: Vec<BaseAction>,
-        mut offer: impl FnMut(BaseAction, Variation),
+        ordinary: Vec<Action>,
+        mut offer: impl FnMut(Variation),
     ) {
         use Variation::*;
         let world = &state.world;
-        for base in bases {
-            match base {
-                BaseAction::Elect(_) | BaseAction::CrashCoordinator(_) => {
-                    for records in 1..=world.log.appended.len() as u8 {
-                        offer(base, KeepsTail(records));
+        let tails = 1..=world.log.appended.len() as u8;
+        for action in ordinary {
+            match action {
+                Action::Elect(broker) => {
+                    for records in tails.clone() {
+                        offer(ElectWithTail(broker, records));
                     }
                 }
-                BaseAction::Timeout(..) => {
-                    offer(base, Pauses(Pause::AfterScan));
-                    offer(base, Pauses(Pause::AfterFence));
+                Action::CrashCoordinator(broker) => {
+                    for records in tails.clone() {
+                        offer(CrashWithTail(broker, records));
+                    }
                 }
-                BaseAction::Load(_) => {
-                    offer(base, Pauses(Pause::BeforeInstall));
-                    offer(base, LoadFails(LoadError::CorruptMessage));
-                    offer(base, LoadFails(LoadError::KafkaStorageError));
+                Action::Timeout(broker, id) => {
+                    offer(PauseTimeout(broker, id, Pause::AfterScan));
+                    offer(PauseTimeout(broker, id, Pause::AfterFence));
+                }
+                Action::Load(broker) => {
+                    offer(PauseLoad(broker));
+                    offer(LoadFails(broker, LoadError::CorruptMessage));
+                    offer(LoadFails(broker, LoadError::KafkaStorageError));
                     for identity in self.fenced_identities(world) {
-                        offer(base, LoadFailsAfter(identity));
+                        offer(LoadFailsAfter(broker, identity));
                     }
                 }
-                BaseAction::Deliver { message, .. } => {
+                Action::Deliver { message, broker } => {
                     let has_deposed_group = state.effects.deposed_group.is_some();
-                    delivery_variations(&message, has_deposed_group, |variation| {
-                        offer(base, variation)
-                    });
+                    delivery_variations(message, broker, has_deposed_group, &mut offer);
                 }
                 _ => {}
             }
         }
         if self.scenario.budgets.has(Fault::LateCallback) && world.budgets.has(Fault::Election) {
-            offer(BaseAction::Elect(world.log.leader), InPlace);
+            offer(ElectInPlace(world.log.leader));
         }
         if self.scenario.offsets {
-            offer(BaseAction::FailOver(self.offsets_index()), MovesGroup);
+            offer(MoveGroup(self.offsets_index()));
         }
     }
 
@@ -240,49 +239,58 @@ impl System {
 
 /// The election of a broker, and the step that brings its role closer to the truth.
 #[inline]
-fn offer_leadership(world: &Actors, coordinator: &Coordinator, offer: &mut impl FnMut(BaseAction)) {
+fn offer_leadership(world: &Actors, coordinator: &Coordinator, offer: &mut impl FnMut(Action)) {
     let broker = coordinator.broker;
     let is_leader = world.log.leader == broker;
     if world.budgets.has(Fault::Election) && !is_leader {
-        offer(BaseAction::Elect(broker));
+        offer(Action::Elect(broker));
     }
     let is_current = is_leader && world.log.epoch == coordinator.epoch;
     match coordinator.role {
-        Role::Leader | Role::Loading if !is_current => offer(BaseAction::Resign(broker)),
-        Role::Follower if is_leader => offer(BaseAction::LearnElected(broker)),
-        Role::Loading => offer(BaseAction::Load(broker)),
+        Role::Leader | Role::Loading if !is_current => offer(Action::Resign(broker)),
+        Role::Follower if is_leader => offer(Action::LearnElected(broker)),
+        Role::Loading => offer(Action::Load(broker)),
         Role::Leader | Role::Follower => {}
     }
 }
 
 /// The variations that the delivery of a message may have.
 pub(crate) fn delivery_variations(
-    message: &Message,
+    message: Message,
+    broker: Option<BrokerId>,
     has_deposed_group: bool,
     mut offer: impl FnMut(Variation),
 ) {
     use Variation::*;
+    let pause = |point| PauseHandler {
+        message,
+        broker,
+        point,
+    };
     match message {
-        Message::InitProducerId(_) => offer(Pauses(Pause::AfterFence)),
+        Message::InitProducerId(_) => offer(pause(Pause::AfterFence)),
         Message::AppendTxnRecordAnswer(_) => {
-            let points = [
+            for point in [
                 Pause::AfterPrepare,
                 Pause::BeforeMarkers,
                 Pause::BeforeRemoval,
-            ];
-            points.map(Pauses).into_iter().for_each(offer);
+            ] {
+                offer(pause(point));
+            }
         }
-        Message::AppendTxnRecord(_) => {
+        Message::AppendTxnRecord(record) => {
             use AppendError::*;
-            let errors = [RequestTimedOut, KafkaStorageError, MessageTooLarge];
-            errors.map(AppendFails).into_iter().for_each(offer);
+            for error in [RequestTimedOut, KafkaStorageError, MessageTooLarge] {
+                offer(AppendFails(record, error));
+            }
         }
-        Message::WriteTxnMarkers(_) => {
+        Message::WriteTxnMarkers(marker) => {
             use MarkerError::*;
-            let errors = [KafkaStorageError, InvalidProducerEpoch, UnknownTopicId];
-            errors.map(MarkerFails).into_iter().for_each(offer);
+            for error in [KafkaStorageError, InvalidProducerEpoch, UnknownTopicId] {
+                offer(MarkerFails(marker, error));
+            }
         }
-        Message::OffsetFetch(_) if has_deposed_group => offer(ReachesDeposedGroup),
+        Message::OffsetFetch(request) if has_deposed_group => offer(FetchFromDeposedGroup(request)),
         _ => {}
     }
 }

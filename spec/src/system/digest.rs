@@ -24,11 +24,12 @@ impl Hash for Actors {
         } = self;
         (producers, coordinators, log, partitions, group, readers).hash(hasher);
         // `State` adds the budgets of the variations.
+        let (budgets, _) = budgets.split();
         (
             manager,
             network,
             version,
-            &budgets.base,
+            budgets,
             ghost_newest,
             ghost_broken,
         )
@@ -39,9 +40,6 @@ impl Hash for Actors {
 impl Hash for State {
     #[inline]
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        /// The number of variations whose budget is hashed even if it is zero.
-        const ALWAYS_HASHED: usize = 5;
-
         self.world.hash(hasher);
         let FaultEffects {
             timed_out,
@@ -54,12 +52,8 @@ impl Hash for State {
         if *is_plain && !ghost_has_thrown {
             return;
         }
-        let budgets = &self.world.budgets.variations;
-        let used = budgets
-            .iter()
-            .rposition(|count| *count > 0)
-            .map_or(0, |last| last + 1);
-        budgets[..used.max(ALWAYS_HASHED)].hash(hasher);
+        let (_, variations) = self.world.budgets.split();
+        variations.hash(hasher);
         (
             timed_out,
             paused,

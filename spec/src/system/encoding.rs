@@ -32,7 +32,7 @@ impl State {
         bytes.is_empty().then_some(state)
     }
 
-    /// Appends the encoding of several states of one system, with the savings of [`Actors::encode_all`].
+    /// Appends the encoding of several states of one system, which is shorter than their separate encodings.
     #[doc(hidden)]
     pub fn encode_all(states: &[&Self], bytes: &mut Vec<u8>) {
         let is_plain = states.iter().all(|state| state.effects.is_plain);
@@ -54,7 +54,7 @@ impl State {
             world,
             effects: FaultEffects::new(is_plain),
         };
-        let count = Actors::decode_within(bytes, slots, wrap, |state| &mut state.world)?;
+        let count = Actors::decode_all(bytes, slots, wrap)?;
         for state in &mut slots[..count] {
             state.effects = FaultEffects::new(is_plain);
         }
@@ -66,21 +66,9 @@ impl State {
 }
 
 impl Actors {
-    /// Appends the state's encoding, which only this build can decode.
-    pub fn encode(&self, bytes: &mut Vec<u8>) {
-        put(self, bytes);
-    }
-
-    /// Decodes exactly one state; `None` if the bytes are invalid or have trailing data.
-    pub fn decode(mut bytes: &[u8]) -> Option<Self> {
-        let mut state: Self = take(&mut bytes)?;
-        state.seal();
-        bytes.is_empty().then_some(state)
-    }
-
     /// Appends the encoding of several states of one world. Neighbours in a search share most actors' states and messages, and
     /// each of those is encoded once.
-    pub fn encode_all(states: &[&Self], bytes: &mut Vec<u8>) {
+    fn encode_all(states: &[&Self], bytes: &mut Vec<u8>) {
         put(&states.len(), bytes);
         let Some((first, others)) = states.split_first() else {
             return;
@@ -124,19 +112,12 @@ impl Actors {
         }
     }
 
-    /// Decodes the output of [`Self::encode_all`] over the start of `slots`, which holds any states of the same world and grows
+    /// Decodes the output of [`Self::encode_all`] over the start of `slots`, which holds any states of the same system and grows
     /// if necessary. Returns the number of states; `None` if the bytes are invalid or have trailing data.
-    #[inline]
-    pub fn decode_all(bytes: &[u8], slots: &mut Vec<Self>) -> Option<usize> {
-        Self::decode_within(bytes, slots, |state| state, |state| state)
-    }
-
-    /// Decodes into slots that each contain the actors' states.
-    fn decode_within<S>(
+    fn decode_all(
         mut bytes: &[u8],
-        slots: &mut Vec<S>,
-        wrap: impl Fn(Self) -> S,
-        inner: impl Fn(&mut S) -> &mut Self,
+        slots: &mut Vec<State>,
+        wrap: impl Fn(Self) -> State,
     ) -> Option<usize> {
         let bytes = &mut bytes;
         let count = take(bytes).filter(|count| *count <= bytes.len())?;
@@ -147,7 +128,7 @@ impl Actors {
         first.seal();
         slots.resize_with(slots.len().max(count), || wrap(first.clone()));
         slots[0] = wrap(first);
-        let mut others = Vec::from_iter(slots[1..count].iter_mut().map(inner));
+        let mut others = Vec::from_iter(slots[1..count].iter_mut().map(|state| &mut state.world));
         take_parts(others.iter_mut().flat_map(|it| &mut it.producers), bytes)?;
         take_parts(others.iter_mut().flat_map(|it| &mut it.coordinators), bytes)?;
         take_parts(others.iter_mut().map(|it| &mut it.log), bytes)?;

@@ -9,11 +9,11 @@ use super::{Actors, FaultEffects, System};
 use crate::actors::coordinator::broker::Work;
 use crate::actors::group::fail_over::next_marker_is_unreplicated;
 use crate::actors::transaction_log::tail::has_tail;
-use crate::protocol::action::{Action, AppendError, LoadError, MarkerError, Pause, Variation};
-use crate::protocol::base_action::BaseAction::{self, *};
+use crate::protocol::action::Action::{self, *};
 use crate::protocol::fault::Fault;
 use crate::protocol::message::Message;
 use crate::protocol::types::{BrokerId, CoordinatorEpoch};
+use crate::protocol::variation::{AppendError, LoadError, MarkerError, Variation};
 
 /// How the environment lets a step occur.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,7 +33,7 @@ impl System {
         effects: &FaultEffects,
         action: &Action,
     ) -> Option<Admission> {
-        if let Some(Deliver { message, .. }) = action.base()
+        if let Deliver { message, .. } = action
             && overtakes_sequence_error(world, message)
         {
             return None;
@@ -49,21 +49,21 @@ impl System {
         action: &Action,
     ) -> Option<Admission> {
         let is_allowed = match action {
-            Action::Resume(..) => true,
+            Resume(..) => true,
             _ if !self.is_affordable(world, action) => false,
             // Such a load fails while it waits, so it need not be able to proceed.
-            Action::Varied(_, Variation::LoadFails(LoadError::KafkaStorageError)) => {
+            Varied(Variation::LoadFails(_, LoadError::KafkaStorageError)) => {
                 self.awaits_high_watermark(world)
             }
-            Action::Step(base) | Action::Varied(base, _)
-                if self.must_wait(world, effects, base) =>
-            {
-                false
+            Varied(variation) => {
+                let ordinary = action.ordinary();
+                !self.must_wait(world, effects, &ordinary)
+                    && self.allows_variation(world, &ordinary, variation)
             }
-            Action::Step(base) if self.rejects_operator_marker(world, base) => false,
-            Action::Step(base) if self.loses_delivery(world, base) => return Some(Admission::Lost),
-            Action::Step(base) => self.assumptions_allow(world, base),
-            Action::Varied(base, variation) => self.allows_variation(world, base, *variation),
+            _ if self.must_wait(world, effects, action) => false,
+            _ if self.rejects_operator_marker(world, action) => false,
+            _ if self.loses_delivery(world, action) => return Some(Admission::Lost),
+            _ => self.assumptions_allow(world, action),
         };
         is_allowed.then_some(Admission::Allowed)
     }
@@ -71,9 +71,9 @@ impl System {
     /// Whether each fault of the action has a budget, or needs none.
     #[inline]
     fn is_affordable(&self, world: &Actors, action: &Action) -> bool {
-        let is_free = |fault| match (fault, action.base()) {
-            (Fault::Timer, Some(Timeout(broker, id))) => self.must_time_out(world, *broker, *id),
-            (Fault::LoseMarker, Some(LoseMarker(marker))) => self.may_be_unsent(world, marker),
+        let is_free = |fault| match (fault, action.ordinary()) {
+            (Fault::Timer, Timeout(broker, id)) => self.must_time_out(world, broker, id),
+            (Fault::LoseMarker, LoseMarker(marker)) => self.may_be_unsent(world, &marker),
             (_, _) => false,
         };
         let is_affordable = |fault| world.budgets.has(fault) || is_free(fault);
@@ -81,43 +81,38 @@ impl System {
         first.is_none_or(is_affordable) && second.is_none_or(is_affordable)
     }
 
-    fn allows_variation(&self, world: &Actors, base: &BaseAction, variation: Variation) -> bool {
-        use Pause::{BeforeInstall, BeforeMarkers, BeforeRemoval};
-        match (base, variation) {
-            (_, Variation::AppendFails(AppendError::MessageTooLarge))
-                if self.rules.repair.log_has_no_size_limit =>
+    fn allows_variation(&self, world: &Actors, ordinary: &Action, variation: &Variation) -> bool {
+        let repair = &self.rules.repair;
+        match variation {
+            Variation::AppendFails(_, AppendError::MessageTooLarge)
+                if repair.log_has_no_size_limit =>
             {
                 false
             }
+            Variation::AppendFails(record, _) => record.coordinator_epoch == world.log.epoch,
             // Only a marker from outside the coordinators can have raised the partition's epoch.
-            (_, Variation::MarkerFails(MarkerError::InvalidProducerEpoch))
-                if self.rules.repair.operator_marker_keeps_epochs =>
+            Variation::MarkerFails(_, MarkerError::InvalidProducerEpoch)
+                if repair.operator_marker_keeps_epochs =>
             {
                 false
             }
             // The leader would keep unreplicated records, so there must be none.
-            (_, Variation::InPlace) => world.log.appended.is_empty(),
-            (
-                Deliver {
-                    message: Message::AppendTxnRecord(record),
-                    ..
-                },
-                _,
-            ) => record.coordinator_epoch == world.log.epoch,
+            Variation::ElectInPlace(_) => world.log.appended.is_empty(),
             // Unless the broker's coordinator epoch has ended or still can, a late callback is merely a slow one.
-            (_, Variation::Pauses(BeforeMarkers | BeforeRemoval | BeforeInstall)) => {
-                let broker = Action::Step(*base).broker();
+            _ if variation.fault() == Some(Fault::LateCallback) => {
                 world.budgets.has(Fault::Election)
-                    || broker.is_some_and(|broker| is_deposed(world, broker))
+                    || ordinary
+                        .broker()
+                        .is_some_and(|broker| is_deposed(world, broker))
             }
-            (_, _) => self.assumptions_allow(world, base),
+            _ => self.assumptions_allow(world, ordinary),
         }
     }
 
     /// Whether a rule, or the effect of an earlier fault, holds the step back.
     #[inline]
-    fn must_wait(&self, world: &Actors, effects: &FaultEffects, base: &BaseAction) -> bool {
-        match *base {
+    fn must_wait(&self, world: &Actors, effects: &FaultEffects, action: &Action) -> bool {
+        match *action {
             // The confirmation never succeeds, so the sender times out and looks for the coordinator again.
             Deliver {
                 broker: Some(broker),
@@ -199,8 +194,8 @@ impl System {
     }
 
     #[inline]
-    fn loses_delivery(&self, world: &Actors, base: &BaseAction) -> bool {
-        let Deliver { message, broker } = base else {
+    fn loses_delivery(&self, world: &Actors, action: &Action) -> bool {
+        let Deliver { message, broker } = action else {
             return false;
         };
         let is_held =

@@ -11,7 +11,6 @@ mod activity;
 mod actor_states;
 mod arbitrary_client;
 mod assumptions;
-mod base;
 mod callback;
 mod candidates;
 mod digest;
@@ -32,12 +31,10 @@ mod stated_assumptions;
 mod step;
 pub mod symmetry;
 
-pub use crate::protocol::action::{Action, AppendError, LoadError, MarkerError, Pause, Variation};
-pub use crate::protocol::base_action::BaseAction;
+pub use crate::protocol::action::Action;
 pub use crate::protocol::fault::{Budgets, Fault};
-pub use crate::protocol::property_id::extended::Id;
-#[doc(hidden)]
-pub use crate::protocol::property_id::extended::{NAMES, PROPERTIES, Row};
+pub use crate::protocol::property_id::NAMES;
+pub use crate::protocol::variation::{AppendError, LoadError, MarkerError, Pause, Variation};
 #[doc(hidden)]
 pub use activity::{Activity, Idle};
 pub use actor_states::Actors;
@@ -87,7 +84,7 @@ impl System {
 
     /// The initial state.
     pub fn initial(&self) -> State {
-        self.state_of(self.initial_actors())
+        self.state_of(Actors::new(&self.scenario, &self.rules))
     }
 
     /// The state of these actors before any [variation](Variation) has left an effect.

@@ -6,33 +6,26 @@ use super::rejection::Rejection;
 use super::{Actors, System};
 use crate::actors::coordinator::{Stage, Then, TransactionMetadata, TransactionState};
 use crate::actors::partition::{Partition, ProducerEntry, Record, RecordKind, decided};
-use crate::protocol::base_action::BaseAction;
+use crate::protocol::action::Action;
 use crate::protocol::fault::Fault;
 use crate::protocol::message::Message;
 use crate::protocol::property_id::Id;
 use crate::protocol::types::*;
 
 impl System {
-    /// Records a step's violations in its successor state.
-    pub(super) fn monitor(&self, before: &Actors, action: Option<&BaseAction>, after: &mut Actors) {
-        after.ghost_broken |= match action {
-            Some(action) => self.broken_by(before, action, after),
-            None => self.broken_by_thread(before, after),
-        };
-    }
-
     /// The properties that the step from `before` to `after` violates, as a bit mask.
-    pub fn broken_by(&self, before: &Actors, action: &BaseAction, after: &Actors) -> u32 {
+    pub fn broken_by(&self, before: &Actors, action: &Action, after: &Actors) -> u32 {
         let mut broken = self.broken_between(before, after);
-        match action {
-            BaseAction::Timeout(b, id) => {
+        match &action.ordinary() {
+            Action::Resume(..) => return self.broken_by_thread(before, after),
+            Action::Timeout(b, id) => {
                 let slot = &before.coordinators[usize::from(b.0)].slots[usize::from(id.0)];
                 if slot.metadata.is_some_and(|m| m.two_phase) {
                     broken |= Id::S13.bit();
                 }
             }
-            BaseAction::Materialise if publishes_anothers(before, after) => broken |= Id::S4.bit(),
-            BaseAction::Recover(p) if self.recovery_differs(after, *p) => broken |= Id::S9.bit(),
+            Action::Materialise if publishes_anothers(before, after) => broken |= Id::S4.bit(),
+            Action::Recover(p) if self.recovery_differs(after, *p) => broken |= Id::S9.bit(),
             _ => {}
         }
         broken

@@ -1,13 +1,11 @@
 //! Normalisation after a step: drops messages that no actor awaits and, under E2, makes the deliveries that commute
 //! with all other steps.
 
-use super::FaultEffects;
-use super::{Actors, System};
+use super::{Actors, FaultEffects, System};
 use crate::actors::coordinator::{Coordinator, Stage};
 use crate::actors::partition::{Record, RecordKind, decided};
 use crate::actors::{Outbox, Step};
 use crate::protocol::action::Action;
-use crate::protocol::base_action::BaseAction;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{Message, WriteTxnMarkers};
 use crate::protocol::short_list::ShortList;
@@ -42,17 +40,17 @@ impl System {
                     return false;
                 };
                 let message = state.network.remove(position);
-                BaseAction::Deliver {
+                Action::Deliver {
                     message,
                     broker: None,
                 }
             }
         };
         let mut outbox = Outbox::default();
-        let step = self.run(&Action::Step(action), state, effects, &mut outbox);
+        let step = self.run(&action, state, effects, &mut outbox);
         // A marker that stayed queued would be tried for ever.
         assert!(
-            step == Step::Handled || !matches!(action, BaseAction::SendMarker(..)),
+            step == Step::Handled || !matches!(action, Action::SendMarker(..)),
             "with `answers: at once`, the coordinator must send every queued marker"
         );
         state.send(&outbox.out.messages);
@@ -83,13 +81,13 @@ impl System {
 }
 
 /// The step that sends the coordinator's first queued marker.
-fn first_queued(coordinator: &Coordinator) -> Option<BaseAction> {
+fn first_queued(coordinator: &Coordinator) -> Option<Action> {
     for (id, slot) in (0..).map(TransactionalId).zip(&coordinator.slots) {
         if let Some(pending) = &slot.pending
             && let Stage::WritingMarkers { queued, .. } = pending.stage
             && let Some(partition) = queued.iter().next()
         {
-            return Some(BaseAction::SendMarker(coordinator.broker, id, partition));
+            return Some(Action::SendMarker(coordinator.broker, id, partition));
         }
     }
     None

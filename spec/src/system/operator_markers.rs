@@ -6,17 +6,17 @@
 use super::{Actors, System};
 use crate::actors::coordinator::TransactionState;
 use crate::actors::partition::Partition;
-use crate::protocol::base_action::BaseAction;
+use crate::protocol::action::Action;
 use crate::protocol::message::{Message, WriteTxnMarkers};
 use crate::protocol::types::{ProducerId, TransactionResult};
 
 impl System {
     /// Whether the step is such a marker, and a repair rejects it.
     #[inline]
-    pub(super) fn rejects_operator_marker(&self, world: &Actors, action: &BaseAction) -> bool {
+    pub(super) fn rejects_operator_marker(&self, world: &Actors, action: &Action) -> bool {
         let repair = &self.rules.repair;
         match action {
-            BaseAction::OperatorMarker(index) if repair.operator_marker_asks_coordinator => {
+            Action::OperatorMarker(index) if repair.operator_marker_asks_coordinator => {
                 let partition = &world.partitions[usize::from(index.0)];
                 let open = partition.producers.iter().find(|it| it.open.is_some());
                 open.is_some_and(|producer| {
@@ -28,7 +28,7 @@ impl System {
                     )
                 })
             }
-            BaseAction::Stranger {
+            Action::Stranger {
                 message: Message::WriteTxnMarkers(marker),
                 ..
             } => {

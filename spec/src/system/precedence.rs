@@ -6,7 +6,6 @@ use crate::actors::partition::{Parked, ParkedRequest, Partition};
 use crate::actors::producer::{ErrorClass, Producer, classify};
 use crate::actors::{Context, Out};
 use crate::protocol::action::Action;
-use crate::protocol::base_action::BaseAction;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{Message, RequestKind};
 use crate::protocol::property_id::Id;
@@ -20,7 +19,6 @@ impl System {
         // Only a response can be needlessly fatal, and this test is cheaper than comparing the orders.
         if out.messages.iter().any(Message::is_answer_to_producer)
             && *order != Precedence::KAFKA
-            && let Action::Step(action) = action
             && let Some(kafkas) = self.first_refusal(state, action, &Precedence::KAFKA)
             && self.first_refusal(state, action, order) != Some(kafkas)
             && out
@@ -57,11 +55,11 @@ impl System {
     pub fn first_refusal(
         &self,
         state: &Actors,
-        action: &BaseAction,
+        action: &Action,
         order: &Precedence,
     ) -> Option<ErrorCode> {
         // Responses to arbitrary clients are discarded.
-        let BaseAction::Deliver { message, broker } = action else {
+        let Action::Deliver { message, broker } = action else {
             return None;
         };
         let ctx = self.context(state.version);
@@ -153,12 +151,12 @@ mod tests {
     fn breaks(
         (name, rules): (&str, RuleSet),
         order: Precedence,
-        broken: fn(&System, &Actors) -> bool,
+        broken: fn(&System, &State) -> bool,
     ) -> bool {
         let entry = find(name).expect("a scenario");
         let mut system = System::of(entry, rules);
         system.rules.precedence = order;
-        let broken = move |system: &System, state: &State| u64::from(broken(system, &state.world));
+        let broken = move |system: &System, state: &State| u64::from(broken(system, state));
         let checks = Checks::new(["broken"], broken, |_, _| 0).expect("one property");
         let options = Options {
             max_states: Some(5_000),
@@ -169,15 +167,15 @@ mod tests {
     }
 
     /// Whether Kafka's order returns a fatal error where another order lets the producer continue.
-    fn has_needless_fatal_error(world: &System, state: &Actors) -> bool {
+    fn has_needless_fatal_error(world: &System, state: &State) -> bool {
         let mut actions = Vec::new();
-        world.base_candidates(state, &mut actions);
+        world.candidates(state, &mut actions);
         actions.iter().any(|action| {
             let first = |order| world.first_refusal(state, action, order);
             let kafkas = first(&Precedence::KAFKA);
             let others = SWAPS.iter().filter_map(|it| first(&it.precedence));
             others.filter(|it| kafkas != Some(*it)).any(|other| {
-                let responses = world.sent(state, action);
+                let responses = world.output(state, action).messages;
                 responses
                     .iter()
                     .any(|it| world.is_needlessly_fatal(state, it, other))
@@ -186,14 +184,14 @@ mod tests {
     }
 
     /// Whether a handler returns another error than `first_refusal` predicts, in any order.
-    fn has_wrong_prediction(world: &System, state: &Actors) -> bool {
+    fn has_wrong_prediction(world: &System, state: &State) -> bool {
         let mut actions = Vec::new();
-        world.base_candidates(state, &mut actions);
+        world.candidates(state, &mut actions);
         actions.retain(|it| world.first_refusal(state, it, &Precedence::KAFKA).is_some());
         itertools::iproduct!(&actions, &*SWAPS).any(|(action, swap)| {
             let mut swapped = world.clone();
             swapped.rules.precedence = swap.precedence;
-            let cell = swapped.cell(state, action, &mut state.clone());
+            let cell = swapped.output(state, action).cell;
             let predicted = world.first_refusal(state, action, &swap.precedence);
             cell.is_some_and(|it| predicted != Some(it.answer))
         })
@@ -218,8 +216,7 @@ mod tests {
 
     #[test]
     fn other_guard_orders_violate_s7() {
-        let s7 =
-            |world: &System, state: &Actors| world.violated_by_actors(state) & Id::S7.bit() != 0;
+        let s7 = |world: &System, state: &State| world.violated(state) & Id::S7.bit() != 0;
         for (run, text) in [
             (RUNS[0], "add.guards=same_producer_id,"),
             (RUNS[2], "produce.guards=not_plain,"),

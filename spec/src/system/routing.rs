@@ -2,24 +2,14 @@
 
 use super::System;
 use crate::actors::Address;
-use crate::protocol::action::Action;
-use crate::protocol::base_action::BaseAction::{self, *};
+use crate::protocol::action::Action::{self, *};
 use crate::protocol::message::Message;
 use crate::protocol::types::{BrokerId, ProducerIndex};
 
 impl System {
     /// The actor at which an action begins; `None` for a request for the coordinator that names no broker.
     #[inline]
-    pub(crate) fn actor_of(&self, action: &Action) -> Option<Address> {
-        match action {
-            Action::Step(base) | Action::Varied(base, _) => self.recipient(base),
-            Action::Resume(broker, _) => Some(Address::Coordinator(*broker)),
-        }
-    }
-
-    /// The actor that receives a delivery, or whose timer fires.
-    #[inline]
-    pub(crate) fn recipient(&self, action: &BaseAction) -> Option<Address> {
+    pub(crate) fn recipient(&self, action: &Action) -> Option<Address> {
         Some(match *action {
             Deliver {
                 ref message,
@@ -47,7 +37,8 @@ impl System {
             | Timeout(broker, _)
             | ExpireId(broker, _)
             | CrashCoordinator(broker)
-            | StepClockBack(broker) => Address::Coordinator(broker),
+            | StepClockBack(broker)
+            | Resume(broker, _) => Address::Coordinator(broker),
             // The marker never arrives, and its sender sees the failure.
             LoseMarker(marker) | FindNoLeader(marker) => Address::Coordinator(marker.broker),
             SkipTest(response) => Address::Coordinator(response.broker),
@@ -80,6 +71,7 @@ impl System {
             }
             ManagerDecides(_) => Address::Manager,
             Elect(_) | Upgrade => Address::Controller,
+            Varied(_) => return self.recipient(&action.ordinary()),
         })
     }
 

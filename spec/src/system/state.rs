@@ -7,8 +7,9 @@ use crate::actors::transaction_log::tail::TimedOut;
 use crate::protocol::clone_in_place::clone_in_place;
 use crate::protocol::types::BrokerId;
 use serde::{Deserialize, Serialize};
+use std::ops::{Deref, DerefMut};
 
-/// The global state.
+/// The global state. It dereferences to its [`Actors`].
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct State {
     /// The actors, the network and the remaining fault budgets.
@@ -21,6 +22,22 @@ clone_in_place!(State {
     lists: [],
     others: [world, effects],
 });
+
+impl Deref for State {
+    type Target = Actors;
+
+    #[inline]
+    fn deref(&self) -> &Actors {
+        &self.world
+    }
+}
+
+impl DerefMut for State {
+    #[inline]
+    fn deref_mut(&mut self) -> &mut Actors {
+        &mut self.world
+    }
+}
 
 /// What faults have left behind, beyond the actors' ordinary state. A new field goes here, and into `digest.rs`.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,10 +7,10 @@ use crate::actors::coordinator::broker::Broker;
 use crate::actors::group::actor::GroupActor;
 use crate::actors::partition::actor::PartitionActor;
 use crate::actors::transaction_log::actor::LogActor;
-use crate::actors::{Address, Input, Out, Outbox, Step};
-use crate::actors::{consumer, controller, coordinator, manager, producer};
+use crate::actors::{
+    Address, Input, Out, Outbox, Step, consumer, controller, coordinator, manager, producer,
+};
 use crate::protocol::action::Action;
-use crate::protocol::base_action::BaseAction;
 use crate::protocol::coverage::Cell;
 use crate::protocol::message::Message;
 use crate::protocol::types::{BrokerId, PartitionIndex, ProducerIndex};
@@ -28,8 +28,15 @@ impl System {
         self.take_noting(state, action, next, &mut None)
     }
 
+    /// [`Self::take`], with the decision-table cell that the step took.
+    pub fn take_with_cell(&self, state: &State, action: &Action) -> Option<(State, Option<Cell>)> {
+        let (mut next, mut cell) = (state.clone(), None);
+        self.take_noting(state, action, &mut next, &mut cell)
+            .then_some((next, cell))
+    }
+
     /// [`Self::take_into`], which also sets `cell` to the decision-table cell that the step took, or that left its request waiting.
-    pub(crate) fn take_noting(
+    pub fn take_noting(
         &self,
         state: &State,
         action: &Action,
@@ -40,15 +47,20 @@ impl System {
         let Some(admission) = self.admit(&state.world, &state.effects, action) else {
             return false;
         };
-        next.clone_from(state);
-        self.advance(
-            &state.world,
-            action,
-            admission,
-            &mut next.world,
-            &mut next.effects,
-            cell,
-        )
+        self.advance(state, action, admission, next, cell)
+    }
+
+    /// [`Self::take_into`] without assuming that a broker handles a connection's batches one at a time, for a model that checks this.
+    pub(crate) fn take_unordered_into(
+        &self,
+        state: &State,
+        action: &Action,
+        next: &mut State,
+    ) -> bool {
+        let Some(admission) = self.admit_unordered(&state.world, &state.effects, action) else {
+            return false;
+        };
+        self.advance(state, action, admission, next, &mut None)
     }
 
     /// Every action that is enabled in `state`, in order, with the state that it leads to.
@@ -59,10 +71,11 @@ impl System {
         candidates.into_iter().filter_map(with_successor).collect()
     }
 
-    /// The messages that `action` sends in `state`, and the decision-table cell that it takes.
+    /// The messages that `action` sends in `state`, even if the scenario delivers or drops them within the step, and the decision-table
+    /// cell that it selects, even if its retriable error leaves the request waiting.
     pub fn output(&self, state: &State, action: &Action) -> Out {
         let mut outbox = Outbox::default();
-        if let Some(admission) = self.admit(&state.world, &state.effects, action) {
+        if let Some(admission) = self.admit_unordered(&state.world, &state.effects, action) {
             let State {
                 mut world,
                 mut effects,
@@ -72,16 +85,17 @@ impl System {
         outbox.out
     }
 
-    /// Turns `world`, a copy of `before`, into its successor. Returns whether the action is enabled.
-    pub(super) fn advance(
+    /// Overwrites `next` with the successor of `before`. Returns whether the action is enabled.
+    fn advance(
         &self,
-        before: &Actors,
+        before: &State,
         action: &Action,
         admission: Admission,
-        world: &mut Actors,
-        effects: &mut FaultEffects,
+        next: &mut State,
         cell: &mut Option<Cell>,
     ) -> bool {
+        next.clone_from(before);
+        let State { world, effects } = next;
         let mut outbox = Outbox::default();
         let step = self.apply(action, admission, world, effects, &mut outbox);
         *cell = outbox.out.cell;
@@ -91,7 +105,7 @@ impl System {
         world.ghost_broken |= self.broken_by_precedence(before, action, &outbox.out);
         world.send(&outbox.out.messages);
         self.settle(world, effects);
-        self.monitor(before, action.base(), world);
+        world.ghost_broken |= self.broken_by(before, action, world);
         if self.rules.allow.older_coordinator {
             Self::forget_coordinators(world);
         }
@@ -102,7 +116,7 @@ impl System {
     /// Spends the action's faults, takes its message out of the network, and runs its actor. After `NotEnabled`, the state must be
     /// discarded.
     #[inline]
-    pub(super) fn apply(
+    fn apply(
         &self,
         action: &Action,
         admission: Admission,
@@ -111,10 +125,7 @@ impl System {
         outbox: &mut Outbox,
     ) -> Step {
         action.spend(&mut world.budgets);
-        if action
-            .base()
-            .is_some_and(|base| !self.withdraw_messages(world, base))
-        {
+        if !self.withdraw_messages(world, action) {
             return Step::NotEnabled;
         }
         if admission == Admission::Lost {
@@ -125,8 +136,8 @@ impl System {
 
     /// Takes the messages that a step consumes out of the network; false if one is not there.
     #[inline]
-    fn withdraw_messages(&self, world: &mut Actors, action: &BaseAction) -> bool {
-        if let BaseAction::End(producer, _) = *action {
+    fn withdraw_messages(&self, world: &mut Actors, action: &Action) -> bool {
+        if let Action::End(producer, _) = *action {
             let batches = self.unwritten_batches(world, producer);
             return batches.iter().all(|batch| take_message(world, batch));
         }
@@ -153,17 +164,14 @@ impl System {
         effects: &mut FaultEffects,
         outbox: &mut Outbox,
     ) -> Step {
-        let Some(mut actor) = self.actor_of(action) else {
+        let Some(mut actor) = self.recipient(action) else {
             return Step::NotEnabled;
         };
         let mut input = match *action {
-            Action::Step(request @ BaseAction::Stranger { .. }) => Input::ArbitraryRequest(request),
-            _ => Input::from(*action),
+            Action::Stranger { .. } => Input::ArbitraryRequest(*action),
+            _ => Input::Action(*action),
         };
-        if let Action::Step(
-            BaseAction::Deliver { message, .. } | BaseAction::Stranger { message, .. },
-        ) = action
-        {
+        if let Action::Deliver { message, .. } | Action::Stranger { message, .. } = action {
             self.share_routing(world, message);
         }
         loop {
@@ -199,7 +207,7 @@ impl System {
     ) -> Step {
         let ctx = self.client_context(world, index);
         let producer = &mut world.producers[usize::from(index.0)];
-        let Input::Base(BaseAction::Deliver { message, .. }) = input else {
+        let Input::Action(Action::Deliver { message, .. }) = input else {
             return producer::actor::step(producer, &ctx, input, outbox);
         };
         let first_identity = producer.first_identity;

@@ -3,9 +3,26 @@
 use super::{Expect, TraceFile};
 use crate::rules::Setting;
 
+/// The position of a trace's line among the lines of the enabled actions, whichever release wrote it.
+pub fn position_of_line(line: &str, enabled: &[String]) -> Option<usize> {
+    let line = line.split_whitespace().collect::<Vec<_>>().join(" ");
+    let position = |line: &str| enabled.iter().position(|it| it.eq_ignore_ascii_case(line));
+    if let Some(exact) = position(&line) {
+        return Some(exact);
+    }
+    // The request of an arbitrary client had no transactional ID.
+    let with_id = format!("{line} id=");
+    if let Some(found) = enabled.iter().position(|it| it.starts_with(&with_id)) {
+        return Some(found);
+    }
+    // The model returned a similar error in place of each of these two.
+    let line = line.replace("error=INVALID_REQUEST", "error=UNSUPPORTED_VERSION");
+    position(&line.replace("error=NOT_LEADER_OR_FOLLOWER", "error=KAFKA_STORAGE_ERROR"))
+}
+
 impl TraceFile {
     /// This trace with the rules that its release implied, if only they make it replay as it expects.
-    pub(super) fn with_released_rules(self) -> Self {
+    pub(super) fn with_rules_of_its_release(self) -> Self {
         let of_producer = self.implied_rules();
         let with_broker = [of_producer.clone(), self.without_former_options()].concat();
         if with_broker.is_empty() || self.is_as_expected() {
@@ -95,7 +112,26 @@ mod tests {
         let mut trace = TraceFile::read(text).unwrap();
         trace.scenario = trace.scenario.on_fencepost();
         assert!(!trace.is_as_expected());
-        assert!(trace.with_released_rules().is_as_expected());
+        assert!(trace.with_rules_of_its_release().is_as_expected());
+    }
+
+    #[test]
+    fn a_trace_with_a_substituted_error_code_replays() {
+        let text = "story: -\nscenario: P: send p0, two-phase;Q: send p0, two-phase, takes over P;rules: fencepost-tv1\nrules: tv1\nmutant: none\nexpect: holds";
+        let system = TraceFile::read(text).unwrap().system();
+        let (mut state, mut lines) = (system.initial(), Vec::new());
+        while let Some((action, next)) = system.enabled(&state).into_iter().next() {
+            lines.push(action.line().to_string());
+            state = next;
+        }
+        let steps = lines.join("\n");
+        assert!(steps.contains("error=UNSUPPORTED_VERSION"), "{steps}");
+        let earlier = format!(
+            "{text}\n{}",
+            steps.replace("UNSUPPORTED_VERSION", "INVALID_REQUEST")
+        );
+        let run = TraceFile::read(&earlier).unwrap().replay().unwrap();
+        assert_eq!(run.last(), &state);
     }
 
     #[test]

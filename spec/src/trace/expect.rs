@@ -1,7 +1,7 @@
-//! The `expect` header, for every property.
+//! The `expect` header.
 
 use super::Unreadable;
-use crate::protocol::property_id::extended::{Id, PROPERTIES};
+use crate::protocol::property_id::{Id, PROPERTIES};
 use std::fmt;
 
 /// What a trace is expected to show.

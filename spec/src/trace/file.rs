@@ -13,9 +13,9 @@
 //!
 //! `#` begins a comment that goes to the end of the line.
 
-use super::{Line, Unreadable, expect};
+use super::expect::{self, Expect};
+use super::{Line, Unreadable};
 use crate::mutants::{self, MUTANTS, Mutant};
-use crate::properties::Id;
 use crate::scenario::{self, CATALOGUE, Entry, RuleSet};
 use crate::spelling;
 use crate::syntax::{header_line, lines};
@@ -30,19 +30,6 @@ fn is_written(word: &str) -> bool {
 /// The scenario that a header has in one line.
 fn written(word: &str, line: usize, rules: RuleSet) -> Result<&'static Entry, Unreadable> {
     scenario::of_trace(word, rules).map_err(|error| Unreadable { line, ..error })
-}
-
-/// What a trace is expected to show.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Expect {
-    /// No property is violated at any step.
-    Holds,
-    /// These properties are violated at the end.
-    Violates(Vec<Id>),
-    /// The last state is a witness of this property: its precondition is reached.
-    Witness(Id),
-    /// The steps after this one form a fair cycle that never satisfies the property. Retriable errors are sent.
-    Lasso(Id, usize),
 }
 
 /// A trace.
@@ -103,7 +90,7 @@ impl TraceFile {
             mutant: parts.mutant(mutants::find, MUTANTS.iter().map(|m| m.id))?,
             expect: parts.expect()?,
         };
-        Ok(trace.with_released_rules())
+        Ok(trace.with_rules_of_its_release())
     }
 
     /// The system in which it runs.
@@ -201,48 +188,7 @@ impl<'a> Parts<'a> {
     /// The trace's expected result.
     pub fn expect(&self) -> Result<Expect, Unreadable> {
         let (line, value) = self.get("expect")?;
-        self.extended_expect()?
-            .released()
-            .ok_or_else(|| Unreadable {
-                line,
-                what: format!("`{value}` names a property that this model does not check"),
-                expected: "a scenario with a fault such as `paused-handler`".to_owned(),
-            })
-    }
-
-    /// The same for any property.
-    #[doc(hidden)]
-    pub fn extended_expect(&self) -> Result<expect::Expect, Unreadable> {
-        let (line, value) = self.get("expect")?;
         expect::expect(value, line)
-    }
-}
-
-impl expect::Expect {
-    /// The same as the released type, if that has its properties.
-    pub fn released(&self) -> Option<Expect> {
-        Some(match self {
-            Self::Holds => Expect::Holds,
-            Self::Violates(ids) => {
-                Expect::Violates(ids.iter().map(|id| id.released()).collect::<Option<_>>()?)
-            }
-            Self::Witness(id) => Expect::Witness(id.released()?),
-            Self::Lasso(id, from) => Expect::Lasso(id.released()?, *from),
-        })
-    }
-}
-
-impl fmt::Display for Expect {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let extended = match self {
-            Self::Holds => expect::Expect::Holds,
-            Self::Violates(ids) => {
-                expect::Expect::Violates(ids.iter().map(|id| (*id).into()).collect())
-            }
-            Self::Witness(id) => expect::Expect::Witness((*id).into()),
-            Self::Lasso(id, from) => expect::Expect::Lasso((*id).into(), *from),
-        };
-        extended.fmt(f)
     }
 }
 

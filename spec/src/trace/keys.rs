@@ -44,6 +44,33 @@ pub(super) const EPOCH: Key = must("epoch", Number);
 pub(super) const ID: Key = must("id", Number);
 pub(super) const ROUND: Key = must("round", Number);
 
+/// Where a coordinator's thread stops.
+pub(super) const PAUSE: Key = may(
+    "pause",
+    Word(&[
+        "after_scan",
+        "after_fence",
+        "after_prepare",
+        "before_markers",
+        "before_removal",
+        "before_install",
+    ]),
+);
+/// The error that `unexpected-error` injects.
+pub(super) const FAILS: Key = may(
+    "fails",
+    Word(&[
+        "CORRUPT_MESSAGE",
+        "INVALID_PRODUCER_EPOCH",
+        "KAFKA_STORAGE_ERROR",
+        "MESSAGE_TOO_LARGE",
+        "REQUEST_TIMED_OUT",
+        "UNKNOWN_TOPIC_ID",
+    ]),
+);
+/// How many unreplicated records the new leader has.
+pub(super) const KEEPS: Key = may("keeps", Number);
+
 /// The sender is an arbitrary client outside the scenario.
 pub(super) const ARBITRARY_CLIENT: Key = may("stranger", True);
 /// The transactional ID in an arbitrary client's request, unless it is the first. A producer's ID is implied.
@@ -72,6 +99,7 @@ pub(super) const MARKER: &[Key] = &[
     VERSION,
     TXN,
     ARBITRARY_CLIENT,
+    FAILS,
 ];
 pub(super) const MARKER_RESPONSE: &[Key] = &[EPOCH, ID, ROUND, PARTITION, ERROR];
 /// A record of the transaction-state log; a tombstone has only the first four.
@@ -88,6 +116,7 @@ pub(super) const RECORD: &[Key] = &[
     may("two_phase", True),
     may("version", VersionWord),
     TXN,
+    FAILS,
 ];
 pub(super) const PRODUCE: &[Key] = &[
     FROM,
@@ -113,6 +142,7 @@ pub(super) const INIT: &[Key] = &[
     may("unauthorized", True),
     ARBITRARY_CLIENT,
     NAMES,
+    PAUSE,
 ];
 pub(super) const STAGE: &[Key] = &[
     FROM,

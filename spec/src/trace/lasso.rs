@@ -1,11 +1,9 @@
 //! Checks a replayed lasso: a fair run on which a liveness property is never satisfied again. The check is independent
 //! of the search that found it.
 
-use super::Replayed;
 use crate::properties::Id;
 use crate::properties::fair::{FAIR_CLASSES, fair_class, is_settled};
-use crate::system::{self, Action, State};
-use crate::system::{Actors, System};
+use crate::system::{Action, State, System};
 use thiserror::Error;
 
 /// Why a replayed trace is not a lasso for a property.
@@ -30,76 +28,48 @@ pub enum NoLasso {
     NotFair(&'static str),
 }
 
-impl Replayed {
+impl System {
     /// Checks that repeating the steps after step `from` forever is fair and violates `id`. If `from` is the last step,
     /// the run stutters in its last state.
     ///
     /// # Errors
     /// [`NoLasso`] with the reason.
-    #[inline]
-    pub fn is_lasso_in(&self, world: &System, id: Id, from: usize) -> Result<(), NoLasso> {
-        let settled = |state: &Actors| is_settled(world, state, id);
-        check_lasso(
-            (&self.states, &self.actions),
-            (id, from),
-            settled,
-            fair_class,
-            |state| world.enabled_base(state),
-        )
-    }
-}
-
-impl System {
-    /// Whether repeating the steps after step `from` for ever is fair and violates `id`.
-    #[doc(hidden)]
-    #[inline]
-    pub fn is_lasso(&self, run: (&[State], &[Action]), id: system::Id, from: usize) -> bool {
-        let Some(id) = id.released() else {
-            return false;
-        };
-        let settled = |state: &State| is_settled(self, &state.world, id);
-        check_lasso(run, (id, from), settled, Action::fair_class, |state| {
-            self.enabled(state)
-        })
-        .is_ok()
-    }
-}
-
-fn check_lasso<S: PartialEq, A>(
-    (states, actions): (&[S], &[A]),
-    (id, from): (Id, usize),
-    is_settled: impl Fn(&S) -> bool,
-    fair_class: fn(&A) -> Option<usize>,
-    successors: impl Fn(&S) -> Vec<(A, S)>,
-) -> Result<(), NoLasso> {
-    let cycle = states.get(from..).ok_or(NoLasso::NoSuchStep(from))?;
-    let first = cycle.first().ok_or(NoLasso::NoSuchStep(from))?;
-    if Some(first) != states.last() {
-        return Err(NoLasso::NotClosed(from));
-    }
-    if let Some(at) = cycle.iter().position(is_settled) {
-        return Err(NoLasso::Satisfied {
-            id,
-            step: from + at,
-        });
-    }
-    let steps = cycle.windows(2).zip(&actions[from..]);
-    let changing = steps.filter(|(pair, _)| pair[0] != pair[1]);
-    let taken = Vec::from_iter(changing.filter_map(|(_, action)| fair_class(action)));
-    let enabled = Vec::from_iter(cycle.iter().map(|state| {
-        let successors = successors(state);
-        let changing = successors.iter().filter(|(_, next)| next != state);
-        Vec::from_iter(changing.filter_map(|(action, _)| fair_class(action)))
-    }));
-    for (class, fair) in FAIR_CLASSES.iter().enumerate() {
-        let again = if fair.strong {
-            enabled.iter().any(|classes| classes.contains(&class))
-        } else {
-            enabled.iter().all(|classes| classes.contains(&class))
-        };
-        if again && !taken.contains(&class) {
-            return Err(NoLasso::NotFair(fair.name));
+    pub fn check_lasso(
+        &self,
+        states: &[State],
+        actions: &[Action],
+        id: Id,
+        from: usize,
+    ) -> Result<(), NoLasso> {
+        let cycle = states.get(from..).ok_or(NoLasso::NoSuchStep(from))?;
+        let first = cycle.first().ok_or(NoLasso::NoSuchStep(from))?;
+        if Some(first) != states.last() {
+            return Err(NoLasso::NotClosed(from));
         }
+        if let Some(at) = cycle.iter().position(|state| is_settled(self, state, id)) {
+            return Err(NoLasso::Satisfied {
+                id,
+                step: from + at,
+            });
+        }
+        let steps = cycle.windows(2).zip(&actions[from..]);
+        let changing = steps.filter(|(pair, _)| pair[0] != pair[1]);
+        let taken = Vec::from_iter(changing.filter_map(|(_, action)| fair_class(action)));
+        let enabled = Vec::from_iter(cycle.iter().map(|state| {
+            let successors = self.enabled(state);
+            let changing = successors.iter().filter(|(_, next)| next != state);
+            Vec::from_iter(changing.filter_map(|(action, _)| fair_class(action)))
+        }));
+        for (class, fair) in FAIR_CLASSES.iter().enumerate() {
+            let again = if fair.strong {
+                enabled.iter().any(|classes| classes.contains(&class))
+            } else {
+                enabled.iter().all(|classes| classes.contains(&class))
+            };
+            if again && !taken.contains(&class) {
+                return Err(NoLasso::NotFair(fair.name));
+            }
+        }
+        Ok(())
     }
-    Ok(())
 }

@@ -1,9 +1,10 @@
 //! An action as one line of text: `ACTOR VERB key=value ...`.
 
 use crate::actors::coordinator::TransactionMetadata;
-use crate::protocol::base_action::BaseAction;
+use crate::protocol::action::Action;
 use crate::protocol::message::*;
 use crate::protocol::types::*;
+use crate::protocol::variation::Variation;
 use crate::syntax::request_word;
 use std::fmt;
 
@@ -116,74 +117,90 @@ fn ghost(ghost: Ghost) -> Option<String> {
         .map(|(producer, txn)| format!("{producer}{txn}"))
 }
 
-impl From<&BaseAction> for Line {
-    fn from(action: &BaseAction) -> Self {
+impl Action {
+    /// As a line of a trace.
+    pub fn line(&self) -> Line {
+        self.into()
+    }
+}
+
+impl From<&Action> for Line {
+    fn from(action: &Action) -> Self {
         match action {
-            BaseAction::Deliver { message, broker } => deliver(message, *broker),
-            BaseAction::Stranger { message, broker } => {
+            Action::Deliver { message, broker } => deliver(message, *broker),
+            Action::Stranger { message, broker } => {
                 let id = named_id(message).filter(|id| *id != TransactionalId(0));
                 deliver(message, *broker)
                     .flag("stranger", true)
                     .with_some("id", id.map(|it| it.0))
             }
-            BaseAction::FailAppend(m) => append_line(m, "fail_append"),
-            BaseAction::FailVerification(m) => verdict_line(m, "fail_verification"),
-            BaseAction::LoseMarker(m) => marker_line(m, "network", "lose_marker"),
-            BaseAction::FindNoLeader(m) => marker_line(m, "network", "find_no_leader"),
-            BaseAction::LoseMarkerAnswer(m) => marker_line(m, "network", "lose_marker_answer"),
-            BaseAction::SkipTest(m) => marker_response_line(m, "skip_completion_test"),
-            BaseAction::CommitRecord => Self::new("log", "commit_record"),
-            BaseAction::Start(p) => Self::new(p, "start"),
-            BaseAction::End(p, result) => Self::new(p, "end").with("result", result),
-            BaseAction::Prepare(p) => Self::new(p, "prepare"),
-            BaseAction::ManagerDecides(result) => {
-                Self::new("manager", "decide").with("result", result)
-            }
-            BaseAction::Decided(p) => Self::new(p, "decided"),
-            BaseAction::ResendRequest(p) => Self::new(p, "resend_request"),
-            BaseAction::ResendBatch(p, at) => Self::new(p, "resend_batch").with("at", at),
-            BaseAction::GiveUp(p, at) => Self::new(p, "give_up").with("at", at),
-            BaseAction::CrashProducer(p) => Self::new(p, "crash"),
-            BaseAction::SendMarker(b, id, p) => Self::new(coordinator(*b), "send_marker")
+            Action::FailAppend(m) => append_line(m, "fail_append"),
+            Action::FailVerification(m) => verdict_line(m, "fail_verification"),
+            Action::LoseMarker(m) => marker_line(m, "network", "lose_marker"),
+            Action::FindNoLeader(m) => marker_line(m, "network", "find_no_leader"),
+            Action::LoseMarkerAnswer(m) => marker_line(m, "network", "lose_marker_answer"),
+            Action::SkipTest(m) => marker_response_line(m, "skip_completion_test"),
+            Action::CommitRecord => Self::new("log", "commit_record"),
+            Action::Start(p) => Self::new(p, "start"),
+            Action::End(p, result) => Self::new(p, "end").with("result", result),
+            Action::Prepare(p) => Self::new(p, "prepare"),
+            Action::ManagerDecides(result) => Self::new("manager", "decide").with("result", result),
+            Action::Decided(p) => Self::new(p, "decided"),
+            Action::ResendRequest(p) => Self::new(p, "resend_request"),
+            Action::ResendBatch(p, at) => Self::new(p, "resend_batch").with("at", at),
+            Action::GiveUp(p, at) => Self::new(p, "give_up").with("at", at),
+            Action::CrashProducer(p) => Self::new(p, "crash"),
+            Action::SendMarker(b, id, p) => Self::new(coordinator(*b), "send_marker")
                 .with("id", id.0)
                 .with("partition", partition(*p)),
-            BaseAction::ResendMarker(b, id, p) => Self::new(coordinator(*b), "resend_marker")
+            Action::ResendMarker(b, id, p) => Self::new(coordinator(*b), "resend_marker")
                 .with("id", id.0)
                 .with("partition", partition(*p)),
-            BaseAction::Timeout(b, id) => Self::new(coordinator(*b), "timeout").with("id", id.0),
-            BaseAction::ExpireId(b, id) => Self::new(coordinator(*b), "expire_id").with("id", id.0),
-            BaseAction::Elect(b) => Self::new("cluster", "elect").with("broker", b.0),
-            BaseAction::LearnElected(b) => Self::new(coordinator(*b), "learn_elected"),
-            BaseAction::Load(b) => Self::new(coordinator(*b), "load"),
-            BaseAction::Resign(b) => Self::new(coordinator(*b), "resign"),
-            BaseAction::CrashCoordinator(b) => Self::new(coordinator(*b), "crash"),
-            BaseAction::StepClockBack(b) => Self::new(coordinator(*b), "step_clock_back"),
-            BaseAction::Replicate(p) => Self::new(partition(*p), "replicate"),
-            BaseAction::ApplyRecord(p) => Self::new(partition(*p), "apply_record"),
-            BaseAction::FailOver(p) => Self::new(partition(*p), "fail_over"),
-            BaseAction::Restart(p) => Self::new(partition(*p), "restart"),
-            BaseAction::Recover(p) => Self::new(partition(*p), "recover"),
-            BaseAction::TakeSnapshot(p) => Self::new(partition(*p), "take_snapshot"),
-            BaseAction::Evict(p, id) => Self::new(partition(*p), "evict").with("producer_id", id.0),
-            BaseAction::Compact(p) => Self::new(partition(*p), "compact"),
-            BaseAction::FollowerFetch(p) => Self::new(partition(*p), "follower_fetch"),
-            BaseAction::Promote(p) => Self::new(partition(*p), "promote"),
-            BaseAction::DeleteTopic(p) => Self::new(partition(*p), "delete_topic"),
-            BaseAction::Materialise => Self::new("group", "materialise"),
-            BaseAction::PrepareRebalance => Self::new("group", "prepare_rebalance"),
-            BaseAction::ExpireMember => Self::new("group", "expire_member"),
-            BaseAction::ReplaceStaticMember(p) => {
+            Action::Timeout(b, id) => Self::new(coordinator(*b), "timeout").with("id", id.0),
+            Action::ExpireId(b, id) => Self::new(coordinator(*b), "expire_id").with("id", id.0),
+            Action::Elect(b) => Self::new("cluster", "elect").with("broker", b.0),
+            Action::LearnElected(b) => Self::new(coordinator(*b), "learn_elected"),
+            Action::Load(b) => Self::new(coordinator(*b), "load"),
+            Action::Resign(b) => Self::new(coordinator(*b), "resign"),
+            Action::CrashCoordinator(b) => Self::new(coordinator(*b), "crash"),
+            Action::StepClockBack(b) => Self::new(coordinator(*b), "step_clock_back"),
+            Action::Replicate(p) => Self::new(partition(*p), "replicate"),
+            Action::ApplyRecord(p) => Self::new(partition(*p), "apply_record"),
+            Action::FailOver(p) => Self::new(partition(*p), "fail_over"),
+            Action::Restart(p) => Self::new(partition(*p), "restart"),
+            Action::Recover(p) => Self::new(partition(*p), "recover"),
+            Action::TakeSnapshot(p) => Self::new(partition(*p), "take_snapshot"),
+            Action::Evict(p, id) => Self::new(partition(*p), "evict").with("producer_id", id.0),
+            Action::Compact(p) => Self::new(partition(*p), "compact"),
+            Action::FollowerFetch(p) => Self::new(partition(*p), "follower_fetch"),
+            Action::Promote(p) => Self::new(partition(*p), "promote"),
+            Action::DeleteTopic(p) => Self::new(partition(*p), "delete_topic"),
+            Action::Materialise => Self::new("group", "materialise"),
+            Action::PrepareRebalance => Self::new("group", "prepare_rebalance"),
+            Action::ExpireMember => Self::new("group", "expire_member"),
+            Action::ReplaceStaticMember(p) => {
                 Self::new("group", "replace_static_member").with("member", p)
             }
-            BaseAction::CompleteRebalance(p) => {
+            Action::CompleteRebalance(p) => {
                 Self::new("group", "complete_rebalance").with("member", p)
             }
-            BaseAction::ExpireOffsets => Self::new("group", "expire_offsets"),
-            BaseAction::TakeBound(i) => Self::new(format!("reader/{i}"), "take_bound"),
-            BaseAction::TakeData(i) => Self::new(format!("reader/{i}"), "take_data"),
-            BaseAction::TakeAborted(i) => Self::new(format!("reader/{i}"), "take_aborted"),
-            BaseAction::Upgrade => Self::new("cluster", "upgrade"),
-            BaseAction::OperatorMarker(p) => Self::new(partition(*p), "operator_marker"),
+            Action::ExpireOffsets => Self::new("group", "expire_offsets"),
+            Action::TakeBound(i) => Self::new(format!("reader/{i}"), "take_bound"),
+            Action::TakeData(i) => Self::new(format!("reader/{i}"), "take_data"),
+            Action::TakeAborted(i) => Self::new(format!("reader/{i}"), "take_aborted"),
+            Action::Upgrade => Self::new("cluster", "upgrade"),
+            Action::OperatorMarker(p) => Self::new(partition(*p), "operator_marker"),
+            Action::Varied(variation) => {
+                let (key, value, _) = variation.text();
+                let line = action.ordinary().line().with(key, value);
+                match variation {
+                    Variation::LoadFailsAfter(_, identity) => line.with("identity", identity),
+                    _ => line,
+                }
+            }
+            Action::Resume(b, at) => {
+                Self::new(coordinator(*b), "resume").with_some("thread", (*at > 0).then_some(at))
+            }
         }
     }
 }

@@ -20,11 +20,11 @@ pub mod vocabulary;
 
 pub use crate::syntax::{Unreadable, request_word};
 pub use changes::{Change, changes};
-#[doc(hidden)]
-pub use expect::Expect as Expectation;
+pub use earlier_releases::position_of_line;
+pub use expect::Expect;
 pub use facts::{Fact, Wording, facts};
 pub(crate) use facts::{FactList, fact_list};
-pub use file::{Expect, Parts, TraceFile};
+pub use file::{Parts, TraceFile};
 pub use lasso::NoLasso;
 pub use line::Line;
 pub use parse::actors;
@@ -32,6 +32,3 @@ pub use replay::{NotEnabled, Replayed};
 pub use value::ValueKind;
 #[doc(hidden)]
 pub use verbs::verb_of_fault;
-
-pub use crate::compat::fault::fault_verb;
-pub use crate::compat::trace::{replay, violated_at_end};

@@ -1,18 +1,18 @@
 //! Replays a trace on the model: each line must be the text of an action that is enabled.
 
-use super::{Line, TraceFile};
+use super::{Line, TraceFile, position_of_line};
 use crate::properties::Id;
-use crate::protocol::base_action::BaseAction;
-use crate::system::{Actors, System};
+use crate::protocol::action::Action;
+use crate::system::{State, System};
 use thiserror::Error;
 
 /// A trace that ran to its end.
 #[derive(Clone, Debug)]
 pub struct Replayed {
     /// The actions taken.
-    pub actions: Vec<BaseAction>,
+    pub actions: Vec<Action>,
     /// The states: the initial one, then the one after each action.
-    pub states: Vec<Actors>,
+    pub states: Vec<State>,
     /// The properties that the last state violates, as a bit mask. Includes the terminal-state properties if that state
     /// is terminal.
     pub violated: u32,
@@ -48,35 +48,27 @@ impl System {
     /// # Errors
     /// [`NotEnabled`] for the first line that is not the text of an enabled action.
     pub fn replay(&self, lines: &[(usize, Line)]) -> Result<Replayed, NotEnabled> {
-        let mut state = self.initial_actors();
+        let mut state = self.initial();
         let mut run = Replayed {
             actions: Vec::new(),
             states: Vec::new(),
             violated: 0,
         };
         for (step, (line, wanted)) in (1..).zip(lines) {
-            let enabled = self.enabled_base(&state);
-            let text = wanted.to_string();
-            let like = |fits: &dyn Fn(&str) -> bool| {
-                let mut all = enabled.iter();
-                all.find(|(action, _)| fits(&Line::from(action).to_string()))
-            };
-            // Older traces omit the transactional ID of an arbitrary client's request.
-            let older = format!("{text} id=");
-            let found = like(&|it| it == text).or_else(|| like(&|it| it.starts_with(&older)));
-            let Some((action, next)) = found else {
+            let mut successors = self.enabled(&state);
+            let enabled = Vec::from_iter(successors.iter().map(|(action, _)| action.line()));
+            let texts = Vec::from_iter(enabled.iter().map(Line::to_string));
+            let Some(at) = position_of_line(&wanted.to_string(), &texts) else {
                 return Err(NotEnabled {
                     line: *line,
                     step,
                     action: wanted.clone(),
-                    enabled: enabled
-                        .iter()
-                        .map(|(action, _)| Line::from(action))
-                        .collect(),
+                    enabled,
                 });
             };
-            run.actions.push(*action);
-            run.states.push(std::mem::replace(&mut state, next.clone()));
+            let (action, next) = successors.swap_remove(at);
+            run.actions.push(action);
+            run.states.push(std::mem::replace(&mut state, next));
         }
         run.violated = self.violated_at_end(&state);
         run.states.push(state);
@@ -85,10 +77,10 @@ impl System {
 
     /// The properties that a state violates, including the terminal-state properties if it is terminal.
     #[doc(hidden)]
-    pub fn violated_at_end(&self, state: &Actors) -> u32 {
-        let mut violated = self.violated_by_actors(state);
-        if self.enabled_base(state).is_empty() {
-            violated |= self.violated_terminally_by_actors(state);
+    pub fn violated_at_end(&self, state: &State) -> u32 {
+        let mut violated = self.violated(state);
+        if self.enabled(state).is_empty() {
+            violated |= self.violated_terminally(state);
         }
         violated
     }
@@ -101,7 +93,7 @@ impl Replayed {
     }
 
     /// The last state.
-    pub fn last(&self) -> &Actors {
+    pub fn last(&self) -> &State {
         // `replay` always stores the initial state.
         &self.states[self.states.len() - 1]
     }

@@ -170,7 +170,7 @@ fn the_changes_of_a_step_cover_its_actor_and_the_network() {
     let file = TraceFile::read(&format!("{HEADER}P start\n"));
     let changed = file.ok().and_then(|f| {
         let run = f.replay().ok()?;
-        let lists: Vec<_> = run.states.iter().map(facts).collect();
+        let lists: Vec<_> = run.states.iter().map(|state| facts(state)).collect();
         Some(
             changes(&lists[0], &lists[1])
                 .iter()

@@ -32,6 +32,8 @@ pub enum ValueKind {
     RequestWord,
     /// Only `true`: a flag that is off is left out.
     True,
+    /// One of these words.
+    Word(&'static [&'static str]),
 }
 
 const REQUESTS: [RequestKind; 6] = [
@@ -75,6 +77,7 @@ impl ValueKind {
             }
             Self::RequestWord => REQUESTS.iter().any(|r| request_word(*r) == text),
             Self::True => text == "true",
+            Self::Word(words) => words.contains(&text),
         }
     }
 
@@ -116,6 +119,7 @@ impl ValueKind {
             ),
             Self::RequestWord => list(REQUESTS.iter().map(|r| request_word(*r).to_owned())),
             Self::True => "true (or omit the key)".to_owned(),
+            Self::Word(words) => format!("one of {}", words.join(", ")),
         }
     }
 }

@@ -1,59 +1,17 @@
 //! Variations and their effects as text. A varied step is the line of its ordinary step with one more field.
 
 use super::facts::{FAULTS_LEFT, Fact, FactList, Wording, fact_list};
-use super::line::Line;
-use super::vocabulary::VERBS;
 use crate::actors::coordinator::broker::{Thread, Work};
 use crate::actors::coordinator::{Coordinator, Stage};
 use crate::system::{Action, AppendError, LoadError, MarkerError, Pause, State, Variation};
 
 impl Action {
-    /// As a line of a trace.
-    pub fn line(&self) -> Line {
+    /// What happens, as a sentence whose subject is the actor.
+    pub fn sentence(&self) -> String {
+        let ordinary = self.ordinary().line().sentence();
         match self {
-            Self::Step(base) => base.into(),
-            Self::Varied(base, variation) => {
-                let (key, value, _) = variation.text();
-                let mut line = Line::from(base);
-                line.fields.push((key.to_owned(), value));
-                if let Variation::LoadFailsAfter(identity) = variation {
-                    line.fields
-                        .push(("identity".to_owned(), identity.to_string()));
-                }
-                line
-            }
-            Self::Resume(broker, at) => Line {
-                actor: format!("coordinator/{}", broker.0),
-                verb: "resume".to_owned(),
-                fields: Vec::from_iter((*at > 0).then(|| ("thread".to_owned(), at.to_string()))),
-            },
-        }
-    }
-
-    /// The position of its verb in [`VERBS`]. That of `resume` is the end of the list.
-    #[doc(hidden)]
-    #[inline]
-    pub fn verb_number(&self) -> usize {
-        self.base().map_or(VERBS.len(), |base| base.verb_number())
-    }
-
-    /// What happens, as a sentence whose subject is the actor; `brief` omits the minor fields.
-    pub fn sentence(&self, brief: bool) -> String {
-        let of = |base| match brief {
-            true => Line::from(base).summary(),
-            false => Line::from(base).sentence(),
-        };
-        match self {
-            Self::Step(base) => of(base),
-            Self::Varied(base, variation) => {
-                format!("{}, but {}", of(base), variation.description())
-            }
-            Self::Resume(broker, 0) => {
-                format!("coordinator/{}: its paused thread resumes", broker.0)
-            }
-            Self::Resume(broker, at) => {
-                format!("coordinator/{}: paused thread {at} resumes", broker.0)
-            }
+            Self::Varied(variation) => format!("{ordinary}, but {}", variation.description()),
+            _ => ordinary,
         }
     }
 }
@@ -67,59 +25,65 @@ impl Variation {
     }
 
     /// The key and value of its field, and its effect with `#` for the value.
-    fn text(self) -> (&'static str, String, &'static str) {
-        let pause = |point, effect| ("pause", point, effect);
+    pub(super) fn text(self) -> (&'static str, String, &'static str) {
+        let pause = |point| {
+            let (word, effect) = match point {
+                Pause::AfterScan => ("after_scan", "the timer pauses before it takes the lock"),
+                Pause::AfterFence => (
+                    "after_fence",
+                    "the thread pauses between the fence and the abort",
+                ),
+                Pause::AfterPrepare => (
+                    "after_prepare",
+                    "the callback pauses before it begins the completion",
+                ),
+                Pause::BeforeMarkers => (
+                    "before_markers",
+                    "the callback pauses before it queues the markers",
+                ),
+                Pause::BeforeRemoval => (
+                    "before_removal",
+                    "the callback pauses before it removes the ID",
+                ),
+                Pause::BeforeInstall => (
+                    "before_install",
+                    "the load pauses before it installs the cache",
+                ),
+            };
+            ("pause", word, effect)
+        };
         let fails = |error| ("fails", error, "it fails with #");
         let (key, value, effect) = match self {
-            Self::KeepsTail(records) => {
+            Self::ElectWithTail(_, records) | Self::CrashWithTail(_, records) => {
                 return (
                     "keeps",
                     records.to_string(),
                     "the new leader has # unreplicated record(s)",
                 );
             }
-            Self::InPlace => ("in_place", "true", "it already leads"),
-            Self::Pauses(Pause::AfterScan) => {
-                pause("after_scan", "the timer pauses before it takes the lock")
+            Self::ElectInPlace(_) => ("in_place", "true", "it already leads"),
+            Self::PauseHandler { point, .. } | Self::PauseTimeout(.., point) => pause(point),
+            Self::PauseLoad(_) => pause(Pause::BeforeInstall),
+            Self::AppendFails(_, AppendError::RequestTimedOut) => fails("REQUEST_TIMED_OUT"),
+            Self::AppendFails(_, AppendError::MessageTooLarge) => fails("MESSAGE_TOO_LARGE"),
+            Self::AppendFails(_, AppendError::KafkaStorageError)
+            | Self::MarkerFails(_, MarkerError::KafkaStorageError) => fails("KAFKA_STORAGE_ERROR"),
+            Self::MarkerFails(_, MarkerError::InvalidProducerEpoch) => {
+                fails("INVALID_PRODUCER_EPOCH")
             }
-            Self::Pauses(Pause::AfterFence) => pause(
-                "after_fence",
-                "the thread pauses between the fence and the abort",
-            ),
-            Self::Pauses(Pause::AfterPrepare) => pause(
-                "after_prepare",
-                "the callback pauses before it begins the completion",
-            ),
-            Self::Pauses(Pause::BeforeMarkers) => pause(
-                "before_markers",
-                "the callback pauses before it queues the markers",
-            ),
-            Self::Pauses(Pause::BeforeRemoval) => pause(
-                "before_removal",
-                "the callback pauses before it removes the ID",
-            ),
-            Self::Pauses(Pause::BeforeInstall) => pause(
-                "before_install",
-                "the load pauses before it installs the cache",
-            ),
-            Self::AppendFails(AppendError::RequestTimedOut) => fails("REQUEST_TIMED_OUT"),
-            Self::AppendFails(AppendError::MessageTooLarge) => fails("MESSAGE_TOO_LARGE"),
-            Self::AppendFails(AppendError::KafkaStorageError)
-            | Self::MarkerFails(MarkerError::KafkaStorageError) => fails("KAFKA_STORAGE_ERROR"),
-            Self::MarkerFails(MarkerError::InvalidProducerEpoch) => fails("INVALID_PRODUCER_EPOCH"),
-            Self::MarkerFails(MarkerError::UnknownTopicId) => fails("UNKNOWN_TOPIC_ID"),
-            Self::LoadFails(LoadError::CorruptMessage) | Self::LoadFailsAfter(_) => (
+            Self::MarkerFails(_, MarkerError::UnknownTopicId) => fails("UNKNOWN_TOPIC_ID"),
+            Self::LoadFails(_, LoadError::CorruptMessage) | Self::LoadFailsAfter(..) => (
                 "fails",
                 "CORRUPT_MESSAGE",
                 "it stops at an unreadable record (#)",
             ),
-            Self::LoadFails(LoadError::KafkaStorageError) => (
+            Self::LoadFails(_, LoadError::KafkaStorageError) => (
                 "fails",
                 "KAFKA_STORAGE_ERROR",
                 "its wait for the high watermark fails with #",
             ),
-            Self::MovesGroup => ("group", "moves", "the old group coordinator does not know"),
-            Self::ReachesDeposedGroup => ("at", "deposed", "the deposed coordinator responds"),
+            Self::MoveGroup(_) => ("group", "moves", "the old group coordinator does not know"),
+            Self::FetchFromDeposedGroup(_) => ("at", "deposed", "the deposed coordinator responds"),
         };
         (key, value.to_owned(), effect)
     }

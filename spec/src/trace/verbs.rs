@@ -2,7 +2,7 @@
 
 use super::vocabulary::ActorKind::{self, *};
 use super::vocabulary::{VERBS, Verb};
-use crate::protocol::base_action::BaseAction;
+use crate::protocol::action::Action;
 use crate::protocol::fault::Fault;
 use crate::protocol::message::Message;
 
@@ -27,7 +27,7 @@ const fn same(left: &str, right: &str) -> bool {
     i == left.len() && i == right.len()
 }
 
-impl BaseAction {
+impl Action {
     /// The verb of its line in a trace.
     pub fn verb(&self) -> &'static Verb {
         &VERBS[self.verb_number()]
@@ -85,6 +85,8 @@ impl BaseAction {
             Self::TakeAborted(_) => const { at(Reader, "take_aborted") },
             Self::Upgrade => const { at(Cluster, "upgrade") },
             Self::OperatorMarker(_) => const { at(Partition, "operator_marker") },
+            Self::Varied(_) => self.ordinary().verb_number(),
+            Self::Resume(..) => const { at(Coordinator, "resume") },
         }
     }
 }
@@ -168,11 +170,11 @@ mod tests {
         for (name, rules) in [("markers", RuleSet::Tv1), ("offsets", RuleSet::Tv2)] {
             let entry = find(name).expect("a scenario of the catalogue");
             let world = System::of(entry, rules);
-            let mut states = vec![world.initial_actors()];
+            let mut states = vec![world.initial()];
             for round in 0..60 {
                 let mut next = Vec::new();
                 for state in &states {
-                    for (action, after) in world.enabled_base(state) {
+                    for (action, after) in world.enabled(state) {
                         assert_eq!(Line::from(&action).verb, action.verb().word);
                         next.push(after);
                     }

@@ -186,7 +186,7 @@ pub const VERBS: &[Verb] = &[
         Coordinator,
         "append_txn_record_answer",
         "receives the result of its transaction log append",
-        &[EPOCH, ID, ERROR],
+        &[EPOCH, ID, ERROR, PAUSE],
     ),
     verb(
         Coordinator,
@@ -200,7 +200,12 @@ pub const VERBS: &[Verb] = &[
         "resends a marker, although the original may still arrive",
         &[ID, PARTITION],
     ),
-    verb(Coordinator, "timeout", "times out a transaction", &[ID]),
+    verb(
+        Coordinator,
+        "timeout",
+        "times out a transaction",
+        &[ID, PAUSE],
+    ),
     verb(
         Coordinator,
         "expire_id",
@@ -217,10 +222,10 @@ pub const VERBS: &[Verb] = &[
         Coordinator,
         "load",
         "finishes loading the transaction log",
-        &[],
+        &[PAUSE, FAILS, may("identity", IdentityPair)],
     ),
     verb(Coordinator, "resign", "learns that it no longer leads", &[]),
-    verb(Coordinator, "crash", "crashes and restarts", &[]),
+    verb(Coordinator, "crash", "crashes and restarts", &[KEEPS]),
     verb(
         Coordinator,
         "step_clock_back",
@@ -270,7 +275,7 @@ pub const VERBS: &[Verb] = &[
         Partition,
         "fail_over",
         "fails over and truncates its unreplicated records",
-        &[],
+        &[may("group", Word(&["moves"]))],
     ),
     verb(Partition, "restart", "restarts with its whole log", &[]),
     verb(Partition, "recover", "rebuilds its producer state", &[]),
@@ -306,7 +311,7 @@ pub const VERBS: &[Verb] = &[
         Group,
         "offset_fetch",
         "handles OffsetFetch",
-        &[FROM, NUMBER, ATTEMPT],
+        &[FROM, NUMBER, ATTEMPT, may("at", Word(&["deposed"]))],
     ),
     verb(
         Group,
@@ -352,7 +357,7 @@ pub const VERBS: &[Verb] = &[
         Cluster,
         "elect",
         "elects a new leader of the transaction log; the old one does not know yet",
-        &[BROKER],
+        &[BROKER, KEEPS, may("in_place", True)],
     ),
     verb(Cluster, "upgrade", "finalizes transaction.version 2", &[]),
     verb(Network, "lose_marker", "loses a marker", MARKER),
@@ -367,6 +372,12 @@ pub const VERBS: &[Verb] = &[
         "lose_marker_answer",
         "loses the acknowledgement of a marker that was written",
         MARKER,
+    ),
+    verb(
+        Coordinator,
+        "resume",
+        "its paused thread resumes",
+        &[may("thread", Number)],
     ),
 ];
 

@@ -4,18 +4,18 @@ use std::collections::{BTreeSet, HashSet, VecDeque};
 
 use fencepost_search::Fingerprint;
 use fencepost_spec::scenario::CATALOGUE;
-use fencepost_spec::system::{BaseAction, System};
+use fencepost_spec::system::{Action, System};
 use fencepost_spec::trace::Line;
 
 /// The distinct actions of the first states in breadth-first order. The engine checks its limit only between rounds, one
 /// of which takes over a gigabyte in `crowd-wide`.
-fn first_actions(world: &System) -> HashSet<BaseAction> {
+fn first_actions(world: &System) -> HashSet<Action> {
     const STATES: usize = 2_000;
     const TRANSITIONS: usize = 100_000;
     let (mut actions, mut seen, mut transitions) = (HashSet::new(), HashSet::new(), 0);
-    let mut queue = VecDeque::from([world.initial_actors()]);
+    let mut queue = VecDeque::from([world.initial()]);
     while let Some(state) = queue.pop_front().filter(|_| transitions < TRANSITIONS) {
-        for (action, next) in world.enabled_base(&state) {
+        for (action, next) in world.enabled(&state) {
             transitions += 1;
             actions.insert(action);
             if seen.len() < STATES && seen.insert(Fingerprint::of(&next)) {
@@ -50,10 +50,10 @@ fn actions_of_one_state_have_different_texts() {
     for entry in CATALOGUE {
         for (rules, _) in entry.runs {
             let world = System::of(entry, *rules);
-            let mut state = world.initial_actors();
+            let mut state = world.initial();
             // Always take the last action, because faults are listed after deliveries.
             for _ in 0..60 {
-                let enabled = world.enabled_base(&state);
+                let enabled = world.enabled(&state);
                 let texts: BTreeSet<_> = enabled
                     .iter()
                     .map(|(a, _)| Line::from(a).to_string())

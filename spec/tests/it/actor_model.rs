@@ -1,13 +1,11 @@
 //! The actor model against `System`: the same states without reductions, and the same verdicts with them.
 
-use super::extended::{model, search_extended};
 use super::search::{checks, search, world};
 use fencepost_search::{Fingerprint, Options, run_bfs};
 use fencepost_spec::actor_model::{ActorSystem, Report};
 use fencepost_spec::mutants::{Expect, MUTANTS};
 use fencepost_spec::properties::{Id, Kind, PROPERTIES};
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, RuleSet, find};
-use fencepost_spec::system;
 use fencepost_spec::system::{Fault, System};
 use stateright::{Checker, Model, Path};
 use std::collections::{BTreeSet, HashSet};
@@ -43,16 +41,16 @@ fn search_up_to(world: &System, max_states: u64) -> (Vec<Id>, bool) {
 
 /// Searches with stateright, and replays each counterexample on `System`.
 fn check(system: &ActorSystem, max_generated: Option<usize>) -> Report {
-    let (report, world) = (system.check(2, max_generated), system.system());
+    let (report, world) = (system.search(2, max_generated), system.system());
     for found in &report.counterexamples {
-        let mut state = world.initial_actors();
+        let mut state = world.initial();
         for action in &found.actions {
             assert_eq!(
                 world.violated_at_end(&state) & found.property.bit(),
                 0,
                 "{found:#?}"
             );
-            state = world.take_base(&state, action).expect("an enabled action");
+            state = world.take(&state, action).expect("an enabled action");
         }
         assert_ne!(
             world.violated_at_end(&state) & found.property.bit(),
@@ -114,20 +112,20 @@ fn the_actors_of_every_default_run_that_fits_in_memory_have_the_same_verdicts() 
 #[test]
 #[ignore = "searches every default run twice"]
 fn with_reductions_stateright_completes_every_default_run() {
-    let entries = fencepost_spec::scenario::all();
+    let entries = fencepost_spec::scenario::CATALOGUE.iter();
     let mut total = 0;
     for entry in entries.filter(|entry| entry.profile == Profile::Default) {
         for (rules, _) in entry.runs {
             let name = format!("{} {}", entry.name, rules.name());
             // Without an extended fault it has the states of `System`, and it also checks terminal states.
             let model = System::of(entry, *rules);
-            let ours = search_extended(&model).distinct;
+            let ours = search(&model).distinct;
             let checker = model.checker().threads(2).spawn_bfs().join();
             assert_eq!(checker.unique_state_count() as u64, ours, "{name}");
             let known = entry.known_violations(*rules).into_iter();
             let known = known
                 .filter(|id| id.row().kind == Kind::Safety)
-                .map(system::Id::name);
+                .map(Id::name);
             assert_eq!(
                 BTreeSet::from_iter(checker.discoveries().into_keys()),
                 known.collect(),
@@ -153,9 +151,10 @@ fn mutants_violate_every_safety_property() {
         let mut rules = entry.protocol_rules(plan.rules);
         mutant.apply(&mut rules);
         let system = ActorSystem::from_system(&System::new(entry.scenario(plan.rules), rules));
-        let Ok(system) = system.with_properties(&[id]) else {
+        if id.row().kind == Kind::Liveness {
             continue;
-        };
+        }
+        let system = system.checking(id.bit());
         // A property's first mutant may take longer to find.
         let limit = if violated.contains(&id) { 2_000 } else { SMALL };
         if search_up_to(system.system(), limit).0.contains(&id) {
@@ -201,7 +200,7 @@ fn assert_same_states(name: &str, model: &System) -> BTreeSet<Fault> {
             "{name}: {actors:#?}"
         );
         reached.insert(Fingerprint::of(&state));
-        for bit in system::PROPERTIES.iter().map(|row| row.id.bit()) {
+        for bit in PROPERTIES.iter().map(|row| row.id.bit()) {
             assert_eq!(
                 system.violates_any(actors, bit),
                 system.system().violates(&state, bit),
@@ -244,7 +243,7 @@ fn every_fault_acts_and_reaches_the_same_states() {
                 .into(),
         };
         for (text, set) in runs {
-            let acted = assert_same_states(&text, &model(&text, set));
+            let acted = assert_same_states(&text, &world(&text, set));
             assert_eq!(acted, BTreeSet::from([fault]), "{text}");
         }
     }
@@ -268,7 +267,7 @@ fn every_fault_inside_a_broker_acts_and_reaches_the_same_states() {
     let acted = BTreeSet::from_iter(
         scenarios
             .iter()
-            .flat_map(|text| assert_same_states(text, &model(text, RuleSet::Tv2))),
+            .flat_map(|text| assert_same_states(text, &world(text, RuleSet::Tv2))),
     );
     assert!(
         Fault::variations().all(|fault| acted.contains(&fault)),
@@ -287,7 +286,7 @@ fn every_rule_of_the_environment_reaches_the_same_states() {
         ("topic-deletion", "allow.early_topic_deletion"),
     ] {
         let text = format!("P: send p0;faults: {fault};rule: {rule}=on");
-        assert_same_states(&text, &model(&text, RuleSet::Tv1));
+        assert_same_states(&text, &world(&text, RuleSet::Tv1));
     }
 }
 
@@ -304,27 +303,22 @@ fn every_kind_of_actor_reaches_the_same_states() {
         "sequence-wrap",
     ];
     for text in scenarios {
-        assert_same_states(text, &model(text, RuleSet::Tv2));
+        assert_same_states(text, &world(text, RuleSet::Tv2));
     }
 }
 
 #[test]
-fn liveness_properties_are_rejected_by_name() {
-    let system = ActorSystem::new(&(&world("smoke", RuleSet::Tv2)).into());
+fn stateright_gets_every_safety_property() {
+    let system = ActorSystem::from_system(&world("smoke", RuleSet::Tv2));
     let names = system.properties().into_iter().map(|it| Id::parse(it.name));
     assert_eq!(names.collect::<Option<_>>(), Some(safety_properties()));
-    let error = system.with_properties(&[Id::S1, Id::L1]).err();
-    assert!(error.is_some_and(|it| {
-        it.to_string()
-            .starts_with("L1 (no hanging transaction) is a liveness property")
-    }));
 }
 
 #[test]
 fn a_search_that_reaches_its_limit_is_incomplete() {
     let world = world("timer", RuleSet::Tv2);
     let system = ActorSystem::from_system(&world);
-    let report = system.check(1, Some(100));
+    let report = system.search(1, Some(100));
     assert!(!report.is_complete);
     assert!(report.distinct < search(&world).distinct);
 }
@@ -332,7 +326,7 @@ fn a_search_that_reaches_its_limit_is_incomplete() {
 #[test]
 fn the_explorer_shows_a_counterexample_in_the_words_of_a_trace() {
     let system = ActorSystem::from_system(&world("operator", RuleSet::Tv2));
-    let report = system.check(1, None);
+    let report = system.search(1, None);
     assert!(report.is_complete);
     let found = &report.counterexamples[0];
 

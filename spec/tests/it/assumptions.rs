@@ -2,12 +2,12 @@
 
 use super::patched::broken_with;
 use super::search::{broken, search, world};
-use fencepost_spec::coordinator::Role;
+use fencepost_spec::actors::coordinator::Role;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::RuleSet::Tv1;
-use fencepost_spec::system::{Actors, BaseAction, System};
+use fencepost_spec::system::{Action, State, System};
 
-type Clause = fn(&Actors) -> bool;
+type Clause = fn(&State) -> bool;
 
 /// What keeps the state of a sole producer from expiring, each with a scenario.
 const PREVENTS_EXPIRY: [(Clause, &str); 5] = [
@@ -51,14 +51,14 @@ fn each_reason_to_keep_producer_state_prevents_a_violation() {
     for (lifted, (_, scenario)) in PREVENTS_EXPIRY.into_iter().enumerate() {
         let text = format!("{scenario};faults: producer-eviction");
         assert_eq!(broken(&search(&world(&text, Tv1))), [""; 0], "{text}");
-        let step = move |world: &System, state: &Actors, action| {
+        let step = move |world: &System, state: &State, action| {
             let mut others = PREVENTS_EXPIRY
                 .iter()
                 .enumerate()
                 .filter(|(at, _)| *at != lifted);
-            let must_wait = matches!(action, BaseAction::Evict(..))
-                && others.any(|(_, (clause, _))| clause(state));
-            world.take_base(state, &action).filter(|_| !must_wait)
+            let must_wait =
+                matches!(action, Action::Evict(..)) && others.any(|(_, (clause, _))| clause(state));
+            world.take(state, &action).filter(|_| !must_wait)
         };
         let unrestricted = world(
             &format!("{text};rule: storage.evict_only_when_quiet=off"),

@@ -8,17 +8,17 @@ use fencepost_spec::error_code::ErrorCode::{
 };
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::RuleSet::{self, Tv1, Tv2};
-use fencepost_spec::system::{Actors, BaseAction, System};
+use fencepost_spec::system::{Action, State, System};
 
-fn is_timeout(action: &BaseAction) -> bool {
-    matches!(action, BaseAction::Timeout(..))
+fn is_timeout(action: &Action) -> bool {
+    matches!(action, Action::Timeout(..))
 }
 
 /// nisshi #712 had no timer at all.
 #[test]
 fn a_timer_that_never_fires_or_is_lost_in_a_failover_violates_l1() {
     let only_before_failover =
-        |state: &Actors, action: &BaseAction| !is_timeout(action) || state.log.epoch.0 == 0;
+        |state: &State, action: &Action| !is_timeout(action) || state.log.epoch.0 == 0;
     for rules in [Tv1, Tv2] {
         let world = world("abandoned", rules);
         assert_eq!(broken_if(&world, |_, _| true), [""; 0]);
@@ -29,9 +29,9 @@ fn a_timer_that_never_fires_or_is_lost_in_a_failover_violates_l1() {
 
 /// The violations if brokers return the error `wrong` to producers in place of `right`.
 fn with_error(scenario: &str, rules: RuleSet, right: ErrorCode, wrong: ErrorCode) -> Vec<String> {
-    let step = move |world: &System, from: &Actors, mut action: BaseAction| {
+    let step = move |world: &System, from: &State, mut action: Action| {
         let mut from = from.clone();
-        if let BaseAction::Deliver { message, .. } = &mut action {
+        if let Action::Deliver { message, .. } = &mut action {
             for message in from.network.iter_mut().chain([message]) {
                 let error = match message {
                     Message::CoordinatorAnswer(response) => &mut response.error,
@@ -44,7 +44,7 @@ fn with_error(scenario: &str, rules: RuleSet, right: ErrorCode, wrong: ErrorCode
                 }
             }
         }
-        world.take_base(&from, &action)
+        world.take(&from, &action)
     };
     broken_with(world(scenario, rules), Box::new(step))
 }

@@ -74,7 +74,7 @@ fn the_java_client_has_the_sender_race() {
 
 #[test]
 fn our_rules_change_no_client() {
-    for entry in fencepost_spec::scenario::all() {
+    for entry in fencepost_spec::scenario::CATALOGUE.iter() {
         for (set, _) in entry.runs {
             let kafka = entry.protocol_rules(*set);
             let ours = entry.on_fencepost().protocol_rules(*set);

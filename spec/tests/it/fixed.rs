@@ -5,7 +5,7 @@ use super::search::{broken, search, world};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet::Tv2;
 use fencepost_spec::scenario::{CATALOGUE, named};
-use fencepost_spec::system::{Actors, BaseAction};
+use fencepost_spec::system::{Action, State};
 
 /// The line that reverts each fix, a scenario, and the violations that return there.
 const REVERTED: [(&str, &str, &[&str]); 7] = [
@@ -75,8 +75,8 @@ fn reverting_all_fixes_gives_kafka() {
 /// This is how a broker can implement the routing fix without any help from clients.
 #[test]
 fn confirming_leadership_replaces_both_fixes_for_deposed_coordinators() {
-    let is_confirmed = |state: &Actors, action: &BaseAction| match action {
-        BaseAction::Deliver {
+    let is_confirmed = |state: &State, action: &Action| match action {
+        Action::Deliver {
             broker: Some(broker),
             ..
         } => state.leader().is_some_and(|it| it.broker == *broker),
@@ -111,8 +111,8 @@ fn a_tv2_fixed_scenario_round_trips_through_text() {
         for text in [format!("{};says: Again.", fixed.word()), fixed.file()] {
             let read = named(&text).expect("a scenario");
             assert_eq!(
-                (read.runs, read.rules(Tv2)),
-                (fixed.runs, fixed.rules(Tv2)),
+                (read.runs, read.protocol_rules(Tv2)),
+                (fixed.runs, fixed.protocol_rules(Tv2)),
                 "{text}"
             );
             assert!(

@@ -1,8 +1,7 @@
 //! Eager delivery changes counts, not verdicts: every small scenario has the same violations and the same terminal
 //! states at E0 and at E2. Renumbering ghost state changes nothing.
 
-use super::extended::{model, search_extended};
-use super::search::{broken, checks, search};
+use super::search::{broken, checks, search, world};
 use fencepost_search::{Observer, Options, run_bfs_observed};
 use fencepost_spec::mutants::MUTANTS;
 use fencepost_spec::scenario::{CATALOGUE, Granularity, RuleSet, Scenario};
@@ -98,7 +97,7 @@ fn eager_delivery_keeps_the_verdicts_of_mutants_across_a_failover() {
 fn eager_delivery_keeps_the_verdicts_of_a_late_callback() {
     let [e0, e2] = ["in steps", "at once"].map(|how| {
         let scenario = format!("like: alone.timer.late-callback;answers: {how}");
-        let found = search_extended(&model(&scenario, RuleSet::Tv2));
+        let found = search(&world(&scenario, RuleSet::Tv2));
         BTreeSet::from_iter(found.violations.into_iter().map(|it| it.name))
     });
     assert!(e0.contains("L2"));

@@ -4,7 +4,7 @@
 use super::liveness;
 use super::search::search;
 use fencepost_spec::mutants::{self, Cannot, Expect, FAIR_PLANS, GUARDS, NO_GUARDS, Side};
-use fencepost_spec::properties::{Id, Kind, MUTANT_PLANS};
+use fencepost_spec::properties::{Id, Kind};
 use fencepost_spec::rules::Rule;
 use fencepost_spec::scenario::find;
 use std::collections::BTreeSet;
@@ -42,12 +42,7 @@ fn breaks(id: &str, kind: Kind) -> bool {
         } => of_kind(id),
         Expect::Expected { .. } | Expect::Pending { .. } => false,
     });
-    let by_added_property = MUTANT_PLANS
-        .iter()
-        .any(|(mutant, _, property)| *mutant == id && property.row().kind == kind);
-    by_states
-        || by_added_property
-        || (kind == Kind::Liveness && FAIR_PLANS.iter().any(|plan| plan.mutant == id))
+    by_states || (kind == Kind::Liveness && FAIR_PLANS.iter().any(|plan| plan.mutant == id))
 }
 
 /// The new violations of this kind when a guard is disabled. Its row claims that there are none.

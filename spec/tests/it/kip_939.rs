@@ -4,9 +4,9 @@
 //! block. The page's "crash the client a few times" is the gap between the two scenarios: 32764
 //! take-overs, each of which adds one to the client's epoch.
 
-use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
+use fencepost_spec::actors::coordinator::{TransactionMetadata, TransactionState};
 use fencepost_spec::scenario::{RuleSet, find};
-use fencepost_spec::system::{Actors, System};
+use fencepost_spec::system::{State, System};
 use fencepost_spec::trace::Line;
 use fencepost_spec::types::{Identity, ProducerEpoch, ProducerId};
 use std::fs;
@@ -14,7 +14,7 @@ use std::path::Path;
 
 struct Run {
     world: System,
-    state: Actors,
+    state: State,
     lines: Vec<String>,
 }
 
@@ -25,7 +25,7 @@ impl Run {
     fn of(name: &str) -> Self {
         let entry = find(name).expect("a scenario of the catalogue");
         let world = System::of(entry, RuleSet::Tv2);
-        let state = world.initial_actors();
+        let state = world.initial();
         Self {
             world,
             state,
@@ -44,7 +44,7 @@ impl Run {
 
     /// Takes the one enabled action whose line has this prefix.
     fn take(&mut self, begins: &str) {
-        let enabled = self.world.enabled_base(&self.state);
+        let enabled = self.world.enabled(&self.state);
         let mut found: Vec<_> = enabled
             .into_iter()
             .filter(|(action, _)| Line::from(action).to_string().starts_with(begins))

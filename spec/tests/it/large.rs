@@ -9,12 +9,16 @@ use fencepost_spec::system::System;
 use std::fmt::Write;
 
 /// The default scenarios that the catalogue test omits because of their size.
-pub(crate) const DEFAULT: [&str; 5] = [
+pub(crate) const DEFAULT: [&str; 9] = [
     "markers",
     "election",
     "re-election",
     "reader-fail-over",
     "mix",
+    "uncommitted-load",
+    "uncommitted-add",
+    "lost-fence",
+    "late-load",
 ];
 
 fn table(entries: impl Iterator<Item = &'static Entry>) -> String {

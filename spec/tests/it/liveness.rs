@@ -5,7 +5,9 @@
 
 use fencepost_search::{Goal, Liveness, LivenessOutcome, Options, Strength, run_liveness};
 use fencepost_spec::mutants::{self, FAIR_PLANS};
-use fencepost_spec::properties::fair::{FAIR_CLASSES, FAIR_SCENARIOS, ON_CYCLES, is_settled};
+use fencepost_spec::properties::fair::{
+    FAIR_CLASSES, FAIR_SCENARIOS, ON_CYCLES, fair_class, is_settled,
+};
 use fencepost_spec::scenario::{RuleSet, find};
 use fencepost_spec::system::{Action, State, System};
 
@@ -18,7 +20,7 @@ pub(crate) fn fair() -> Liveness<System> {
             Strength::Weak
         };
         liveness = liveness.fair(class.name, strength, move |_: &System, _, action| {
-            action.fair_class() == Some(index)
+            fair_class(action) == Some(index)
         });
     }
     for id in ON_CYCLES {

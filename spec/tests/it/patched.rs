@@ -3,26 +3,26 @@
 use super::search::broken;
 use fencepost_search::{Checks, Options, run_bfs};
 use fencepost_spec::properties::NAMES;
-use fencepost_spec::system::{Actors, BaseAction, System};
+use fencepost_spec::system::{Action, State, System};
 use stateright::Model;
 
-type Step = dyn Fn(&System, &Actors, BaseAction) -> Option<Actors> + Send + Sync;
+type Step = dyn Fn(&System, &State, Action) -> Option<State> + Send + Sync;
 
 struct Patched(System, Box<Step>);
 
 impl Model for Patched {
-    type State = Actors;
-    type Action = BaseAction;
+    type State = State;
+    type Action = Action;
 
-    fn init_states(&self) -> Vec<Actors> {
-        vec![self.0.initial_actors()]
+    fn init_states(&self) -> Vec<State> {
+        vec![self.0.initial()]
     }
 
-    fn actions(&self, state: &Actors, actions: &mut Vec<BaseAction>) {
-        self.0.base_candidates(state, actions);
+    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
+        self.0.candidates(state, actions);
     }
 
-    fn next_state(&self, state: &Actors, action: BaseAction) -> Option<Actors> {
+    fn next_state(&self, state: &State, action: Action) -> Option<State> {
         self.1(&self.0, state, action)
     }
 }
@@ -31,8 +31,8 @@ impl Model for Patched {
 pub(crate) fn broken_with(world: System, step: Box<Step>) -> Vec<String> {
     let checks = Checks::new(
         NAMES.iter().copied(),
-        |it: &Patched, state| u64::from(it.0.violated_by_actors(state)),
-        |it: &Patched, state| u64::from(it.0.violated_terminally_by_actors(state)),
+        |it: &Patched, state| u64::from(it.0.violated(state)),
+        |it: &Patched, state| u64::from(it.0.violated_terminally(state)),
     );
     let checks = checks.expect("there are fewer than 64 properties");
     let outcome = run_bfs(&Patched(world, step), &checks, &Options::default());
@@ -41,10 +41,10 @@ pub(crate) fn broken_with(world: System, step: Box<Step>) -> Vec<String> {
 }
 
 /// The properties that are violated if only the steps that `allows` accepts can be taken.
-pub(crate) fn broken_if(world: &System, allows: fn(&Actors, &BaseAction) -> bool) -> Vec<String> {
-    let step = move |world: &System, state: &Actors, action| {
+pub(crate) fn broken_if(world: &System, allows: fn(&State, &Action) -> bool) -> Vec<String> {
+    let step = move |world: &System, state: &State, action| {
         world
-            .take_base(state, &action)
+            .take(state, &action)
             .filter(|_| allows(state, &action))
     };
     broken_with(world.clone(), Box::new(step))

@@ -15,7 +15,7 @@ fn counts_and_verdicts_are_pinned() {
         |it: &Replicas, state| u64::from(it.violated_terminally(state)),
     )
     .expect("there are fewer than 64 properties")
-    .stepping(|it, from, action, to| it.take_into(from, &action, to, |_| ()));
+    .stepping(|it, from, action, to| it.take_into(from, &action, to, &mut None));
     let mut table = String::new();
     for entry in CATALOGUE {
         for (rules, known) in entry.runs {

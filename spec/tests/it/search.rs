@@ -5,11 +5,11 @@ use fencepost_spec::properties::NAMES;
 use fencepost_spec::scenario::{RuleSet, named};
 use fencepost_spec::system::{Action, State, System};
 
-/// The checks of the actors' properties, in the order of their bits.
+/// The checks of the properties, in the order of their bits.
 pub(crate) fn checks() -> Checks<System> {
     Checks::new(
         NAMES.iter().copied(),
-        |system: &System, state: &State| u64::from(system.violated_by_actors(&state.world)),
+        |system: &System, state: &State| u64::from(system.violated(state)),
         |system: &System, state: &State| u64::from(system.violated_terminally(state)),
     )
     .expect("there are fewer than 64 properties")

@@ -4,8 +4,8 @@ use super::search::{broken, checks, search};
 use fencepost_search::{Observer, Options, run_bfs, run_bfs_observed};
 use fencepost_spec::mutants::MUTANTS;
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, RuleSet, find};
-use fencepost_spec::system::symmetry::{Renaming, canonical};
-use fencepost_spec::system::{Actors, State, System};
+use fencepost_spec::system::symmetry::Renaming;
+use fencepost_spec::system::{State, System};
 use std::collections::HashSet;
 
 fn world(entry: &Entry, set: RuleSet) -> System {
@@ -16,7 +16,7 @@ fn world(entry: &Entry, set: RuleSet) -> System {
 #[derive(Clone)]
 struct Equivariant {
     symmetries: Vec<Renaming>,
-    orbits: HashSet<Actors>,
+    orbits: HashSet<State>,
     stood_for: u64,
 }
 
@@ -34,23 +34,19 @@ impl Observer<System> for Equivariant {
     }
 
     fn state(&mut self, world: &System, state: &State) {
-        let state = &state.world;
-        let after = |state: &Actors| world.enabled_base(state).into_iter().map(|(_, next)| next);
+        let after = |state: &State| world.enabled(state).into_iter().map(|(_, next)| next);
         for renaming in &self.symmetries {
-            let renamed = renaming.state(state);
+            let renamed = state.renamed(renaming);
             let (next, other): (HashSet<_>, HashSet<_>) = (
-                after(state).map(|next| renaming.state(&next)).collect(),
+                after(state).map(|next| next.renamed(renaming)).collect(),
                 after(&renamed).collect(),
             );
             assert!(next == other, "{} from {state:?}", renaming.says());
-            assert_eq!(
-                world.violated_by_actors(&renamed),
-                world.violated_by_actors(state)
-            );
-            let terminal = |state| world.violated_terminally_by_actors(state);
+            assert_eq!(world.violated(&renamed), world.violated(state));
+            let terminal = |state| world.violated_terminally(state);
             assert_eq!(terminal(&renamed), terminal(state));
         }
-        let (representative, size) = canonical(&self.symmetries, state);
+        let (representative, size) = state.canonical(&self.symmetries);
         if self.orbits.insert(representative) {
             self.stood_for += size as u64;
         }

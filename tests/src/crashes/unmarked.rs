@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use fencepost::batch::RecordBatch;
-use fencepost_conformance::audit::{Flaw, LiveError, LogAudit, read_live};
+use fencepost_admin::audit::{Flaw, LiveError, LogAudit, read_live};
 use fencepost_conformance::suite::wire::{IsolationLevel, Router, TopicPartition};
 use fencepost_harness::wait::wait_until;
 

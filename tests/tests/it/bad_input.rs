@@ -3,9 +3,9 @@
 use crate::support::{code, fencepost, stderr};
 use fencepost_model::traces::Trace;
 use fencepost_model::{model, select};
-use fencepost_spec::query::Query;
+use fencepost_spec::properties::PROPERTIES;
+use fencepost_spec::query::Condition;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::system::PROPERTIES;
 use std::fs;
 
 fn refused(arguments: &[&str], expected: &str) {
@@ -86,7 +86,7 @@ fn the_name_of_a_property_works_wherever_its_id_does() {
         let (id, word) = (row.id.name(), row.name.replace(' ', "-"));
         let condition = |name: &str| {
             format!("P Done and {name} is violated")
-                .parse::<Query>()
+                .parse::<Condition>()
                 .expect(name)
         };
         for name in [row.name, &word, &row.name.to_uppercase()] {

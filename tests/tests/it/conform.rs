@@ -382,7 +382,7 @@ fn no_overflow_counterexample_clears_a_broker_that_has_its_defect() {
     };
     let marks_next_id = Tamper {
         partition_takes: |mut input| {
-            if let partition::Input::WriteTxnMarker(marker) = &mut input
+            if let partition::Event::WriteTxnMarker(marker) = &mut input
                 && marker.producer_epoch == ProducerEpoch::MAX
             {
                 marker.producer_id = ProducerId::new(marker.producer_id.get() + 1);

@@ -5,13 +5,13 @@ use ::stateright::Model;
 use fencepost::coordinator::{Input, Request};
 use fencepost::types::{ProducerEpoch, TransactionVersion};
 use fencepost_conformance::suite::loopback::{Loopback, LoopbackConfig, Tamper};
-use fencepost_lockstep::{Counters, Edge, Lockstep, deviations};
+use fencepost_lockstep::{Comparison, Counters, Edge, deviations, walk_settings};
 use fencepost_model::tables;
 use fencepost_spec::coverage::{Cell, CellState};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{self, Entry, Profile, RuleSet, overflow};
-use fencepost_spec::world::{Action, State, World};
+use fencepost_spec::system::{Action, State, System};
 use fencepost_tests::cpu;
 use std::collections::{BTreeSet, HashSet};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -40,7 +40,8 @@ fn kafkas_field_names_find_rules_mutants_and_conditions() {
 fn a_default_scenario_lacks_a_variant_only_if_it_is_large() {
     let _cores = cpu::reserve(1);
     let covered = Vec::from_iter(overflow::all().map(|entry| overflow::original(entry.name)));
-    for entry in scenario::all()
+    for entry in scenario::CATALOGUE
+        .iter()
         .filter(|entry| entry.profile == Profile::Default && !covered.contains(&entry.name))
     {
         let report = json(&fencepost(&[
@@ -108,29 +109,27 @@ fn rows_compared_at_overflow(
         .into_iter()
         .filter(|deviation| deviation.rule != COMPLETION_FIX)
         .map(|deviation| Setting::read(deviation.rule).expect("a rule"));
-    let entry = entry.with_settings(&Vec::from_iter(settings));
-    let lockstep = Lockstep::new(World::new(entry.scenario(rules), entry.rules(rules)));
+    let entry = entry.with_settings(&Vec::from_iter(settings.chain(walk_settings())));
+    let lockstep = Comparison::new(System::of(entry, rules));
     let mut counters = Counters::default();
     let mut unexpanded = vec![lockstep.start(&mut counters).expect("equal initial states")];
     let (mut seen, mut probed, mut rows) = (HashSet::new(), HashSet::new(), BTreeSet::new());
     while let Some((state, implementation)) = unexpanded.pop() {
         let mut actions = Vec::new();
-        lockstep.world.actions(&state, &mut actions);
+        lockstep.model.actions(&state, &mut actions);
         for action in actions {
             let is_probe = matches!(action, Action::Stranger { broker, .. } if broker.is_some() || follow == Follow::None);
             if is_probe && !is_at_overflow(&state) {
                 continue;
             }
-            let Some((next, row)) = lockstep.world.take_with_cell(&state, &action) else {
+            let Some((next, row)) = lockstep.model.take_with_cell(&state, &action) else {
                 continue;
             };
             if is_probe && !probed.insert((action, row, state.log.committed[0])) {
                 continue;
             }
             let edge = lockstep.step(
-                &state,
-                &action,
-                &next,
+                (&state, &action, &next),
                 &implementation.production,
                 &mut counters,
             );

@@ -139,60 +139,11 @@ fn sibling_modules_have_no_import_cycles() {
             let name = path.strip_prefix(root().join(folder)).expect("a source");
             (name.to_string_lossy().into_owned(), text(&path))
         });
-        // Released paths are re-exports of `compat`. The next test limits every other use of it.
-        let files = files.filter(|(name, _)| !name.contains("compat"));
         for cycle in imports::cycles(files) {
             found.push(format!("{folder}: {cycle}"));
         }
     }
     assert!(found.is_empty(), "{found:#?}");
-}
-
-/// The files with a released item that has an adapter as a field or as a default type parameter.
-const USES_COMPAT: &[&str] = &[
-    "checker/runs/src/instrumented.rs",
-    "conformance/src/suite/runner.rs",
-    "spec/src/actor_model/system.rs",
-    "spec/src/models/journal/rules.rs",
-    "spec/src/mutants/catalogue/mod.rs",
-    "spec/src/mutants/plan.rs",
-    "spec/src/query/model.rs",
-    "spec/src/scenario/pairs/independent.rs",
-    "spec/src/scenario/pairs/reasons.rs",
-];
-
-#[test]
-fn shipped_code_does_not_use_the_adapters_of_the_model() {
-    let adapters = [
-        "crate::compat",
-        "spec::client",
-        "spec::cluster",
-        "spec::extended",
-        "spec::fault",
-        "spec::journal",
-        "spec::replicas",
-        "spec::rules::Rules",
-        "spec::shards",
-        "spec::step",
-        "spec::world",
-    ];
-    let mut folders = crates();
-    folders.retain(|folder| !folder.starts_with("impl"));
-    let mut users = BTreeSet::new();
-    for path in folders.iter().flat_map(|folder| sources(folder)) {
-        let name = path.strip_prefix(root()).expect("a source");
-        let name = name.to_string_lossy().into_owned();
-        if name.contains("compat") || name.contains("tests") {
-            continue;
-        }
-        for line in imports::without_tests(&text(&path)).lines() {
-            let is_use = !line.starts_with("pub use ") && !line.trim().starts_with("//");
-            if is_use && adapters.iter().any(|it| line.contains(it)) {
-                users.insert(name.clone());
-            }
-        }
-    }
-    assert_eq!(Vec::from_iter(users), USES_COMPAT);
 }
 
 /// Lockstep needs no wire protocol, so an edit to a state machine reaches its tests without rebuilding the codec.

@@ -3,7 +3,7 @@
 use fencepost_model::args::{Limits, RulesArg, UserInputs};
 use fencepost_model::exit::Failure;
 use fencepost_model::model::{self, SCENARIOS, Target};
-use fencepost_spec::query::{ParseError, Query};
+use fencepost_spec::query::{Condition, ParseError};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -110,7 +110,7 @@ impl Form {
         unedited.map_or(text, |it| it.name).to_owned()
     }
 
-    pub(super) fn condition(&self) -> Result<Option<Query>, Failure> {
+    pub(super) fn condition(&self) -> Result<Option<Condition>, Failure> {
         let condition = non_empty(&self.condition).map(str::parse).transpose();
         condition.map_err(|error: ParseError| Failure::Usage(error.to_string()))
     }

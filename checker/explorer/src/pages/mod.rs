@@ -14,9 +14,8 @@ pub(crate) use start::start;
 
 use fencepost_model::address;
 use fencepost_model::model::Target;
-use fencepost_spec::scenario::CROWDS;
-use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::{CROWDS, RuleSet};
 use maud::{DOCTYPE, Markup, html};
 
 /// A page with its head.

@@ -6,7 +6,7 @@ use fencepost_model::defects::Defect;
 use fencepost_model::model::Target;
 use fencepost_model::traces::Trace;
 use fencepost_model::{actor_model, address};
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::Id;
 use maud::{Markup, html};
 
 /// Order matters: the second uses the first.

@@ -1,13 +1,12 @@
 //! The grid of fault pairs. Each square links to a run that injects both faults.
 
 use super::{page, property, rules};
-use fencepost_model::address;
 use fencepost_model::model::Target;
-use fencepost_model::program;
 use fencepost_model::select::Run;
+use fencepost_model::{address, program};
 use fencepost_spec::scenario::pairs::{APART, ClientSet, Faults, News, Square, reasons};
 use fencepost_spec::scenario::{RuleSet, find};
-use fencepost_spec::system::{Fault, Id};
+use fencepost_spec::system::Fault;
 use maud::{Markup, html};
 
 /// The page.
@@ -53,7 +52,7 @@ pub(crate) fn pairs() -> String {
     page("Pairs of faults", &[], &body)
 }
 
-fn square(squares: &[Square<Id>], faults: Faults) -> Markup {
+fn square(squares: &[Square], faults: Faults) -> Markup {
     let Some(square) = squares.iter().find(|it| it.faults == faults) else {
         return html! { td {} };
     };
@@ -78,7 +77,7 @@ fn model(faults: Faults, (cast, rules): (ClientSet, RuleSet)) -> Option<Target> 
 }
 
 /// The violations that a fault pair causes and neither fault causes alone.
-fn violations(squares: &[Square<Id>]) -> Markup {
+fn violations(squares: &[Square]) -> Markup {
     let of_two = squares.iter().filter(|square| square.faults.count() == 2);
     let news: Vec<_> = of_two
         .flat_map(|it| it.news.iter().map(move |news| (it.faults, news)))
@@ -94,7 +93,7 @@ fn violations(squares: &[Square<Id>]) -> Markup {
     }
 }
 
-fn news_row(faults: Faults, news: &News<Id>) -> Markup {
+fn news_row(faults: Faults, news: &News) -> Markup {
     let why = news
         .breaks
         .iter()

@@ -10,11 +10,10 @@ use fencepost_model::model::{
 };
 use fencepost_model::program;
 use fencepost_model::traces::Cause;
-use fencepost_spec::scenario::CROWDS;
+use fencepost_spec::properties::{PROPERTIES, Row};
 use fencepost_spec::scenario::pairs::Faults;
-use fencepost_spec::scenario::{Profile, overflow};
-use fencepost_spec::system::{PROPERTIES, Row};
-use fencepost_spec::trace::Expectation as Expect;
+use fencepost_spec::scenario::{CROWDS, Profile, overflow};
+use fencepost_spec::trace::Expect;
 use maud::{Markup, html};
 use std::collections::BTreeMap;
 

@@ -1,18 +1,15 @@
 //! `fencepost coverage`: which cells of the decision tables the scenarios reach.
 
-use crate::args::UserInputs;
-use crate::args::{Coverage, RulesArg};
+use crate::args::{Coverage, RulesArg, UserInputs};
 use crate::cells::Named;
 use crate::exit::{Exit, Failure};
 use crate::model::Target;
 use crate::output::{bold, print_json, print_text};
-use crate::program;
 use crate::select::{self, Run};
-use crate::{grid, interrupt, progress, run, tables, warnings};
+use crate::{grid, interrupt, program, progress, run, tables, warnings};
 use fencepost_junit::{Case, Verdict};
 use fencepost_spec::coverage::Cell;
-use fencepost_spec::scenario::CROWDS;
-use fencepost_spec::scenario::{self, Profile};
+use fencepost_spec::scenario::{self, CROWDS, Profile};
 use fencepost_spec::system::System;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -108,7 +105,8 @@ fn selected(args: &Coverage) -> Result<Vec<Run>, Failure> {
     }
     warnings::print(runs.iter().copied().map(Target::from));
     if runs.is_empty() {
-        let entries = scenario::all()
+        let entries = scenario::CATALOGUE
+            .iter()
             .filter(|entry| entry.profile != Profile::Nightly)
             // Crowds are too large to search.
             .filter(|entry| !CROWDS.contains(&entry.name));

@@ -1,7 +1,6 @@
 //! `fencepost find`: the likeliest run that satisfies a condition.
 
-use crate::args::UserInputs;
-use crate::args::{Find, RulesArg};
+use crate::args::{Find, RulesArg, UserInputs};
 use crate::defects::Defect;
 use crate::exit::{Exit, Failure};
 use crate::model::{self, Model, SCENARIOS, Target};
@@ -13,7 +12,7 @@ use crate::select::{self, Run};
 use crate::traces::Cause;
 use crate::traces::text::{self, NAMES};
 use crate::{idle, program, warnings};
-use fencepost_spec::query::{EXAMPLES, ParseError, Query};
+use fencepost_spec::query::{Condition, EXAMPLES, ParseError};
 use fencepost_spec::scenario::{self, Profile};
 use fencepost_spec::system::Idle;
 use serde::Serialize;
@@ -27,7 +26,7 @@ pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
         }
         return list(json);
     };
-    let condition: Query = text
+    let condition: Condition = text
         .parse()
         .map_err(|error: ParseError| Failure::Usage(error.to_string()))?;
     let plan = plan(args, &condition)?;
@@ -94,7 +93,7 @@ struct IdleInRun {
 }
 
 /// The plan for the named targets, or for those of the default profile to which the mutant and the rule changes apply.
-fn plan(args: &Find, condition: &Query) -> Result<Plan, Failure> {
+fn plan(args: &Find, condition: &Condition) -> Result<Plan, Failure> {
     let named = model::named_targets(&args.scenarios, &args.inputs.entries()?, args.rules)?;
     let settings = args.inputs.settings()?;
     let mutant = args.mutant.as_deref().map(model::mutant).transpose()?;
@@ -146,7 +145,9 @@ pub fn runs(scenarios: &[String], rules: RulesArg, own: &UserInputs) -> Result<V
     }
     warnings::print(runs.iter().copied().map(Target::from));
     if scenarios.is_empty() && files.is_empty() {
-        let entries = scenario::all().filter(|entry| entry.profile == Profile::Default);
+        let entries = scenario::CATALOGUE
+            .iter()
+            .filter(|entry| entry.profile == Profile::Default);
         runs.extend(entries.flat_map(|entry| select::runs_of(entry, rules)));
     }
     let settings = own.settings()?;

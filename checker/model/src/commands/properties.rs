@@ -10,10 +10,9 @@ use crate::{run, select, wrap};
 use fencepost_runs::protocol::{self, Instrumented};
 use fencepost_search::{Checks, Options};
 use fencepost_spec::properties::witness::{self, WITNESSES, Witness};
-use fencepost_spec::properties::{self, Kind};
-use fencepost_spec::system::State;
-use fencepost_spec::system::{Id, PROPERTIES, Row, System};
-use fencepost_spec::trace::Expectation;
+use fencepost_spec::properties::{self, Id, Kind, PROPERTIES, Row};
+use fencepost_spec::system::{State, System};
+use fencepost_spec::trace::Expect;
 use serde::Serialize;
 use std::path::Path;
 
@@ -90,7 +89,7 @@ fn closest(word: &str) -> Result<Vec<Id>, Failure> {
 }
 
 fn property(row: &Row, save: Option<&Path>) -> Result<Property, Failure> {
-    let witness = match WITNESSES.iter().find(|w| Some(w.id) == row.id.released()) {
+    let witness = match WITNESSES.iter().find(|w| w.id == row.id) {
         Some(witness) => Some(reached(witness, save)?),
         None => violated_by_kafka(row.id, save)?,
     };
@@ -128,7 +127,7 @@ fn reached(witness: &Witness, save: Option<&Path>) -> Result<Reached, Failure> {
     let hit = found.violation(witness.id.name());
     let saved = match hit {
         Some(hit) => {
-            let claim = Expectation::Witness(witness.id.into());
+            let claim = Expect::Witness(witness.id);
             let mut trace = Trace::new::<System>(run.into(), claim, &hit.trace.actions);
             witness.says.clone_into(&mut trace.description);
             trace.save(save)?

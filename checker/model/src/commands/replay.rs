@@ -5,10 +5,9 @@ use crate::output::{bold, print_report, property_names};
 use crate::plan::properties::omitted;
 use crate::reports::{self, Destination};
 use crate::traces::{Cause, NotEnabled, Replay, Trace, replay, text};
-use crate::wrap;
-use crate::{builtin_traces, names};
+use crate::{builtin_traces, names, wrap};
 use fencepost_junit::{Case, Outcome, Verdict};
-use fencepost_spec::trace::Expectation as Expect;
+use fencepost_spec::trace::Expect;
 use serde::Serialize;
 use std::path::Path;
 

@@ -12,7 +12,7 @@ mod progress;
 pub(crate) use history::Evidence;
 pub use history::{Harm, History};
 
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::Id;
 
 /// The harm in the protocol model, or in one that wraps it.
 pub(crate) fn of_protocol(property: Id, run: &Evidence<'_>) -> Option<Harm> {
@@ -36,6 +36,5 @@ pub(crate) fn of_protocol(property: Id, run: &Evidence<'_>) -> Option<Harm> {
         Id::L2 => progress::stuck_coordinator(run),
         Id::L3 => progress::stuck_offset(run),
         Id::L4 => progress::stuck_producer(run),
-        _ => None,
     }
 }

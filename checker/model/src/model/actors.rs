@@ -1,12 +1,11 @@
 //! The parts of [`Model`](super::Model) that every model with the protocol's actors shares.
 
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::properties::{self, Place};
-use fencepost_spec::query::Query;
+use fencepost_spec::query::Condition;
 use fencepost_spec::scenario::Granularity;
-use fencepost_spec::system::{Actors, BaseAction, Id, System};
+use fencepost_spec::system::{Action, State, System};
 
-pub(super) fn blind_spot(system: &System, condition: &Query) -> Option<&'static str> {
+pub(super) fn blind_spot(system: &System, condition: &Condition) -> Option<&'static str> {
     if condition.names_abortable_error() {
         return Some(
             "an application aborts in the step in which it gets an abortable error, unless a request is in flight; \
@@ -18,11 +17,6 @@ pub(super) fn blind_spot(system: &System, condition: &Query) -> Option<&'static 
         .then_some("a producer receives a response in the step that sends it")
 }
 
-pub(super) fn result(system: &System, state: &Actors, action: &BaseAction) -> Option<ErrorCode> {
-    Some(system.cell(state, action, &mut state.clone())?.answer)
-}
-
-pub(super) fn blamed(system: &System, state: &Actors, id: Id) -> Vec<Place> {
-    id.released()
-        .map_or_else(Vec::new, |id| properties::evidence(system, state, id))
+pub(super) fn result(system: &System, state: &State, action: &Action) -> Option<ErrorCode> {
+    Some(system.output(state, action).cell?.answer)
 }

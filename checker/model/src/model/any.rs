@@ -11,10 +11,10 @@ use fencepost_runs::any_model::{AnyAction, AnyModel, AnyState, Variant};
 use fencepost_runs::dispatch;
 use fencepost_search::Fingerprint;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::properties::Place;
-use fencepost_spec::query::Query;
-use fencepost_spec::system::{Actors, Id};
-use fencepost_spec::trace::{Expectation as Expect, Fact, Line, Wording};
+use fencepost_spec::properties::{Id, Place};
+use fencepost_spec::query::Condition;
+use fencepost_spec::system::Actors;
+use fencepost_spec::trace::{Expect, Fact, Line, Wording};
 
 impl Model for AnyModel {
     fn setting(&self) -> Option<String> {
@@ -33,7 +33,7 @@ impl Model for AnyModel {
         dispatch!(Self, self, |model| model.omitted_properties())
     }
 
-    fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
+    fn blind_spot(&self, condition: &Condition) -> Option<&'static str> {
         dispatch!(Self, self, |model| model.blind_spot(condition))
     }
 

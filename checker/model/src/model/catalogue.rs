@@ -4,8 +4,8 @@ use fencepost_spec::models::{
     cluster, connections, consumer_group, journal, offsets, replicas, shards,
 };
 use fencepost_spec::properties;
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{Entry, Profile, RuleSet};
-use fencepost_spec::system::Id;
 
 /// The models, in the order in which reports list them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -13,10 +13,10 @@ use fencepost_spec::models::cluster::{
     self, Action, CATALOGUE, Cluster, Election, Entry, MUTANTS, State,
 };
 use fencepost_spec::models::journal::Node;
-use fencepost_spec::properties::Place;
-use fencepost_spec::query::Query;
+use fencepost_spec::properties::{Id, Place};
+use fencepost_spec::query::Condition;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::system::{Actors, Id};
+use fencepost_spec::system::Actors;
 use fencepost_spec::trace::{Fact, Line, Wording};
 
 impl Catalogued for Cluster {
@@ -58,7 +58,7 @@ impl Model for Cluster {
         all
     }
 
-    fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
+    fn blind_spot(&self, condition: &Condition) -> Option<&'static str> {
         self.leader.blind_spot(condition)
     }
 

@@ -10,8 +10,8 @@ use fencepost_spec::models::connections::{
     self, Action, Api, CATALOGUE, Connections, Entry, Log, MAX_BATCHES, MUTANTS, Request, Response,
     State, record,
 };
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::system::Id;
 use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::types::ProducerIndex;
 
@@ -170,7 +170,7 @@ impl Model for Connections {
     }
 
     fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
-        run.last().symptom(property.released()?).map(Harm::new)
+        run.last().symptom(property).map(Harm::new)
     }
 
     fn facts(state: &State, _: Wording) -> Vec<Fact> {

@@ -9,8 +9,8 @@ use crate::notation::{self, Actor, Meaning, Row};
 use fencepost_spec::models::consumer_group::{
     self, Action, CATALOGUE, ConsumerGroup, Entry, Event, MUTANTS, Partitions, State,
 };
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::system::Id;
 use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::types::ProducerIndex;
 

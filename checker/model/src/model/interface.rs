@@ -8,10 +8,10 @@ use crate::modes::Codec;
 use crate::notation::{Event, Row};
 use fencepost_search::{Fingerprint, SearchModel};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::properties::{NAMES, Place};
-use fencepost_spec::query::{Observable, Query};
-use fencepost_spec::system::{Actors, Id};
-use fencepost_spec::trace::{Expectation as Expect, Fact, Line, Wording};
+use fencepost_spec::properties::{Id, NAMES, Place};
+use fencepost_spec::query::{Condition, Observable};
+use fencepost_spec::system::Actors;
+use fencepost_spec::trace::{Expect, Fact, Line, Wording};
 use std::fmt::Debug;
 
 /// A model with a catalogue of scenarios and mutants.
@@ -66,7 +66,7 @@ pub trait Model:
     }
 
     /// Why a condition may hold between two steps of the model, where no search can see it.
-    fn blind_spot(&self, _: &Query) -> Option<&'static str> {
+    fn blind_spot(&self, _: &Condition) -> Option<&'static str> {
         None
     }
 

@@ -13,9 +13,10 @@ use fencepost_spec::message::Message;
 use fencepost_spec::models::journal::catalogue::{CATALOGUE, Entry};
 use fencepost_spec::models::journal::mutants::{self, Expect, MUTANTS};
 use fencepost_spec::models::journal::{Action, Node, Record, State, facts_in};
-use fencepost_spec::properties::Place;
-use fencepost_spec::query::Query;
-use fencepost_spec::system::{Actors, BaseAction, Id, System};
+use fencepost_spec::properties::{Id, Place, evidence};
+use fencepost_spec::query::Condition;
+use fencepost_spec::system;
+use fencepost_spec::system::{Actors, System};
 use fencepost_spec::trace::{Fact, Line, Wording};
 
 impl Catalogued for Node {
@@ -100,7 +101,7 @@ impl Model for Node {
         all
     }
 
-    fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
+    fn blind_spot(&self, condition: &Condition) -> Option<&'static str> {
         let is_merged = !self.scenario.stepwise && condition.names_prepare_state();
         let merged = is_merged.then_some("a transaction is prepared and completed in one step");
         let hidden = condition
@@ -139,7 +140,7 @@ impl Model for Node {
         match action {
             Action::Step(step) => notation::headline(&self.system, step),
             Action::Fetch(consumer) => {
-                notation::headline(&self.system, &BaseAction::TakeBound(*consumer))
+                notation::headline(&self.system, &system::Action::TakeBound(*consumer))
             }
             Action::ReserveProducerIds | Action::Write(_) => Row::at(
                 Actor::named("broker"),
@@ -195,7 +196,7 @@ impl Model for Node {
     }
 
     fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
-        actors::blamed(&self.system, &state.world, id)
+        evidence(&self.system, &state.world, id)
     }
 }
 

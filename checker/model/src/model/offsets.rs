@@ -9,7 +9,7 @@ use crate::notation::{Actor, Event, Meaning, Row};
 use fencepost_spec::models::offsets::catalogue::{CATALOGUE, Entry};
 use fencepost_spec::models::offsets::mutants::{self, MUTANTS};
 use fencepost_spec::models::offsets::{Action, Group, Phase, State, violated};
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::Id;
 use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::types::ProducerIndex;
 

@@ -7,14 +7,14 @@ use super::target::Target;
 use crate::bounds::Bounds;
 use crate::harm::{self, Harm, History};
 use crate::modes;
-use crate::notation::{self, Event, Meaning, Names, Row};
+use crate::notation::{self, Event, Row};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::mutants::{self, FAIR_PLANS, MUTANTS};
-use fencepost_spec::properties::{MUTANT_PLANS, Place, witness};
-use fencepost_spec::query::Query;
-use fencepost_spec::scenario::{self, Entry, RuleSet};
-use fencepost_spec::system::{Action, Actors, Id, NAMES, State, System, Variation};
-use fencepost_spec::trace::{Expectation as Expect, Fact, Line, Wording};
+use fencepost_spec::properties::{Id, Place, evidence, witness};
+use fencepost_spec::query::Condition;
+use fencepost_spec::scenario::{self, Entry};
+use fencepost_spec::system::{Action, Actors, NAMES, State, System};
+use fencepost_spec::trace::{Expect, Fact, Line, Wording};
 
 impl Catalogued for System {
     type Entry = Entry;
@@ -22,7 +22,7 @@ impl Catalogued for System {
     const PROPERTIES: &[&str] = NAMES;
 
     fn scenarios() -> Vec<Source> {
-        scenario::all().map(Source::Protocol).collect()
+        scenario::CATALOGUE.iter().map(Source::Protocol).collect()
     }
 
     fn mutants() -> Vec<Mutant> {
@@ -51,7 +51,7 @@ impl Catalogued for System {
             } = plan.expect
                 && target.disables(masked_by, plan.scenario, plan.rules)
             {
-                model.rules.edit_released(guard_off);
+                guard_off(&mut model.rules);
             }
         }
         if target.fair {
@@ -98,7 +98,7 @@ impl Model for System {
         self.stated_assumptions()
     }
 
-    fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
+    fn blind_spot(&self, condition: &Condition) -> Option<&'static str> {
         actors::blind_spot(self, condition)
     }
 
@@ -119,24 +119,11 @@ impl Model for System {
     }
 
     fn sentence(action: &Action) -> String {
-        action.sentence(false)
+        action.sentence()
     }
 
     fn headline(&self, action: &Action) -> Row {
-        match action {
-            // The event names the entries that the new leader keeps.
-            Action::Step(base) | Action::Varied(base, Variation::KeepsTail(_)) => {
-                notation::headline(self, base)
-            }
-            Action::Varied(base, variation) => notation::headline(self, base)
-                .qualified(&format!("but {}", variation.description())),
-            Action::Resume(broker, _) => Row::at(
-                self.coordinator(*broker),
-                "its paused thread resumes",
-                Meaning::Landmark,
-            ),
-            _ => unreachable!("{action:?} has no headline"),
-        }
+        notation::headline(self, action)
     }
 
     fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
@@ -174,7 +161,7 @@ impl Model for System {
     }
 
     fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
-        actors::blamed(self, &state.world, id)
+        evidence(self, &state.world, id)
     }
 
     fn confirms(&self, claim: &Expect, actions: &[Action], states: &[State]) -> bool {
@@ -182,7 +169,7 @@ impl Model for System {
             Expect::Witness(id) => states
                 .last()
                 .is_some_and(|last| witness::witnessed(self, &last.world) & id.bit() != 0),
-            Expect::Lasso(id, from) => self.is_lasso((states, actions), *id, *from),
+            Expect::Lasso(id, from) => self.check_lasso(states, actions, *id, *from).is_ok(),
             Expect::Holds | Expect::Violates(_) => false,
         }
     }
@@ -195,13 +182,13 @@ fn plans(mutant: &mutants::Mutant) -> Vec<MutantPlan> {
         rules: plan.rules,
         fair: false,
         expected: match plan.expect {
-            Expect::Killed(id) => Expected::Killed(id.into()),
+            Expect::Killed(id) => Expected::Killed(id),
             Expect::Equivalent {
                 masked_by,
                 pair_breaks,
                 ..
-            } => Expected::Equivalent(pair_breaks.into(), masked_by),
-            Expect::Expected { breaks, why } => Expected::KnownLimit(breaks.into(), why),
+            } => Expected::Equivalent(pair_breaks, masked_by),
+            Expect::Expected { breaks, why } => Expected::KnownLimit(breaks, why),
             Expect::Pending { why } => Expected::Pending(why),
         },
     });
@@ -210,11 +197,7 @@ fn plans(mutant: &mutants::Mutant) -> Vec<MutantPlan> {
         scenario: plan.scenario,
         rules: plan.rules,
         fair: true,
-        expected: Expected::Killed(plan.breaks.into()),
+        expected: Expected::Killed(plan.breaks),
     });
-    let added = MUTANT_PLANS.iter().filter(|(id, ..)| *id == mutant.id);
-    let added = added.flat_map(|(_, scenario, id)| {
-        MutantPlan::killing(scenario, [RuleSet::Tv1, RuleSet::Tv2], *id)
-    });
-    on_states.chain(added).chain(on_cycles).collect()
+    on_states.chain(on_cycles).collect()
 }

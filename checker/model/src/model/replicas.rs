@@ -12,10 +12,10 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::models::replicas::{
     self, Action, CATALOGUE, Entry, Event, MUTANTS, Replicas, State, Topic,
 };
-use fencepost_spec::properties::Place;
-use fencepost_spec::query::Query;
+use fencepost_spec::properties::{Id, Place, evidence};
+use fencepost_spec::query::Condition;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::system::{Actors, Id, System};
+use fencepost_spec::system::{Actors, System};
 use fencepost_spec::trace::{Fact, Line, Wording};
 
 impl Catalogued for Replicas {
@@ -57,7 +57,7 @@ impl Model for Replicas {
         all
     }
 
-    fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
+    fn blind_spot(&self, condition: &Condition) -> Option<&'static str> {
         actors::blind_spot(&self.system, condition)
     }
 
@@ -110,7 +110,7 @@ impl Model for Replicas {
 
     fn event(&self, action: &Action, [before, after]: [&State; 2]) -> notation::Event {
         let sent = match action {
-            Action::Step(step) => self.system.sent(&before.world, step),
+            Action::Step(step) => self.system.output(&before.world, step).messages.to_vec(),
             _ => Vec::new(),
         };
         let mut event = notation::event(
@@ -190,7 +190,7 @@ impl Model for Replicas {
     }
 
     fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
-        actors::blamed(&self.system, &state.world, id)
+        evidence(&self.system, &state.world, id)
     }
 }
 

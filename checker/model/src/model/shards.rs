@@ -9,9 +9,10 @@ use crate::harm::{self, Evidence, Harm, History};
 use crate::notation::{self, Actor, Event, Meaning, Names, Row};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::models::shards::{self, Action, CATALOGUE, Entry, MUTANTS, Shards, State};
-use fencepost_spec::properties::Place;
-use fencepost_spec::query::Query;
-use fencepost_spec::system::{Actors, BaseAction, Id, System};
+use fencepost_spec::properties::{Id, Place, evidence};
+use fencepost_spec::query::Condition;
+use fencepost_spec::system;
+use fencepost_spec::system::{Actors, System};
 use fencepost_spec::trace::{Fact, Line, Wording};
 
 impl Catalogued for Shards {
@@ -73,7 +74,7 @@ impl Model for Shards {
         Some((self.waived()?, omitted))
     }
 
-    fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
+    fn blind_spot(&self, condition: &Condition) -> Option<&'static str> {
         if self
             .waived()
             .is_some_and(|mask| condition.names_property(mask))
@@ -156,7 +157,7 @@ impl Model for Shards {
     fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
         let mut responses = Vec::new();
         self.take(before, action, &mut |_, step, _| {
-            if let BaseAction::Deliver { message, .. } = step
+            if let system::Action::Deliver { message, .. } = step
                 && message.is_answer_to_producer()
             {
                 responses.push(*message);
@@ -233,7 +234,7 @@ impl Model for Shards {
     }
 
     fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
-        actors::blamed(&self.system, &state.world, id)
+        evidence(&self.system, &state.world, id)
     }
 }
 

@@ -1,15 +1,14 @@
 //! Everything that determines one state space.
 
 use super::catalogue::{Expected, Mutant, Scenario, Source};
-use crate::args::RulesArg;
-use crate::args::user_inputs;
+use crate::args::{RulesArg, user_inputs};
 use crate::exit::Failure;
 use crate::run;
 use crate::select::Run;
-use fencepost_spec::properties::WITH_LASSOS;
+use fencepost_spec::properties::{Id, WITH_LASSOS};
 use fencepost_spec::rules::{ProtocolRules, Setting};
 use fencepost_spec::scenario::{Entry, Granularity, RuleSet, fencepost};
-use fencepost_spec::system::{Budgets, Id};
+use fencepost_spec::system::Budgets;
 
 /// A scenario under a rule set, optionally with a mutant.
 #[derive(Clone, Copy, Debug)]

@@ -17,9 +17,10 @@ use crate::select::Run;
 use fencepost_runs::FaultCoverage;
 use fencepost_runs::protocol::{self, FaultInteraction, Found, Instrumented, Search};
 use fencepost_search::{Options, Storage, StorageError};
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::pairs::reasons;
 use fencepost_spec::scenario::{RuleSet, Seed};
-use fencepost_spec::system::{Budgets, Fault, Id, Idle, State, System};
+use fencepost_spec::system::{Budgets, Fault, Idle, State, System};
 use symmetry::Orbits;
 
 /// The data that a search records besides its verdict. Only the protocol model is instrumented.
@@ -85,7 +86,7 @@ pub(crate) fn search(
             // Earlier releases labelled the runs with faults inside a broker by their name alone.
             let is_earlier = |found: &str| {
                 found.trim_end_matches(" with aborts that overtake a batch") == earlier_label
-                    || found == name && run.0.is_extended()
+                    || found == name && run.0.has_internal_faults()
             };
             let found = match search.stored(&kept.storage, kept.visited_memory) {
                 Err(StorageError::OtherLabel { found, .. }) if is_revised && is_earlier(&found) => {

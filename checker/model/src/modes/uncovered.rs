@@ -4,7 +4,7 @@ use crate::cells::Named;
 use crate::tables;
 use fencepost_runs::instrumented::Observations;
 use fencepost_spec::scenario::Scenario;
-use fencepost_spec::trace::fault_verb;
+use fencepost_spec::trace::verb_of_fault;
 use fencepost_spec::trace::vocabulary::VERBS;
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -24,7 +24,7 @@ impl Uncovered {
         let printed = tables::printed();
         let cells = printed.iter().filter(|cell| !seen.cells.contains(cell));
         Self {
-            actions: names((0..=VERBS.len()).filter(|verb| !seen.taken.contains(verb))),
+            actions: names((0..VERBS.len()).filter(|verb| !seen.taken.contains(verb))),
             cells: cells.map(Named::from).collect(),
         }
     }
@@ -34,13 +34,12 @@ impl Uncovered {
 pub(super) fn never(scenario: &Scenario, seen: &Observations) -> Vec<String> {
     let faults = scenario
         .budgets
-        .iter()
-        .filter_map(|(fault, _)| fault_verb(fault));
+        .faults()
+        .filter_map(|(fault, _)| verb_of_fault(fault));
     let possible: BTreeSet<_> = seen.tried.iter().copied().chain(faults).collect();
     // The `prepare` action is tried even if no producer uses two-phase commit.
     let two_phase = scenario.workloads.iter().any(|w| w.two_phase);
-    let may =
-        |verb: &usize| two_phase || VERBS.get(*verb).is_none_or(|verb| verb.word != "prepare");
+    let may = |verb: &usize| two_phase || VERBS[*verb].word != "prepare";
     names(
         possible
             .into_iter()
@@ -53,7 +52,5 @@ fn names(verbs: impl Iterator<Item = usize>) -> Vec<String> {
 }
 
 pub(crate) fn verb_name(number: usize) -> String {
-    VERBS
-        .get(number)
-        .map_or_else(|| "coordinator resume".to_owned(), |verb| verb.name())
+    VERBS[number].name()
 }

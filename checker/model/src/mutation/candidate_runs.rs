@@ -11,7 +11,7 @@ use fencepost_spec::coverage::{Cell, CellRequest, CellState};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::mutants::{MUTANTS, Mutant};
 use fencepost_spec::rules::precedence::Precedence;
-use fencepost_spec::rules::{ProtocolRules, Setting};
+use fencepost_spec::rules::{Clients, ProtocolRules, Setting};
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, find};
 use fencepost_spec::types::{TransactionResult, TransactionVersion};
 use std::collections::{BTreeSet, HashSet};
@@ -52,6 +52,9 @@ impl CandidateRuns {
     /// The default set, a few [`MORE`], and the runs that only mutants use, most of which have no violation without a mutant.
     pub(crate) fn new(values: &[Value], limits: &Limits) -> Result<Self, Failure> {
         let default = CATALOGUE.iter().filter(|it| it.profile == Profile::Default);
+        // No mutant of a handler needs a fault inside a broker or a named client.
+        let default =
+            default.filter(|it| !it.has_internal_faults() && it.clients() == Clients::DEFAULT);
         let more = MORE.into_iter().filter_map(find);
         let mut runs: Vec<Run> = default.chain(more).flat_map(runs_of).collect();
         let searched = runs.len();

@@ -6,8 +6,7 @@ use crate::model::{self, Target};
 use crate::run;
 use crate::search::search;
 use fencepost_spec::mutants::{Cannot, GUARDS, Guard, Side};
-use fencepost_spec::properties::Kind;
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::{Id, Kind};
 use serde::Serialize;
 
 /// A guard in the report.

@@ -6,8 +6,7 @@ use crate::model::{Expected, Mutant, MutantPlan, Target};
 use crate::plan::properties::violations;
 use crate::run;
 use crate::search::Searched;
-use fencepost_spec::properties::Kind;
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::{Id, Kind};
 use serde::Serialize;
 use std::path::Path;
 

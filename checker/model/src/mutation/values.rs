@@ -10,10 +10,8 @@ use fencepost_runs::protocol::Found;
 use fencepost_search::Options;
 use fencepost_spec::mutants::{SURVIVORS, Survivor};
 use fencepost_spec::properties::Id;
-use fencepost_spec::rules::ProtocolRules;
-use fencepost_spec::rules::Rule;
 use fencepost_spec::rules::precedence::Precedence;
-use fencepost_spec::system;
+use fencepost_spec::rules::{ProtocolRules, Rule};
 use fencepost_spec::types::TransactionVersion;
 use serde::Serialize;
 
@@ -172,7 +170,7 @@ fn search(at: Run, value: &Value, options: &Options) -> Result<Found, Failure> {
     }
     // The list of survivors is about what clients observe, so an exception alone (S15) kills no value.
     let known = select::known_violations(at).iter();
-    let ignored = known.fold(system::Id::S15.bit(), |mask, id| mask | id.bit());
+    let ignored = known.fold(Id::S15.bit(), |mask, id| mask | id.bit());
     let options = Options {
         stop_at_first: true,
         ..options.clone()

@@ -6,11 +6,11 @@ use super::names::{Actor, Names};
 use super::row::Meaning::{self, Internal, Landmark, Routine};
 use super::row::{Event, Row};
 use fencepost_spec::message::{Message, WriteTxnMarkers};
-use fencepost_spec::system::{Actors, BaseAction, System};
+use fencepost_spec::system::{Action, Actors, System, Variation};
 use fencepost_spec::types::{Ghost, IsolationLevel};
 
 /// What an action is, as far as that does not depend on the state.
-pub(crate) fn headline(world: &System, action: &BaseAction) -> Row {
+pub(crate) fn headline(world: &System, action: &Action) -> Row {
     let producer = Actor::Producer;
     let coordinator = |broker| world.coordinator(broker);
     let partition = |index| world.partition(index);
@@ -25,79 +25,77 @@ pub(crate) fn headline(world: &System, action: &BaseAction) -> Row {
     let fetched = |consumer: u8| world.scenario.readers[usize::from(consumer)];
     let verb = action.verb().says;
     match *action {
-        BaseAction::Deliver { message, broker } | BaseAction::Stranger { message, broker } => {
+        Action::Deliver { message, broker } | Action::Stranger { message, broker } => {
             messages::row(
                 world,
                 message,
                 broker.map_or(Actor::Coordinator(None), coordinator),
             )
         }
-        BaseAction::Start(index) => Row::at(producer(index), "starts", Internal),
-        BaseAction::End(index, result) => Row::at(
+        Action::Start(index) => Row::at(producer(index), "starts", Internal),
+        Action::End(index, result) => Row::at(
             producer(index),
             format!("calls {result}Transaction()"),
             Internal,
         ),
-        BaseAction::ResendRequest(index) => Row::at(
+        Action::ResendRequest(index) => Row::at(
             producer(index),
             "times out and resends its request",
             Landmark,
         ),
-        BaseAction::ResendBatch(index, _) => {
+        Action::ResendBatch(index, _) => {
             Row::at(producer(index), "times out and resends a batch", Landmark)
         }
-        BaseAction::Prepare(index)
-        | BaseAction::GiveUp(index, _)
-        | BaseAction::CrashProducer(index) => Row::at(producer(index), verb, Landmark),
-        BaseAction::Decided(index) => {
+        Action::Prepare(index) | Action::GiveUp(index, _) | Action::CrashProducer(index) => {
+            Row::at(producer(index), verb, Landmark)
+        }
+        Action::Decided(index) => {
             Row::at(producer(index), "learns the database's decision", Internal)
         }
-        BaseAction::ManagerDecides(result) => Row::at(
+        Action::ManagerDecides(result) => Row::at(
             Actor::named("database"),
             format!("decides to {result}"),
             Routine,
         ),
 
-        BaseAction::CommitRecord => Row::at(
+        Action::CommitRecord => Row::at(
             Actor::Coordinator(None),
             "replicates its next log entry",
             Internal,
         ),
-        BaseAction::FailAppend(append) => {
+        Action::FailAppend(append) => {
             let text = format!("fails to log {}", world.entry(append.value.as_ref()));
             Row::at(coordinator(append.broker), text, Landmark)
         }
-        BaseAction::SendMarker(broker, _, to) => Row::at(
+        Action::SendMarker(broker, _, to) => Row::at(
             coordinator(broker),
             format!("sends the marker for {}", partition(to)),
             Internal,
         ),
-        BaseAction::ResendMarker(broker, _, to) => Row::at(
+        Action::ResendMarker(broker, _, to) => Row::at(
             coordinator(broker),
             format!("times out and resends the marker for {}", partition(to)),
             Landmark,
         ),
-        BaseAction::LoseMarker(marker) => of_marker(marker, "is lost"),
-        BaseAction::LoseMarkerAnswer(marker) => {
-            of_marker(marker, "arrives, but the response is lost")
+        Action::LoseMarker(marker) => of_marker(marker, "is lost"),
+        Action::LoseMarkerAnswer(marker) => of_marker(marker, "arrives, but the response is lost"),
+        Action::FindNoLeader(marker) => of_marker(marker, "finds no leader"),
+        Action::SkipTest(response) => Row::at(coordinator(response.broker), verb, Landmark),
+        Action::Elect(broker) => Row::at(coordinator(broker), "is elected", Landmark),
+        Action::LearnElected(broker) | Action::Resign(broker) | Action::Load(broker) => {
+            Row::at(coordinator(broker), verb, Internal)
         }
-        BaseAction::FindNoLeader(marker) => of_marker(marker, "finds no leader"),
-        BaseAction::SkipTest(response) => Row::at(coordinator(response.broker), verb, Landmark),
-        BaseAction::Elect(broker) => Row::at(coordinator(broker), "is elected", Landmark),
-        BaseAction::LearnElected(broker)
-        | BaseAction::Resign(broker)
-        | BaseAction::Load(broker) => Row::at(coordinator(broker), verb, Internal),
-        BaseAction::Timeout(broker, _)
-        | BaseAction::ExpireId(broker, _)
-        | BaseAction::CrashCoordinator(broker)
-        | BaseAction::StepClockBack(broker) => Row::at(coordinator(broker), verb, Landmark),
-        BaseAction::Upgrade => Row::at(
+        Action::Timeout(broker, _)
+        | Action::ExpireId(broker, _)
+        | Action::CrashCoordinator(broker)
+        | Action::StepClockBack(broker) => Row::at(coordinator(broker), verb, Landmark),
+        Action::Upgrade => Row::at(
             Actor::named("cluster"),
             "upgrades from TV1 to TV2",
             Landmark,
         ),
 
-        BaseAction::FailVerification(response) => {
+        Action::FailVerification(response) => {
             let leader = messages::row(world, response, Actor::Coordinator(None)).actor;
             Row::at(
                 leader,
@@ -105,48 +103,56 @@ pub(crate) fn headline(world: &System, action: &BaseAction) -> Row {
                 Landmark,
             )
         }
-        BaseAction::Replicate(index) | BaseAction::ApplyRecord(index) => {
+        Action::Replicate(index) | Action::ApplyRecord(index) => {
             Row::at(partition(index), verb, Internal)
         }
-        BaseAction::FollowerFetch(index) => Row::at(
+        Action::FollowerFetch(index) => Row::at(
             partition(index),
             "a lagging replica fetches from it",
             Landmark,
         ),
-        BaseAction::Promote(index) => Row::at(
+        Action::Promote(index) => Row::at(
             partition(index),
             "the replica that lagged becomes its leader",
             Landmark,
         ),
-        BaseAction::Evict(index, id) => Row::at(
+        Action::Evict(index, id) => Row::at(
             partition(index),
             format!("expires its state for producer ID {}", id.0),
             Landmark,
         ),
-        BaseAction::FailOver(index)
-        | BaseAction::Restart(index)
-        | BaseAction::Recover(index)
-        | BaseAction::TakeSnapshot(index)
-        | BaseAction::Compact(index)
-        | BaseAction::DeleteTopic(index)
-        | BaseAction::OperatorMarker(index) => Row::at(partition(index), verb, Landmark),
+        Action::FailOver(index)
+        | Action::Restart(index)
+        | Action::Recover(index)
+        | Action::TakeSnapshot(index)
+        | Action::Compact(index)
+        | Action::DeleteTopic(index)
+        | Action::OperatorMarker(index) => Row::at(partition(index), verb, Landmark),
 
-        BaseAction::Materialise => Row::at(Actor::Group, verb, Internal),
-        BaseAction::CompleteRebalance(owner) => Row::at(
+        // The event names the entries that the new leader keeps.
+        Action::Varied(Variation::ElectWithTail(..) | Variation::CrashWithTail(..)) => {
+            headline(world, &action.ordinary())
+        }
+        Action::Varied(variation) => headline(world, &action.ordinary())
+            .qualified(&format!("but {}", variation.description())),
+        Action::Resume(broker, _) => Row::at(coordinator(broker), verb, Landmark),
+
+        Action::Materialise => Row::at(Actor::Group, verb, Internal),
+        Action::CompleteRebalance(owner) => Row::at(
             Actor::Group,
             format!("assigns the input to {owner}"),
             Landmark,
         ),
-        BaseAction::ReplaceStaticMember(owner) => Row::at(
+        Action::ReplaceStaticMember(owner) => Row::at(
             Actor::Group,
             format!("{owner} replaces the static member that owns the input"),
             Landmark,
         ),
-        BaseAction::PrepareRebalance | BaseAction::ExpireMember | BaseAction::ExpireOffsets => {
+        Action::PrepareRebalance | Action::ExpireMember | Action::ExpireOffsets => {
             Row::at(Actor::Group, verb, Landmark)
         }
 
-        BaseAction::TakeBound(consumer) => {
+        Action::TakeBound(consumer) => {
             let (index, isolation) = fetched(consumer);
             let text = match isolation {
                 IsolationLevel::ReadCommitted => "Fetch read_committed",
@@ -154,12 +160,12 @@ pub(crate) fn headline(world: &System, action: &BaseAction) -> Row {
             };
             Row::message(world.consumer(consumer), partition(index), text, Landmark)
         }
-        BaseAction::TakeData(consumer) => Row::at(
+        Action::TakeData(consumer) => Row::at(
             partition(fetched(consumer).0),
             "reads the records for the Fetch",
             Internal,
         ),
-        BaseAction::TakeAborted(consumer) => Row::at(
+        Action::TakeAborted(consumer) => Row::at(
             partition(fetched(consumer).0),
             "completes the Fetch",
             Internal,

@@ -5,7 +5,7 @@
 use super::{has_cycle_search, is_small, may_retry_for_ever};
 use crate::exit::Failure;
 use crate::model::{Catalogued, Kind, Model, Target};
-use fencepost_spec::query::{Query, QueryModel};
+use fencepost_spec::query::{Condition, QueryModel};
 use fencepost_spec::system::System;
 
 /// The default state limit of a search without the scenario's reductions, where nobody has asked for that scenario.
@@ -15,7 +15,7 @@ const CONFIRMATION_LIMIT: u64 = 2_000_000;
 
 /// The searches for a condition, and what they leave out.
 pub struct Plan {
-    pub(crate) condition: Query,
+    pub(crate) condition: Condition,
     /// The targets as the user wrote them.
     pub(crate) written: Vec<Target>,
     pub(crate) searches: Vec<Search>,
@@ -42,7 +42,7 @@ pub(crate) struct Search {
     /// The same, without the reductions that are unsound for the condition.
     pub target: Target,
     /// Some alternatives of the plan's condition.
-    pub condition: Query,
+    pub condition: Condition,
     pub stage: Stage,
     /// The state limit, unless the user sets one.
     pub limit: Option<u64>,
@@ -62,7 +62,7 @@ pub(crate) enum Stage {
 impl Plan {
     /// # Errors
     /// [`Failure::Usage`] if no alternative of the condition applies to any target.
-    pub fn new(condition: &Query, targets: &[Target], scope: Scope) -> Result<Self, Failure> {
+    pub fn new(condition: &Condition, targets: &[Target], scope: Scope) -> Result<Self, Failure> {
         let mut plan = Self::empty(condition, targets, scope);
         let alternatives = condition.alternatives();
         let mut nowhere = Vec::from_iter(&alternatives);
@@ -82,7 +82,7 @@ impl Plan {
             // The protocol model rejects only the name of an actor that it lacks. The others cannot observe all that they do.
             if scope == Scope::Named && target.entry().is_none() {
                 for other in others {
-                    plan.skip(*target, &format!("its model cannot evaluate `{other:#}`"));
+                    plan.skip(*target, &format!("its model cannot evaluate `{other}`"));
                 }
             }
         }
@@ -90,7 +90,7 @@ impl Plan {
     }
 
     /// Only the states of the targets, with their reductions: for a caller that needs a finite trace of exactly these scenarios.
-    pub(crate) fn of_states(condition: &Query, targets: &[Target]) -> Self {
+    pub(crate) fn of_states(condition: &Condition, targets: &[Target]) -> Self {
         let mut plan = Self::empty(condition, targets, Scope::Named);
         for target in targets.iter().copied().filter(|it| applies(condition, *it)) {
             plan.push(condition, (target, target), Stage::States);
@@ -102,7 +102,7 @@ impl Plan {
         plan
     }
 
-    fn empty(condition: &Query, targets: &[Target], scope: Scope) -> Self {
+    fn empty(condition: &Condition, targets: &[Target], scope: Scope) -> Self {
         Self {
             condition: condition.clone(),
             written: targets.to_vec(),
@@ -123,7 +123,9 @@ impl Plan {
             Scope::Default => {
                 let scenario = search.target.scenario;
                 (
-                    scenario.entry().is_some_and(|entry| entry.is_extended())
+                    scenario
+                        .entry()
+                        .is_some_and(|entry| entry.has_internal_faults())
                         != self.condition.names_internal_event(),
                     scenario.kind,
                     search.stage,
@@ -137,7 +139,7 @@ impl Plan {
     }
 
     /// Plans one alternative in one target.
-    fn add(&mut self, condition: &Query, written: Target) {
+    fn add(&mut self, condition: &Condition, written: Target) {
         let mut target = written;
         if condition.names_retriable_error() && !may_retry_for_ever(target) {
             match target
@@ -169,7 +171,7 @@ impl Plan {
         }
     }
 
-    fn push(&mut self, condition: &Query, (written, target): (Target, Target), stage: Stage) {
+    fn push(&mut self, condition: &Condition, (written, target): (Target, Target), stage: Stage) {
         // Alternatives share a search of states, but on a cycle one of them must hold throughout.
         let mut shared = self.searches.iter_mut().filter(|_| stage != Stage::Cycles);
         let shared = shared.find(|it| {
@@ -219,17 +221,17 @@ fn is_same(one: Target, other: Target) -> bool {
 }
 
 /// Whether a target has everything that the condition refers to.
-fn applies(condition: &Query, target: Target) -> bool {
+fn applies(condition: &Condition, target: Target) -> bool {
     QueryModel::new(target.model(), condition).is_some()
 }
 
 /// The error for a condition that applies to none of the targets.
-fn inapplicable(condition: &Query, targets: &[Target]) -> Failure {
+fn inapplicable(condition: &Condition, targets: &[Target]) -> Failure {
     const SHOWN: usize = 3;
     let is_reduced = condition.names_retriable_error() || condition.names_immediate_step();
     if is_reduced && targets.iter().all(|it| it.entry().is_none()) {
         return Failure::Usage(format!(
-            "`{condition:#}` names a retriable error or the delivery of a response, \
+            "`{condition}` names a retriable error or the delivery of a response, \
              which only scenarios of the protocol model can be searched for"
         ));
     }
@@ -268,7 +270,7 @@ mod tests {
             "EndTxn returns COORDINATOR_LOAD_IN_PROGRESS",
             "send_marker happened",
         ] {
-            let condition: Query = text.parse().expect(text);
+            let condition: Condition = text.parse().expect(text);
             for target in other_models() {
                 assert!(!applies(&condition, target), "{text}: {}", target.title());
                 let plan = Plan::new(&condition, &[target], Scope::Named);
@@ -291,7 +293,7 @@ mod tests {
         let targets = Vec::from_iter(other_models().filter(is_group));
         assert!(!targets.is_empty());
         for (text, is_checked) in [("S6 is violated", true), ("S2 is violated", false)] {
-            let condition: Query = text.parse().expect(text);
+            let condition: Condition = text.parse().expect(text);
             for target in &targets {
                 assert_eq!(applies(&condition, *target), is_checked, "{}", name(target));
             }

@@ -9,8 +9,8 @@ use crate::regression::{Comparison, baseline};
 use crate::search::{Searched, search};
 use crate::{actor_model, idle};
 use fencepost_search::{Options, StorageError};
-use fencepost_spec::properties::{ON_CYCLES, WITH_LASSOS};
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::fair::ON_CYCLES;
+use fencepost_spec::properties::{Id, WITH_LASSOS};
 
 /// One search of a plan.
 pub(crate) struct Search {

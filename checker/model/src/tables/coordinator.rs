@@ -9,7 +9,7 @@ use fencepost_spec::message::{
     AddPartitionsToTxn, EndTxn, InitProducerId, Message, VerifyPartition,
 };
 use fencepost_spec::rules::ProtocolRules;
-use fencepost_spec::system::Actors;
+use fencepost_spec::system::State;
 use fencepost_spec::types::*;
 
 /// A request with a description of its parameters.
@@ -154,7 +154,7 @@ fn table(rules: &ProtocolRules, given: &[Given]) -> Vec<Row> {
     let world = world(rules);
     let mut rows = Vec::new();
     for (name, message) in given {
-        for state in prepared(&world.initial_actors(), version) {
+        for state in prepared(&world.initial(), version) {
             let Some((Some(cell), next)) = deliver(&world, &state, *message, Some(BrokerId(0)))
             else {
                 continue;
@@ -172,7 +172,7 @@ fn table(rules: &ProtocolRules, given: &[Given]) -> Vec<Row> {
 }
 
 /// Following, loading, without the id, and the id in each state, settled and pending.
-fn prepared(initial: &Actors, version: TransactionVersion) -> Vec<Actors> {
+fn prepared(initial: &State, version: TransactionVersion) -> Vec<State> {
     let role = |role| {
         let mut state = initial.clone();
         state.coordinators[0].role = role;
@@ -238,7 +238,7 @@ fn stored(state: TransactionState, version: TransactionVersion) -> TransactionMe
 }
 
 /// The transition that a decision begins.
-fn effect(before: &Actors, after: &Actors) -> String {
+fn effect(before: &State, after: &State) -> String {
     let (before, after) = (
         &before.coordinators[0].slots[0],
         &after.coordinators[0].slots[0],

@@ -8,7 +8,7 @@ use fencepost_spec::actors::partition::ProducerEntry;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{GroupMember, Message, TxnOffsetCommit};
 use fencepost_spec::rules::ProtocolRules;
-use fencepost_spec::system::Actors;
+use fencepost_spec::system::State;
 use fencepost_spec::types::*;
 
 /// The index of the offsets partition.
@@ -25,7 +25,7 @@ fn member(id: u8, generation: u8) -> Option<GroupMember> {
 }
 
 /// The initial states: stable or rebalancing, each with and without an open transaction, and the matching offsets partition.
-fn prepared(initial: &Actors) -> Vec<(&'static str, Actors)> {
+fn prepared(initial: &State) -> Vec<(&'static str, State)> {
     let mut states = Vec::new();
     for group_state in [GroupState::Stable, GroupState::PreparingRebalance] {
         for open in [None, Some(Offset(0))] {
@@ -111,7 +111,7 @@ pub(super) fn txn_offset_commit(rules: &ProtocolRules) -> Vec<Row> {
     let world = world(rules);
     let mut rows = Vec::new();
     for (name, request, error) in given {
-        for (has, state) in prepared(&world.initial_actors()) {
+        for (has, state) in prepared(&world.initial()) {
             let message = Message::TxnOffsetCommit(request);
             let Some((cell, next)) = deliver(&world, &state, message, None) else {
                 continue;
@@ -147,7 +147,7 @@ pub(super) fn offset_fetch(rules: &ProtocolRules) -> Vec<Row> {
     let world = world(rules);
     let mut rows = Vec::new();
     for staged in [false, true] {
-        let mut state = world.initial_actors();
+        let mut state = world.initial();
         if let Some(group) = state.group.as_mut().filter(|_| staged) {
             group.staged.push(Staged {
                 identity: CURRENT,

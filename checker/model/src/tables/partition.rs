@@ -6,11 +6,11 @@ use fencepost_spec::actors::partition::{Batch, ProducerEntry};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Message, Produce, VerifyPartition, WriteTxnMarkers};
 use fencepost_spec::rules::ProtocolRules;
-use fencepost_spec::system::{Actors, System};
+use fencepost_spec::system::{State, System};
 use fencepost_spec::types::*;
 
 /// The producer states: unknown, with an open transaction, or with a decided one. The last batches have sequences 0 and 1.
-fn prepared(initial: &Actors) -> [(&'static str, Actors); 4] {
+fn prepared(initial: &State) -> [(&'static str, State); 4] {
     let known = |open| {
         let mut state = initial.clone();
         let partition = &mut state.partitions[0];
@@ -72,13 +72,13 @@ pub(super) fn produce(rules: &ProtocolRules) -> Vec<Row> {
     ];
     let mut rows = Vec::new();
     for (name, request) in given {
-        for (after, state) in prepared(&world.initial_actors()) {
+        for (after, state) in prepared(&world.initial()) {
             let name = format!("{name}{after}");
             rows.extend(produced(&world, &state, name, request, None));
         }
     }
     for (name, error) in VERIFICATION_ERRORS {
-        for (after, state) in prepared(&world.initial_actors()) {
+        for (after, state) in prepared(&world.initial()) {
             rows.extend(produced(
                 &world,
                 &state,
@@ -123,7 +123,7 @@ const VERIFICATION_ERRORS: [(&str, ErrorCode); 6] = [
 /// producer ID and epoch.
 fn produced(
     world: &System,
-    state: &Actors,
+    state: &State,
     name: String,
     request: Produce,
     rejection: Option<ErrorCode>,
@@ -153,7 +153,7 @@ pub(super) fn coordinators(identity: Identity) -> ErrorCode {
 }
 
 /// The response to the pending batch's verification request.
-fn verdict_on(state: &Actors, request: Produce, error: ErrorCode) -> Option<Message> {
+fn verdict_on(state: &State, request: Produce, error: ErrorCode) -> Option<Message> {
     state.network.iter().find_map(|message| match message {
         Message::VerifyPartition(verification) if verification.identity == request.identity => {
             Some(verification_response(verification, error))
@@ -163,7 +163,7 @@ fn verdict_on(state: &Actors, request: Produce, error: ErrorCode) -> Option<Mess
 }
 
 /// Whether a record was appended to a partition.
-pub(super) fn appended(before: &Actors, after: &Actors, partition: usize) -> String {
+pub(super) fn appended(before: &State, after: &State, partition: usize) -> String {
     let (before, after) = (&before.partitions[partition], &after.partitions[partition]);
     if after.log.len() > before.log.len() {
         "appends".to_owned()
@@ -211,7 +211,7 @@ pub(super) fn write_txn_markers(rules: &ProtocolRules) -> Vec<Row> {
     ];
     let mut rows = Vec::new();
     for (name, request) in given {
-        for (after, state) in prepared(&world.initial_actors()) {
+        for (after, state) in prepared(&world.initial()) {
             let delivered = deliver(&world, &state, Message::WriteTxnMarkers(request), None);
             if let Some((Some(cell), next)) = delivered {
                 rows.push(row(

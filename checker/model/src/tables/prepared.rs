@@ -6,7 +6,7 @@ use fencepost_spec::coverage::Cell;
 use fencepost_spec::message::{Correlation, Message};
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::Scenario;
-use fencepost_spec::system::{Actors, BaseAction, System};
+use fencepost_spec::system::{Action, State, System};
 use fencepost_spec::types::*;
 
 /// The stored producer ID and epoch.
@@ -54,13 +54,13 @@ pub(super) fn world(rules: &ProtocolRules) -> System {
 /// actor leaves the message waiting without a decision.
 pub(super) fn deliver(
     world: &System,
-    state: &Actors,
+    state: &State,
     message: Message,
     broker: Option<BrokerId>,
-) -> Option<(Option<Cell>, Actors)> {
+) -> Option<(Option<Cell>, State)> {
     let mut state = state.clone();
     state.network.push(message);
-    let action = BaseAction::Deliver { message, broker };
+    let action = Action::Deliver { message, broker };
     world
         .take_with_cell(&state, &action)
         .map(|(next, cell)| (cell, next))

@@ -3,9 +3,9 @@
 use super::execution::Execution;
 use crate::defects::Defect;
 use crate::model::{Mutant, Target};
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::pairs::reasons;
 use fencepost_spec::scenario::{fencepost, overflow};
-use fencepost_spec::system::Id;
 use std::fmt;
 
 pub struct Cause {
@@ -102,7 +102,7 @@ impl Cause {
         };
         let (text, reference) = match entry.strike() {
             Some(faults) => reasons::cause(faults, rules, property)?,
-            None if entry.is_fixed() => (entry.scenario(rules).waiver(property.released()?)?, None),
+            None if entry.is_fixed() => (entry.scenario(rules).waiver(property)?, None),
             None => entry.cause(rules).map(|it| (it.says, it.reported))?,
         };
         Some(Self {

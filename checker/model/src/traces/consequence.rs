@@ -3,7 +3,7 @@
 use super::execution::Execution;
 use crate::model::{AnyAction, AnyModel, AnyState, Model};
 use crate::numbers::several;
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::Id;
 use std::collections::HashSet;
 
 /// The invariants whose violation an application cannot observe directly.

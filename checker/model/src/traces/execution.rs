@@ -6,7 +6,8 @@ use crate::model::Model;
 use crate::notation::{Event, Meaning, Row};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
-use fencepost_spec::system::{Actors, Id};
+use fencepost_spec::properties::Id;
+use fencepost_spec::system::Actors;
 use fencepost_spec::trace::{Change, Fact, Line, Wording, changes};
 
 /// The steps of an ordinary round trip. A message that arrives sooner is not late.

@@ -2,11 +2,11 @@
 
 use crate::exit::Failure;
 use crate::file_kind::{begins_recording, is_scenario, scenario_hint};
-use crate::model::{self, MUTANTS, Model, Source, Target};
+use crate::model::{self, MUTANTS, Model, Target};
 use crate::{builtin_traces, input};
-use fencepost_spec::scenario::{self, Entry, RuleSet, TV2_FIXED};
-use fencepost_spec::system::Id;
-use fencepost_spec::trace::{Expectation as Expect, Parts, TraceFile, Unreadable};
+use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::{RuleSet, TV2_FIXED};
+use fencepost_spec::trace::{Expect, Parts, TraceFile, Unreadable};
 use std::path::Path;
 use std::{fmt, fs};
 
@@ -32,8 +32,8 @@ impl Trace {
     }
 
     /// The description of a trace that satisfies a condition.
-    pub fn description_for(condition: &fencepost_spec::query::Query) -> String {
-        format!("A run in which {condition:#}.")
+    pub fn description_for(condition: &fencepost_spec::query::Condition) -> String {
+        format!("A run in which {condition}.")
     }
 
     /// Reads a file or, if there is none, the built-in trace of that name.
@@ -48,19 +48,9 @@ impl Trace {
     pub fn parse(text: &str) -> Result<Self, Unreadable> {
         let parts = Parts::of(text)?;
         let name = parts.get("scenario")?.1;
-        let written = || Some(Source::Protocol(scenario::named(name).ok()?).into());
-        let scenario = model::built_in(name).or_else(written);
-        let expect = parts.extended_expect();
-        // `TraceFile` holds only the released steps and properties.
-        let is_released = |entry: &Entry| {
-            !entry.is_extended()
-                && !expect
-                    .as_ref()
-                    .is_ok_and(|expect| expect.released().is_none())
-        };
-        let (mut target, lines) = match scenario
-            .filter(|scenario| !scenario.entry().is_some_and(is_released))
-        {
+        let expect = parts.expect();
+        let other_model = model::built_in(name).filter(|scenario| scenario.entry().is_none());
+        let (mut target, lines) = match other_model {
             Some(scenario) => {
                 let find = |word: &str| Target::under(scenario, word);
                 let target = parts.named("rules", find, scenario.rule_sets().map(RuleSet::name))?;
@@ -124,7 +114,7 @@ impl Trace {
             mutant.unwrap_or_default(),
             self.target.scenario.name.replace('-', "_"),
             match self.target.rules_name() {
-                // Traces of `tv2-fixed` keep their released names.
+                // Traces of `tv2-fixed` are named after TV2.
                 TV2_FIXED => self.target.rules.name().to_owned(),
                 name => name.replace('-', "_"),
             },

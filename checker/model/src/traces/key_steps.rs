@@ -7,8 +7,7 @@ use fencepost_spec::actors::coordinator::TransactionMetadata;
 use fencepost_spec::actors::partition::RecordKind;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Message, RequestKind};
-use fencepost_spec::properties::Kind;
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::{Id, Kind};
 use fencepost_spec::types::{Ghost, PartitionIndex};
 use std::collections::{BTreeMap, BTreeSet};
 

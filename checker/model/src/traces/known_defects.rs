@@ -8,10 +8,10 @@ use super::path::Path;
 use crate::defects::{CATALOGUE, DEFECTS, Defect};
 use crate::model::{AnyModel, Model, Target};
 use crate::notation::Event;
+use fencepost_spec::properties::Id;
 use fencepost_spec::rules::Client;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::system::Id;
-use fencepost_spec::trace::Expectation as Expect;
+use fencepost_spec::trace::Expect;
 
 impl Defect {
     /// The defect for whose condition `find` has found this trace.
@@ -174,7 +174,7 @@ impl<'a> Evidence<'a> {
         };
         let mut scenario = entry.scenario(rules);
         scenario.budgets = scenario.budgets.spent(last.budgets);
-        (property.released()).is_some_and(|id| scenario.waiver(id).is_some())
+        scenario.waiver(property).is_some()
     }
 }
 

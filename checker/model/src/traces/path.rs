@@ -3,6 +3,7 @@
 use super::file::Trace;
 use crate::model::{AnyAction, AnyModel, AnyState, Model};
 use crate::notation::Event;
+use fencepost_spec::trace::position_of_line;
 use stateright::Model as _;
 use std::iter;
 
@@ -53,7 +54,7 @@ impl Path {
         let at = self.actions.len();
         let (_, text) = trace.lines.get(at)?;
         let mut successors = model.successors(&self.states[at]);
-        let choice = position(&lines(&successors), text)?;
+        let choice = position_of_line(text, &lines(&successors))?;
         let (action, state) = successors.swap_remove(choice);
         self.push(action, state);
         Some(choice)
@@ -72,12 +73,4 @@ impl Path {
 pub(super) fn lines(successors: &[(AnyAction, AnyState)]) -> Vec<String> {
     let actions = successors.iter().map(|(action, _)| action);
     actions.map(|it| AnyModel::line(it).to_string()).collect()
-}
-
-fn position(enabled: &[String], text: &str) -> Option<usize> {
-    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    let exact = enabled.iter().position(|it| it.eq_ignore_ascii_case(&text));
-    // A trace may omit the transactional ID of a client outside the scenario.
-    let with_id = format!("{text} id=");
-    exact.or_else(|| enabled.iter().position(|it| it.starts_with(&with_id)))
 }

@@ -4,7 +4,7 @@ use super::{Cause, Trace, from_choices, key_steps, replay, text};
 use crate::model::{MUTANTS, Model, SCENARIOS, Target};
 use crate::{builtin_traces, wrap};
 use fencepost_search::Random;
-use fencepost_spec::system::{Id, PROPERTIES};
+use fencepost_spec::properties::{Id, PROPERTIES};
 use std::collections::BTreeSet;
 
 const MAX_STEPS: usize = 90;

@@ -6,7 +6,7 @@ use super::file::Trace;
 use super::key_steps::key_steps;
 use super::producer_ids::ProducerIds;
 use crate::wrap;
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::Id;
 
 /// The legend for the names in a run.
 pub const NAMES: &str = "P is a producer, p0 a partition, and 1/0 is producer ID 1 at epoch 0.\n";

@@ -19,7 +19,7 @@ use crate::assumptions;
 use crate::protocol::Protocol;
 use fencepost_search::Fingerprint;
 use fencepost_spec::properties::Id;
-use fencepost_spec::system::{BaseAction, System};
+use fencepost_spec::system::{Action, System};
 use fencepost_spec::trace::Line;
 use fencepost_spec::types::TransactionalId;
 use mapping::Mapping;
@@ -88,15 +88,15 @@ fn search<'a>(
         scenario: world.scenario.name,
         ..Refinement::default()
     };
-    let mut simulation =
-        match Simulation::new(protocol, Mapping::new(world, id), &world.initial_actors()) {
-            Ok(simulation) => simulation,
-            Err(mismatch) => {
-                let trace = Vec::new();
-                result.failure = Some(Failure { trace, mismatch });
-                return (result, None);
-            }
-        };
+    let mut simulation = match Simulation::new(protocol, Mapping::new(world, id), &world.initial())
+    {
+        Ok(simulation) => simulation,
+        Err(mismatch) => {
+            let trace = Vec::new();
+            result.failure = Some(Failure { trace, mismatch });
+            return (result, None);
+        }
+    };
     result.failure = breadth_first(world, max_states, &mut simulation, &mut result).err();
     result.abstract_states = simulation.states().len() as u64;
     let actions = simulation.taken.iter().map(|it| &protocol.actions[*it]);
@@ -117,7 +117,7 @@ fn breadth_first(
     simulation: &mut Simulation<'_>,
     counts: &mut Refinement,
 ) -> Result<(), Failure> {
-    let mut next = world.initial_actors();
+    let mut next = world.initial();
     let mut images = HashMap::<_, ImageId>::from([(Fingerprint::of(&next), 0)]);
     let mut queue = VecDeque::from([(Box::new(next.clone()), 0)]);
     // State `n` was reached by `edges[n - 1]`.
@@ -130,10 +130,10 @@ fn breadth_first(
         }
         counts.states += 1;
         candidates.clear();
-        world.base_candidates(&state, &mut candidates);
+        world.candidates(&state, &mut candidates);
         let mut is_terminal = true;
         for (candidate, action) in candidates.iter().enumerate() {
-            if !world.take_base_into(&state, action, &mut next, |_| ()) {
+            if !world.take_into(&state, action, &mut next) {
                 continue;
             }
             is_terminal = false;
@@ -190,15 +190,13 @@ fn agrees_with_the_theorems(violated: u32) -> Result<(), Mismatch> {
 fn trace(world: &System, edges: &[Edge], last: Edge) -> Vec<String> {
     let earlier = |edge: &Edge| edge.parent.checked_sub(1).map(|at| edges[at]);
     let path = Vec::from_iter(std::iter::successors(Some(last), earlier));
-    let mut state = world.initial_actors();
+    let mut state = world.initial();
     let step = |edge: &Edge| {
-        let mut candidates = Vec::<BaseAction>::new();
-        world.base_candidates(&state, &mut candidates);
+        let mut candidates = Vec::<Action>::new();
+        world.candidates(&state, &mut candidates);
         let action = candidates[edge.candidate];
         let line = Line::from(&action).to_string();
-        state = world
-            .take_base(&state, &action)
-            .expect("the search took it");
+        state = world.take(&state, &action).expect("the search took it");
         line
     };
     path.iter().rev().map(step).collect()

@@ -10,7 +10,7 @@ use crate::assumptions;
 use crate::logic::{Fact, Structure};
 use crate::protocol::Protocol;
 use fencepost_search::Fingerprint;
-use fencepost_spec::system::{Actors, BaseAction};
+use fencepost_spec::system::{Action, Actors};
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 /// The index of an abstract state.
@@ -60,7 +60,7 @@ impl<'a> Simulation<'a> {
     }
 
     /// Whether the abstract protocol cannot follow only because `action` violates an assumption that the model does not enforce.
-    pub(super) fn is_assumed_away(&self, action: &BaseAction, mismatch: &Mismatch) -> bool {
+    pub(super) fn is_assumed_away(&self, action: &Action, mismatch: &Mismatch) -> bool {
         let Mismatch::Guard { guard, .. } = mismatch else {
             return false;
         };

@@ -6,8 +6,7 @@ use fencepost_search::Random;
 use fencepost_spec::mutants::{self, Expect, MUTANTS, Mutant};
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::{self, RuleSet};
-use fencepost_spec::system;
-use fencepost_spec::system::{Fault, System};
+use fencepost_spec::system::{Action, Fault, System};
 
 fn world(scenario: &str, version: Version, mutant: Option<&str>) -> System {
     let mutant = mutant.map(|it| mutants::find(it).expect(it));
@@ -153,12 +152,10 @@ fn nothing_is_excluded_when_the_model_drops_late_messages() {
                 Simulation::new(&protocol, mapping, &state.world).expect(entry.name);
             for _ in 0..200 {
                 let mut actions = Vec::new();
-                model.base_candidates(&state.world, &mut actions);
-                let mut successors = Vec::from_iter(
-                    actions
-                        .iter()
-                        .filter_map(|it| model.take(&state, &system::Action::Step(*it))),
-                );
+                model.candidates(&state, &mut actions);
+                actions.retain(|it| !matches!(it, Action::Varied(_) | Action::Resume(..)));
+                let mut successors =
+                    Vec::from_iter(actions.iter().filter_map(|it| model.take(&state, it)));
                 let Some(choice) = random.below(successors.len()) else {
                     break;
                 };
@@ -223,14 +220,14 @@ fn walk(
     world: &System,
     random: &mut Random,
 ) -> Result<(), (Mismatch, String)> {
-    let mut state = world.initial_actors();
+    let mut state = world.initial();
     let mapping = Mapping::new(world, TransactionalId(0));
     let mut simulation = Simulation::new(protocol, mapping, &state)
         .map_err(|mismatch| (mismatch, format!("the start of {}", world.scenario.name)))?;
     let (mut image, mut trace) = (0, Vec::new());
     let rarity = 2 << (random.number() % 5);
     while trace.len() < 200 {
-        let mut enabled = world.enabled_base(&state);
+        let mut enabled = world.enabled(&state);
         enabled.retain(|(action, _)| !assumptions::excludes(&state, action));
         if random.below(rarity) != Some(0) && enabled.iter().any(|it| it.1.budgets == state.budgets)
         {
@@ -250,8 +247,7 @@ fn walk(
         trace.push(action);
         let violated = world.violated_by_actors(&next);
         // If a mutant's cleaner removes an abort marker, the next one may stand in for it. No outcome changes, and so no image.
-        if followed.is_ok() && violated == Id::S4.bit() && matches!(action, BaseAction::Compact(_))
-        {
+        if followed.is_ok() && violated == Id::S4.bit() && matches!(action, Action::Compact(_)) {
             break;
         }
         let checked = followed.and_then(|it| agrees_with_the_theorems(violated).map(|()| it));
@@ -271,7 +267,8 @@ fn walk(
 
 fn walk_fault_combinations(version: Version, size: usize, walks: usize, seed: u64) {
     let (protocol, mut random) = (correct(version), Random::from_seed(seed));
-    let mut entries = scenario::pairs::sets(size);
+    let mut entries = Vec::from_iter(scenario::pairs::scenarios_of(size));
+    entries.retain(|it| !it.has_internal_faults());
     entries.retain(|it| it.runs.iter().any(|(set, _)| *set == version.rule_set()));
     assert!(entries.len() > 1000);
     for entry in entries {

@@ -15,8 +15,8 @@ use fencepost_model::run;
 use fencepost_search::{
     BenchReport, BenchRow, Checks, Effort, bench_bfs, bench_known_models, bench_spawn_bfs,
 };
-use fencepost_spec::actor_model::actor_model;
-use fencepost_spec::scenario::{CATALOGUE, Profile, RuleSet, Scenario};
+use fencepost_spec::actor_model::ActorSystem;
+use fencepost_spec::scenario::{CATALOGUE, Profile, RuleSet};
 use fencepost_spec::system::System;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -104,24 +104,15 @@ fn system(name: &str, rules: RuleSet) -> Result<System, Failure> {
     Ok(run::world((entry.ok_or_else(gone)?, rules), None))
 }
 
-/// This engine against stateright's search of the actor model: the same step functions, and the same counts.
+/// This engine against stateright's search of the actor model: the same step functions, and the same properties.
 fn against_actors(
     measured: &mut BenchReport,
     checks: &Checks<Combined>,
     effort: Effort,
 ) -> Result<(), Failure> {
-    // The actor model prunes no messages and actually sends retriable error responses.
-    let mut model = system("retry", RuleSet::Tv2)?;
-    model.scenario = Scenario {
-        prune: false,
-        ..model.scenario.answering()
-    };
-    let Some(actors) = actor_model(&(&model).into()) else {
-        return Err(Failure::Internal(
-            "the actor model does not support scenario `retry`".to_owned(),
-        ));
-    };
-    let combined = Combined(model);
+    let actors = ActorSystem::from_system(&system("retry", RuleSet::Tv2)?);
+    // The same scenario without the reductions, which the actors lack.
+    let combined = Combined(actors.system().clone());
     let name = "retry_unpruned_tv2";
     let [own, spawn] = effort.fastest([&|| bench_bfs(name, &combined, checks, 1), &|| {
         bench_spawn_bfs(name, actors.clone(), 1)

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::time::Duration;
 
-use fencepost_wire::{Backoff, Connection, CoordinatorAnswer, CoordinatorKey, ErrorCode};
+use fencepost_wire::{Backoff, Connection, CoordinatorKey, ErrorCode, FindCoordinatorResponse};
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::CreateTopicsRequest;
 use kafka_protocol::messages::create_topics_request::CreatableTopic;
@@ -59,7 +59,7 @@ pub(super) fn text<T: From<StrBytes>>(text: &str) -> T {
 pub(super) fn coordinator(
     connection: &mut Connection,
     transactional_id: &str,
-) -> Attempt<CoordinatorAnswer> {
+) -> Attempt<FindCoordinatorResponse> {
     let found = connection.find_coordinator(CoordinatorKey::Transaction(transactional_id))?;
     check(found.error).map(|()| found)
 }

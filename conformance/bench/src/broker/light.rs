@@ -182,7 +182,7 @@ impl Producer {
 
     fn commit(&mut self) -> Attempt<ErrorCode> {
         let coordinator = node(&mut self.nodes, self.coordinator)?;
-        let fencepost_wire::EndTxnAnswer { error, producer } = coordinator.end_txn(
+        let fencepost_wire::EndTxnResponse { error, producer } = coordinator.end_txn(
             5,
             &self.transactional_id,
             self.batch.producer,

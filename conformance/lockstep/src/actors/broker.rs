@@ -10,7 +10,6 @@ use fencepost::coordinator::{
     AppendOutcome, AppendTicket, Config, Coordinator, Effect, Effects, Input, LogRecord,
     MarkerOutcome, MarkerTicket, Ownership, ProducerIdBlock, Request, Response, Slot, Stage, Then,
 };
-use fencepost::error_code::ErrorCode as ImplError;
 use fencepost::types::Timestamp;
 use fencepost_spec::actors::coordinator::TransactionMetadata;
 use fencepost_spec::error_code::ErrorCode;
@@ -119,14 +118,7 @@ impl Broker {
             }
             self.probe_request_shapes(&request)?;
         }
-        let mut effects = self.core.step(Input::Request(token.pack()?, request), now);
-        // The model rejects keepPreparedTxn under TV1 with INVALID_REQUEST.
-        if matches!(message, Message::InitProducerId(it) if it.keep_prepared_txn)
-            && let [Effect::Reply(_, Response::InitProducerId(Err(error)))] = &mut effects[..]
-            && *error == ImplError::UnsupportedVersion
-        {
-            *error = ImplError::InvalidRequest;
-        }
+        let effects = self.core.step(Input::Request(token.pack()?, request), now);
         let fenced = effects.iter().any(begins_fence);
         self.absorb(effects, out)?;
         self.timeline

@@ -5,7 +5,7 @@ use fencepost_spec::actors::Step;
 use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_spec::actors::group::GroupState;
 use fencepost_spec::message::Message;
-use fencepost_spec::system::BaseAction;
+use fencepost_spec::system::Action;
 use fencepost_spec::types::*;
 
 /// How many identical requests a partition may hold.
@@ -30,21 +30,21 @@ pub(crate) const LOST_MEMBERSHIP: Excluded = Excluded {
 };
 
 /// Why production cannot take this step. The first three are deviations, which only a run under Kafka's own rules reaches.
-pub(super) fn beyond(frame: &StepFrame<'_>, action: &BaseAction) -> Option<Excluded> {
+pub(super) fn beyond(frame: &StepFrame<'_>, action: &Action) -> Option<Excluded> {
     let (what, reason) = match *action {
-        BaseAction::FindNoLeader(_) if frame.rules.markers.drop_leaderless => (
+        Action::FindNoLeader(_) if frame.rules.markers.drop_leaderless => (
             "marker for a partition without a leader",
             "Kafka 4.4.0 drops it; production deliberately retries it",
         ),
-        BaseAction::Compact(partition) if outruns_follower(frame, partition) => (
+        Action::Compact(partition) if outruns_follower(frame, partition) => (
             "removal of a marker that a replica has not fetched",
             "Kafka 4.4.0 removes it; production deliberately replicates every marker",
         ),
-        BaseAction::Deliver {
+        Action::Deliver {
             message: Message::EndTxn(request),
             broker: Some(broker),
         }
-        | BaseAction::Stranger {
+        | Action::Stranger {
             message: Message::EndTxn(request),
             broker: Some(broker),
         } if frame.before.coordinators[usize::from(broker.0)]
@@ -55,15 +55,15 @@ pub(super) fn beyond(frame: &StepFrame<'_>, action: &BaseAction) -> Option<Exclu
                 "Kafka 4.4.0 takes it for a retry; production deliberately fences it",
             )
         }
-        BaseAction::ExpireOffsets if awaits_application(frame) => (
+        Action::ExpireOffsets if awaits_application(frame) => (
             "expiry between a marker's append and its application",
             "only a mutant enables it, and production applies a marker in the step that appends it",
         ),
-        BaseAction::Deliver {
+        Action::Deliver {
             message: Message::InitProducerId(request),
             broker: Some(broker),
         }
-        | BaseAction::Stranger {
+        | Action::Stranger {
             message: Message::InitProducerId(request),
             broker: Some(broker),
         } if !request.keep_prepared_txn
@@ -74,7 +74,7 @@ pub(super) fn beyond(frame: &StepFrame<'_>, action: &BaseAction) -> Option<Exclu
                 "production keeps a prepared transaction only under TV2, and aborts it under TV2 even after a downgrade",
             )
         }
-        BaseAction::SkipTest(_) => ("skipped completion check", "only a mutant enables it"),
+        Action::SkipTest(_) => ("skipped completion check", "only a mutant enables it"),
         _ => return None,
     };
     Some(Excluded { what, reason })
@@ -103,7 +103,7 @@ fn outruns_follower(frame: &StepFrame<'_>, partition: PartitionIndex) -> bool {
 }
 
 /// How production takes this step, if it has no exact counterpart. The search continues after it.
-pub(crate) fn adaptation(frame: &StepFrame<'_>, action: &BaseAction) -> Option<Excluded> {
+pub(crate) fn adaptation(frame: &StepFrame<'_>, action: &Action) -> Option<Excluded> {
     let state = frame.before;
     let offsets = state.offsets_partition();
     let is_down = offsets.is_some_and(|offsets| offsets.recovering);
@@ -113,14 +113,14 @@ pub(crate) fn adaptation(frame: &StepFrame<'_>, action: &BaseAction) -> Option<E
         .as_ref()
         .is_some_and(|group| group.state != GroupState::Stable);
     let (what, reason) = match action {
-        BaseAction::Compact(_) => (
+        Action::Compact(_) => (
             "emptied batches, and markers that decide no record",
             "the model's cleaner leaves the last batch; production, like Kafka, leaves the producer's last batch or marker",
         ),
-        BaseAction::PrepareRebalance
-        | BaseAction::CompleteRebalance(_)
-        | BaseAction::ExpireMember
-        | BaseAction::ReplaceStaticMember(_)
+        Action::PrepareRebalance
+        | Action::CompleteRebalance(_)
+        | Action::ExpireMember
+        | Action::ReplaceStaticMember(_)
             if is_down =>
         {
             (
@@ -128,12 +128,12 @@ pub(crate) fn adaptation(frame: &StepFrame<'_>, action: &BaseAction) -> Option<E
                 "production loads the group, makes the change and stops again",
             )
         }
-        BaseAction::ExpireOffsets if rebalances => (
+        Action::ExpireOffsets if rebalances => (
             "offset expiry during a rebalance",
             "production, like Kafka, keeps the offsets of a rebalancing group (KIP-211), so the harness sends OffsetDelete",
         ),
-        BaseAction::Materialise
-        | BaseAction::Deliver {
+        Action::Materialise
+        | Action::Deliver {
             message: Message::OffsetFetch(_),
             ..
         } if is_behind => (

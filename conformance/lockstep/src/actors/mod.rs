@@ -41,10 +41,6 @@ pub use recovery::{Moment, RecoveredPartition};
 pub(crate) use recovery::{log_batch, records_of};
 pub use replica::{Replica, Stopped};
 
-// Names of earlier releases.
-pub use self::{ClientInput as Told, ClientOutput as Said, StepOutput as Took};
-pub use crate::compat::{Frame, read_step};
-
 use crate::map::Unmapped;
 use thiserror::Error;
 

@@ -6,7 +6,7 @@ use crate::map;
 use fencepost::batch::RecordBatch;
 use fencepost_spec::actors::consumer::{Reader, ReaderStage};
 use fencepost_spec::actors::partition::Record;
-use fencepost_spec::system::BaseAction;
+use fencepost_spec::system::Action;
 use fencepost_spec::types::*;
 use std::fmt::Debug;
 
@@ -26,10 +26,9 @@ pub struct Read {
 pub(crate) fn compare_read(
     production: &Production,
     frame: &StepFrame<'_>,
-    action: &BaseAction,
+    action: &Action,
 ) -> Result<Option<Read>, Difference> {
-    let (BaseAction::TakeBound(i) | BaseAction::TakeData(i) | BaseAction::TakeAborted(i)) = *action
-    else {
+    let (Action::TakeBound(i) | Action::TakeData(i) | Action::TakeAborted(i)) = *action else {
         return Ok(None);
     };
     let reader = &frame.before.readers[usize::from(i)];
@@ -49,7 +48,7 @@ pub(crate) fn compare_read(
     };
     let mut after = reader.clone();
     let read = match (*action, reader.stage) {
-        (BaseAction::TakeBound(_), _) => {
+        (Action::TakeBound(_), _) => {
             let mut bound = map::spec_offset(replica.core()?.fetch_bound(isolation))?;
             if reader.isolation == IsolationLevel::ReadCommitted {
                 // Production has applied its whole log.
@@ -58,12 +57,12 @@ pub(crate) fn compare_read(
             let expected = model.upper_bound(rules, reader.isolation);
             Read::of(expected.map(|bound| bound.upper), Some(bound))
         }
-        (BaseAction::TakeData(_), ReaderStage::Bounded { bound, .. }) => {
+        (Action::TakeData(_), ReaderStage::Bounded { bound, .. }) => {
             after.read_data(model, rules);
             let end = map::spec_offset(consume(bound.upper)?.position)?;
             Read::of(end_of_data(&after), Some(end))
         }
-        (BaseAction::TakeAborted(_), ReaderStage::HasData { upper, .. }) => {
+        (Action::TakeAborted(_), ReaderStage::HasData { upper, .. }) => {
             let consumed = consume(upper)?;
             let delivered = after.read_aborted(model, rules).map(without_ghosts);
             let position = map::spec_offset(consumed.position)?;

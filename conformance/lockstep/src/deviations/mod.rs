@@ -110,7 +110,7 @@ impl Deviation {
 }
 
 /// The rules for keepPreparedTxn and snapshots, which a walk of a large scenario has even if it keeps Kafka's other rules.
-pub(crate) fn of_walks() -> [Setting; 3] {
+pub fn walk_settings() -> [Setting; 3] {
     let differences = [
         ours::KEEP_PREPARED,
         ours::SNAPSHOTS,
@@ -173,7 +173,7 @@ mod tests {
 
     #[test]
     fn the_rules_named_fencepost_have_every_deviation_of_the_broker() {
-        for entry in fencepost_spec::scenario::all() {
+        for entry in fencepost_spec::scenario::CATALOGUE.iter() {
             for (rules, _) in entry.runs {
                 let shipped = System::of(entry.on_fencepost(), *rules);
                 let mut compared = implemented_model(entry.on_fencepost(), *rules);

@@ -6,11 +6,9 @@ use super::{
     transactional_id, version_of,
 };
 use bytes::Bytes;
-use fencepost::batch::{BatchProducer, NewBatch, NewRecord};
-use fencepost::coordinator as c;
+use fencepost::batch::{BatchProducer, NewBatch, NewRecord, no_codecs};
 use fencepost::group::{self as g, MemberIdentity, OffsetToCommit};
-use fencepost::partition as p;
-use fencepost::types as i;
+use fencepost::{coordinator as c, partition as p, types as i};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::*;
 use fencepost_spec::types as s;
@@ -156,21 +154,14 @@ fn claim(claimed: s::Identity) -> Result<c::Claim, Unmapped> {
     })
 }
 
-/// Translates a Produce request, at version 11 under TV1 and 12 under TV2.
-///
-/// # Errors
-/// [`Unmapped`] for a value that a batch cannot hold.
-pub fn produce(m: &Produce, copy: u8) -> Result<p::Produce, Unmapped> {
-    produce_at(m, copy, Clock::default().late(), None)
-}
-
-/// Translates a Produce request whose record has this timestamp and key.
+/// Translates a Produce request, at version 11 under TV1 and 12 under TV2, and validates it at `now`. Its record has this timestamp and key.
 pub(crate) fn produce_at(
     m: &Produce,
     copy: u8,
     created: i::Timestamp,
     key: Option<&'static [u8]>,
-) -> Result<p::Produce, Unmapped> {
+    now: i::Timestamp,
+) -> Result<p::ProduceBatch, Unmapped> {
     let token = PartitionToken::Produce {
         correlation: m.correlation,
         identity: m.identity,
@@ -196,16 +187,24 @@ pub(crate) fn produce_at(
     let batch = batch
         .write()
         .map_err(|error| Unmapped::new("batch", error))?;
-    Ok(p::Produce {
-        request: token.pack()?,
-        transactional_id: m.transactional_id.map(transactional_id),
-        support: p::TransactionSupport::of_produce(match m.version {
-            s::TransactionVersion::Tv1 => 11,
-            s::TransactionVersion::Tv2 => 12,
-        }),
-        acks: p::Acks::All,
-        records: batch.bytes().clone(),
-    })
+    let version = match m.version {
+        s::TransactionVersion::Tv1 => 11,
+        s::TransactionVersion::Tv2 => 12,
+    };
+    let records = p::CheckedRecords::check(
+        batch.bytes().clone(),
+        version,
+        &p::RecordRules::default(),
+        &no_codecs,
+        now,
+    );
+    Ok(p::ProduceBatch::new(
+        token.pack()?,
+        m.transactional_id.map(transactional_id),
+        p::TransactionSupport::of_produce(version),
+        p::Acks::All,
+        records.map_err(|error| Unmapped::new("rejected batch", error))?,
+    ))
 }
 
 /// The TxnOffsetCommit request version: 4 under TV1, 5 under TV2.

@@ -21,23 +21,16 @@ pub use ghost::without_ghost;
 pub use ids::*;
 pub(crate) use input::produce_at;
 pub use input::{
-    GROUP, coordinator_request, is_to_coordinator, marker_outcome, produce, request_word,
-    txn_offset_commit, write_txn_marker,
+    GROUP, coordinator_request, is_to_coordinator, marker_outcome, request_word, txn_offset_commit,
+    write_txn_marker,
 };
 pub use metadata::{abstract_metadata, version_of};
-pub(crate) use normal::{applied_group, applied_normal_group, without_ghosts};
+pub(crate) use normal::{applied_group, applied_normal_group};
 pub use normal::{normal_coordinator, normal_partition};
 pub use record::{RecordForm, log_record, read_log_record, record_forms};
 pub use response::{coordinator_response, group_response, partition_response};
 pub use token::{CoordinatorToken, PartitionToken};
 pub(crate) use with_ghosts::with_ghosts;
-
-// Names of earlier releases.
-pub use self::{
-    coordinator_response as coordinator_answer, group_response as group_answer,
-    partition_response as partition_answer,
-};
-pub use crate::compat::{materialised, normal_group};
 
 use thiserror::Error;
 

@@ -102,7 +102,7 @@ pub(crate) fn applied_normal_group(group: &Group, ctx: &Context<'_>) -> Group {
     without_ghosts(with_markers_applied(group, ctx))
 }
 
-pub(crate) fn without_ghosts(mut group: Group) -> Group {
+fn without_ghosts(mut group: Group) -> Group {
     group.ghost_published.clear();
     group.staged.retain(|offset| !offset.is_tombstone());
     for staged in &mut group.staged {

@@ -290,5 +290,5 @@ impl fmt::Display for Divergence {
 
 /// The names of the properties in a mask.
 pub(crate) fn names(mask: u32) -> Vec<&'static str> {
-    system::Id::in_mask(mask).map(system::Id::name).collect()
+    Id::in_mask(mask).map(Id::name).collect()
 }

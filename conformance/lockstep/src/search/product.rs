@@ -16,7 +16,7 @@ use crate::{
 use fencepost_search::Fingerprint;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
-use fencepost_spec::system::{Action, Actors, BaseAction, State};
+use fencepost_spec::system::{Action, Actors, State};
 use fencepost_spec::trace::Line;
 use stateright::Model;
 use std::collections::{VecDeque, hash_map};
@@ -104,7 +104,7 @@ struct Found {
     at: u32,
     action: Option<Action>,
     /// The waiting request, if the sides differ on one.
-    waiting: Option<BaseAction>,
+    waiting: Option<Action>,
     sides: Option<(Actors, Actors)>,
     mismatch: Mismatch,
 }
@@ -276,15 +276,13 @@ impl Product {
         self.edges += 1;
         self.verdicts.steps += 1;
         // The model has recorded its own step's violations in `after`.
-        if self.is_uncached
-            && let Some(base) = action.base()
-        {
+        if self.is_uncached && !matches!(action, Action::Resume(..)) {
             let from = both_sides(cache, origin.state, origin.machines)?;
             let to = both_sides(cache, after, &machines)?;
             let violated = |side: usize| {
                 lockstep
                     .model
-                    .broken_by(&from[side].world, base, &to[side].world)
+                    .broken_by(&from[side].world, action, &to[side].world)
             };
             self.verdicts.agree(violated(0), violated(1))?;
         }

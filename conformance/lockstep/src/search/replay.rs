@@ -4,7 +4,7 @@ use crate::deviations::protocol_fixes;
 use crate::report::divergence::Location;
 use crate::step::Comparison;
 use crate::{Counters, Deviation, Divergence, Edge, Exclusion, Exclusions, Mismatch, deviations};
-use fencepost_spec::system::{Action, BaseAction, State};
+use fencepost_spec::system::{Action, State};
 use fencepost_spec::trace::{Line, NotEnabled, TraceFile};
 use stateright::Model;
 use thiserror::Error;
@@ -44,40 +44,9 @@ pub fn replay(trace: &TraceFile) -> Result<usize, ReplayError> {
     }
 }
 
-/// The actions of a trace, with any fault.
-///
-/// # Errors
-/// [`NotEnabled`] for the first line that is not the text of an enabled action.
-pub fn trace_actions(trace: &TraceFile) -> Result<Vec<Action>, NotEnabled> {
-    let model = trace.system();
-    let mut state = model.init_states().remove(0);
-    let mut actions = Vec::new();
-    for (step, (line, wanted)) in (1..).zip(&trace.lines) {
-        let mut successors = model.next_steps(&state);
-        let enabled = Vec::from_iter(successors.iter().map(|(action, _)| action.line()));
-        let texts = || enabled.iter().map(Line::to_string);
-        // Older traces omit the transactional ID of an arbitrary client's request.
-        let exact = wanted.to_string();
-        let older = format!("{wanted} id=");
-        let found = texts().position(|text| text.eq_ignore_ascii_case(&exact));
-        let Some(at) = found.or_else(|| texts().position(|text| text.starts_with(&older))) else {
-            return Err(NotEnabled {
-                line: *line,
-                step,
-                action: wanted.clone(),
-                enabled,
-            });
-        };
-        let (action, next) = successors.swap_remove(at);
-        actions.push(action);
-        state = next;
-    }
-    Ok(actions)
-}
-
 /// The rule behind a [`ReplayError::Excluded`], unless the step is beyond a limit of the harness.
 pub fn deviation_at(trace: &TraceFile, step: usize, what: &str) -> Option<Deviation> {
-    match first_deviation(trace, &trace_actions(trace).ok()?) {
+    match first_deviation(trace, &trace.replay().map(|run| run.actions).ok()?) {
         Some((at, deviation)) if at == step => Some(deviation),
         Some(_) | None => Deviation::of_exclusion(what),
     }
@@ -93,7 +62,7 @@ fn first_deviation(trace: &TraceFile, actions: &[Action]) -> Option<(usize, Devi
 
 /// The fixes that production turns off to follow this trace, each with the first step that it would change.
 pub fn disabled_fixes(trace: &TraceFile) -> Vec<(usize, Deviation)> {
-    let actions = trace_actions(trace).unwrap_or_default();
+    let actions = trace.replay().map(|run| run.actions).unwrap_or_default();
     changed_steps(trace, &actions, deviations(trace.scenario, trace.rules))
         .filter(|(_, deviation)| protocol_fixes::has_switch(deviation.rule))
         .collect()
@@ -102,7 +71,7 @@ pub fn disabled_fixes(trace: &TraceFile) -> Vec<(usize, Deviation)> {
 /// The rules of our broker that a replay does not apply, each with the first step of this trace that it would change.
 #[doc(hidden)]
 pub fn unapplied_rules(trace: &TraceFile) -> Vec<(usize, Deviation)> {
-    let actions = trace_actions(trace).unwrap_or_default();
+    let actions = trace.replay().map(|run| run.actions).unwrap_or_default();
     changed_steps(trace, &actions, crate::deviations::outside_lockstep()).collect()
 }
 
@@ -144,12 +113,12 @@ fn follow(
     clocks: Clocks,
     counters: &mut Counters,
 ) -> Result<usize, ReplayError> {
-    let actions = trace_actions(trace)?;
+    let actions = trace.replay().map(|run| run.actions)?;
     // A rule may cancel a mutant's effect, but production differs there because it lacks the mutant.
     let deviation = first_deviation(trace, &actions).filter(|_| trace.mutant.is_none());
     let lockstep = Comparison::new(trace.system());
     let differs =
-        |steps: usize, after: &State, waiting: Option<BaseAction>, sides, found: &Mismatch| {
+        |steps: usize, after: &State, waiting: Option<Action>, sides, found: &Mismatch| {
             let place = Location {
                 entry: trace.scenario,
                 rules: trace.rules,
@@ -169,7 +138,7 @@ fn follow(
         Clocks::Running => began.production.with_running_clocks(&state.world),
         Clocks::Fixed => began.production,
     };
-    let rejections = lockstep.compare_rejections(&state.world, &production, counters);
+    let rejections = lockstep.compare_rejections(&state, &production, counters);
     rejections.map_err(|(waiting, found)| differs(0, &state, Some(waiting), None, &found))?;
     for (step, action) in (1..).zip(&actions) {
         let Some(after) = lockstep.model.take(&state, action) else {
@@ -197,7 +166,7 @@ fn follow(
                 return Err(ReplayError::Excluded { step, what, reason });
             }
         }
-        let rejections = lockstep.compare_rejections(&state.world, &production, counters);
+        let rejections = lockstep.compare_rejections(&state, &production, counters);
         rejections
             .map_err(|(waiting, found)| differs(step, &state, Some(waiting), None, &found))?;
     }

@@ -1,13 +1,13 @@
 //! Samples what default `conform` does not search: running clocks, the largest scenarios, and requests that no correct client sends.
 
-use super::walk::{SystemWalk, choices, without_arbitrary_clients};
+use super::walk::{Walk, choices, without_arbitrary_clients};
 use crate::catalogue::DEFAULT;
 use crate::deviations::implemented;
 use crate::step::Comparison;
 use crate::{Counters, Divergence, parallel};
 use fencepost_spec::actors::coordinator::Coordinator;
 use fencepost_spec::scenario::{Entry, RuleSet, named};
-use fencepost_spec::system::{Action, BaseAction, State, System};
+use fencepost_spec::system::{Action, State, System};
 use stateright::Model;
 use std::collections::{HashSet, VecDeque};
 use std::hash::Hash;
@@ -48,7 +48,8 @@ pub fn sample<I: Iterator<Item = (&'static Entry, RuleSet)>>(
     steps: usize,
 ) -> Result<u64, Box<Divergence>> {
     let parse = |text| named(text).expect("a valid scenario");
-    let (searched, unsearched): (Vec<_>, Vec<_>) = fencepost_spec::scenario::all()
+    let (searched, unsearched): (Vec<_>, Vec<_>) = fencepost_spec::scenario::CATALOGUE
+        .iter()
         .chain(EXTRA_WALKS.map(parse))
         .flat_map(&runs_of)
         .partition(|(entry, rules)| {
@@ -107,7 +108,7 @@ impl Sampler {
     fn random_walks(
         &self,
         steps: usize,
-        walk: fn(&Comparison, &[u32]) -> SystemWalk,
+        walk: fn(&Comparison, &[u32]) -> Walk,
     ) -> Result<usize, Box<Divergence>> {
         let mut taken = 0;
         for seed in (WALK_SEED..).take(steps) {
@@ -154,7 +155,7 @@ impl Sampler {
         };
         let mut requests = Vec::new();
         self.lockstep.model.actions(state, &mut requests);
-        requests.retain(|action| matches!(action.base(), Some(BaseAction::Stranger { .. })));
+        requests.retain(|action| matches!(action, Action::Stranger { .. }));
         let mut taken = prefix;
         for request in requests {
             let mut branch = walk.clone();
@@ -170,7 +171,7 @@ impl Sampler {
     }
 
     /// Returns the length of a walk that did not diverge.
-    fn check(&self, mut walk: SystemWalk) -> Result<usize, Box<Divergence>> {
+    fn check(&self, mut walk: Walk) -> Result<usize, Box<Divergence>> {
         if walk.mismatch.is_some() {
             walk = self.lockstep.shorten(walk);
         }

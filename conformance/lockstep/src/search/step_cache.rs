@@ -15,7 +15,7 @@ use crate::step::counterpart::Counterpart;
 use crate::step::waiting::requests;
 use crate::{Counters, Edge, Mismatch};
 use fencepost_search::{Fingerprint, StateHasher};
-use fencepost_spec::system::{Action, Actors, BaseAction, Fault, State};
+use fencepost_spec::system::{Action, Actors, Fault, State};
 use fencepost_spec::types::List;
 use std::hash::Hash;
 
@@ -104,10 +104,8 @@ impl<'a> StepCache<'a> {
             .filter(|at| actors[*at] != origin.actors[*at] || before.version != after.world.version)
             .fold(0, |footprint, at| footprint | 1 << at);
         // A fetch only reads its partition.
-        let consumer = match action.base() {
-            Some(
-                BaseAction::TakeBound(at) | BaseAction::TakeData(at) | BaseAction::TakeAborted(at),
-            ) => {
+        let consumer = match action {
+            Action::TakeBound(at) | Action::TakeData(at) | Action::TakeAborted(at) => {
                 let consumer = &before.readers[usize::from(*at)];
                 footprint |= 1 << (before.coordinators.len() + usize::from(consumer.partition.0));
                 Some(consumer)
@@ -151,7 +149,7 @@ impl<'a> StepCache<'a> {
             }
         }
         // The local variables of a paused thread are in no key.
-        if self.is_enabled && action.base().is_some() {
+        if self.is_enabled && !matches!(action, Action::Resume(..)) {
             if involved != footprint {
                 self.steps
                     .insert(key(footprint), Cached::Involves(involved));
@@ -163,11 +161,8 @@ impl<'a> StepCache<'a> {
     }
 
     /// Checks every request that waits because its response would be a retriable error, and returns how many there are.
-    pub(crate) fn rejections(
-        &mut self,
-        origin: &Origin<'_>,
-    ) -> Result<u64, (BaseAction, Mismatch)> {
-        let state = &origin.state.world;
+    pub(crate) fn rejections(&mut self, origin: &Origin<'_>) -> Result<u64, (Action, Mismatch)> {
+        let state = origin.state;
         // A request does not reach a coordinator that is older than one which its sender has seen.
         let producers = state
             .producers
@@ -189,7 +184,7 @@ impl<'a> StepCache<'a> {
                 count += u64::from(*is_rejected);
                 continue;
             }
-            let action = BaseAction::Deliver { message, broker };
+            let action = Action::Deliver { message, broker };
             let mut counters = Counters::default();
             let production = self.production(origin.machines);
             let checked = self

@@ -10,8 +10,7 @@ use crate::{Counters, Divergence, Edge, Exclusions, Mismatch};
 use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
-use fencepost_spec::system;
-use fencepost_spec::system::{Actors, BaseAction, Fault, System};
+use fencepost_spec::system::{Action, Actors, Fault, State, System};
 use fencepost_spec::trace::Line;
 use stateright::Model;
 use std::mem::{Discriminant, discriminant};
@@ -35,7 +34,7 @@ pub fn walk_large_scenarios(
     let mut steps = 0;
     for entry in LARGE_SCENARIOS.into_iter().filter_map(scenario::find) {
         for rules in entry.runs.iter().map(|(rules, _)| *rules) {
-            let entry = entry.with_settings(&crate::deviations::of_walks());
+            let entry = entry.with_settings(&crate::deviations::walk_settings());
             let lockstep = Comparison::new(System::of(entry, rules));
             for walk in 0..walks {
                 let mut walk = lockstep.walk(&choices(seed.wrapping_add(walk)));
@@ -64,9 +63,9 @@ pub(crate) fn choices(seed: u64) -> Vec<u32> {
 
 /// The result of a walk.
 #[derive(Clone, Debug)]
-pub struct Walk<A = BaseAction, S = Actors> {
+pub struct Walk {
     /// The steps that both sides took; after a divergence, the step on which they differ is the last.
-    pub actions: Vec<A>,
+    pub actions: Vec<Action>,
     /// Requests that the model left waiting, and to which production responded as predicted.
     pub refused: u64,
     /// Enabled actions that were skipped because they are excluded from the comparison.
@@ -76,28 +75,28 @@ pub struct Walk<A = BaseAction, S = Actors> {
     /// The exclusions that applied.
     pub exclusions: Exclusions,
     /// The model's state at the end.
-    pub last: S,
+    pub last: State,
     /// How the sides differ after the last step.
     pub mismatch: Option<Mismatch>,
     /// The request on which they differ, if it is one that the model leaves waiting.
-    pub waiting: Option<BaseAction>,
+    pub waiting: Option<Action>,
     /// Both sides after a diverging step in normal form, if production's state can be abstracted.
     pub sides: Option<Box<(Actors, Actors)>>,
 }
 
-pub(crate) type SystemWalk = Walk<system::Action, system::State>;
-
 impl Comparison {
-    pub(crate) fn walk(&self, choices: &[u32]) -> SystemWalk {
+    /// Runs a walk in which each number selects among the actions enabled at its step. It ends when the numbers run out, no
+    /// action is enabled, or the sides diverge.
+    pub fn walk(&self, choices: &[u32]) -> Walk {
         let mut choices = choices.iter();
         let choose = |state: &_| Some(in_order(&self.model, state, *choices.next()?));
         self.go(MAX_MISSES, choose).0
     }
 
     /// A walk in which arbitrary clients only add partitions to open transactions. The model's producers use at most three.
-    pub(crate) fn widening_walk(&self, choices: &[u32]) -> SystemWalk {
+    pub(crate) fn widening_walk(&self, choices: &[u32]) -> Walk {
         let mut choices = choices.iter();
-        let choose = |state: &system::State| {
+        let choose = |state: &State| {
             let choice = *choices.next()?;
             let mut candidates = Vec::new();
             if choice >> 30 == 0 {
@@ -115,7 +114,7 @@ impl Comparison {
     }
 
     /// Also returns the final production state, unless the initial states differ.
-    pub(crate) fn follow(&self, actions: &[system::Action]) -> (SystemWalk, Option<Production>) {
+    pub(crate) fn follow(&self, actions: &[Action]) -> (Walk, Option<Production>) {
         let mut actions = actions.iter();
         let mut candidates = Vec::new();
         self.go(usize::MAX, |state| {
@@ -139,8 +138,8 @@ impl Comparison {
     fn go(
         &self,
         max_misses: usize,
-        mut choose: impl FnMut(&system::State) -> Option<Vec<system::Action>>,
-    ) -> (SystemWalk, Option<Production>) {
+        mut choose: impl FnMut(&State) -> Option<Vec<Action>>,
+    ) -> (Walk, Option<Production>) {
         let mut counters = Counters::default();
         let mut walk = Walk {
             actions: Vec::new(),
@@ -178,9 +177,9 @@ impl Comparison {
     /// Takes one step and checks every request left waiting after it. Returns `false` if the action is skipped.
     pub(crate) fn stride(
         &self,
-        walk: &mut SystemWalk,
+        walk: &mut Walk,
         production: &mut Production,
-        action: &system::Action,
+        action: &Action,
         counters: &mut Counters,
     ) -> bool {
         let Some(after) = self.model.take(&walk.last, action) else {
@@ -204,7 +203,7 @@ impl Comparison {
         walk.actions.push(*action);
         walk.last = after;
         if walk.mismatch.is_none() {
-            match self.compare_rejections(&walk.last.world, production, counters) {
+            match self.compare_rejections(&walk.last, production, counters) {
                 Ok(count) => walk.refused += count,
                 Err((waiting, mismatch)) => {
                     walk.waiting = Some(waiting);
@@ -215,7 +214,8 @@ impl Comparison {
         true
     }
 
-    pub(crate) fn shorten(&self, walk: SystemWalk) -> SystemWalk {
+    /// Minimizes a diverging walk until no single action can be removed without losing the divergence.
+    pub fn shorten(&self, walk: Walk) -> Walk {
         let mut best = walk;
         let mut chunk = best.actions.len();
         while chunk > 0 {
@@ -238,9 +238,10 @@ impl Comparison {
         best
     }
 
-    pub(crate) fn divergence(
+    /// The divergence at a walk's end, if there is one, as a trace of this scenario.
+    pub fn divergence(
         &self,
-        walk: &SystemWalk,
+        walk: &Walk,
         entry: &'static Entry,
         rules: RuleSet,
     ) -> Option<Divergence> {
@@ -248,7 +249,7 @@ impl Comparison {
             entry,
             rules,
             mutant: None,
-            lines: walk.actions.iter().map(system::Action::line).collect(),
+            lines: walk.actions.iter().map(Action::line).collect(),
             waiting: walk.waiting.as_ref().map(Line::from),
             after: &walk.last,
             sides: walk.sides.as_deref().cloned(),
@@ -262,7 +263,7 @@ impl Comparison {
 ///
 /// Of every 16 choices, 12 select fault-free actions, 2 select arbitrary clients' requests and 2 select other faults. Within a
 /// class, each kind of action is equally likely, however many instances it has.
-fn in_order(world: &System, state: &system::State, choice: u32) -> Vec<system::Action> {
+fn in_order(world: &System, state: &State, choice: u32) -> Vec<Action> {
     let wanted = match choice % 16 {
         0..12 => Class::Progress,
         12..14 => Class::ArbitraryClient,
@@ -296,11 +297,11 @@ fn in_order(world: &System, state: &system::State, choice: u32) -> Vec<system::A
     first
 }
 
-fn widens(state: &Actors, action: &system::Action) -> bool {
-    let Some(BaseAction::Stranger {
+fn widens(state: &Actors, action: &Action) -> bool {
+    let Action::Stranger {
         message: Message::AddPartitionsToTxn(request),
         broker: Some(broker),
-    }) = action.base()
+    } = action
     else {
         return false;
     };
@@ -315,7 +316,7 @@ fn widens(state: &Actors, action: &system::Action) -> bool {
 }
 
 /// A copy of the state without a budget for arbitrary clients, to enumerate the enabled actions without their thousands of requests.
-pub(crate) fn without_arbitrary_clients(state: &system::State) -> system::State {
+pub(crate) fn without_arbitrary_clients(state: &State) -> State {
     let mut state = state.clone();
     state.world.budgets = state.world.budgets.with(Fault::Stranger, 0);
     state
@@ -328,76 +329,71 @@ enum Class {
     Fault,
 }
 
-fn class(action: &system::Action) -> Class {
-    // A callback that resumes as rarely as a fault occurs can outlive its epoch.
-    let system::Action::Step(action) = action else {
-        return Class::Fault;
-    };
+fn class(action: &Action) -> Class {
     match action {
-        BaseAction::Stranger { .. } => Class::ArbitraryClient,
-        BaseAction::Deliver { .. }
-        | BaseAction::CommitRecord
-        | BaseAction::Start(_)
-        | BaseAction::End(..)
-        | BaseAction::Prepare(_)
-        | BaseAction::ManagerDecides(_)
-        | BaseAction::Decided(_)
-        | BaseAction::SendMarker(..)
-        | BaseAction::LearnElected(_)
-        | BaseAction::Load(_)
-        | BaseAction::Resign(_)
-        | BaseAction::Replicate(_)
-        | BaseAction::ApplyRecord(_)
-        | BaseAction::Recover(_)
-        | BaseAction::Materialise
-        | BaseAction::CompleteRebalance(_)
-        | BaseAction::TakeBound(_)
-        | BaseAction::TakeData(_)
-        | BaseAction::TakeAborted(_) => Class::Progress,
-        BaseAction::FailAppend(_)
-        | BaseAction::FailVerification(_)
-        | BaseAction::LoseMarker(_)
-        | BaseAction::LoseMarkerAnswer(_)
-        | BaseAction::FindNoLeader(_)
-        | BaseAction::SkipTest(_)
-        | BaseAction::ResendRequest(_)
-        | BaseAction::ResendBatch(..)
-        | BaseAction::GiveUp(..)
-        | BaseAction::CrashProducer(_)
-        | BaseAction::ResendMarker(..)
-        | BaseAction::Timeout(..)
-        | BaseAction::ExpireId(..)
-        | BaseAction::Elect(_)
-        | BaseAction::CrashCoordinator(_)
-        | BaseAction::StepClockBack(_)
-        | BaseAction::FailOver(_)
-        | BaseAction::Restart(_)
-        | BaseAction::TakeSnapshot(_)
-        | BaseAction::Evict(..)
-        | BaseAction::Compact(_)
-        | BaseAction::FollowerFetch(_)
-        | BaseAction::Promote(_)
-        | BaseAction::DeleteTopic(_)
-        | BaseAction::PrepareRebalance
-        | BaseAction::ExpireMember
-        | BaseAction::ReplaceStaticMember(_)
-        | BaseAction::ExpireOffsets
-        | BaseAction::Upgrade
-        | BaseAction::OperatorMarker(_) => Class::Fault,
+        Action::Stranger { .. } => Class::ArbitraryClient,
+        Action::Deliver { .. }
+        | Action::CommitRecord
+        | Action::Start(_)
+        | Action::End(..)
+        | Action::Prepare(_)
+        | Action::ManagerDecides(_)
+        | Action::Decided(_)
+        | Action::SendMarker(..)
+        | Action::LearnElected(_)
+        | Action::Load(_)
+        | Action::Resign(_)
+        | Action::Replicate(_)
+        | Action::ApplyRecord(_)
+        | Action::Recover(_)
+        | Action::Materialise
+        | Action::CompleteRebalance(_)
+        | Action::TakeBound(_)
+        | Action::TakeData(_)
+        | Action::TakeAborted(_) => Class::Progress,
+        Action::FailAppend(_)
+        | Action::FailVerification(_)
+        | Action::LoseMarker(_)
+        | Action::LoseMarkerAnswer(_)
+        | Action::FindNoLeader(_)
+        | Action::SkipTest(_)
+        | Action::ResendRequest(_)
+        | Action::ResendBatch(..)
+        | Action::GiveUp(..)
+        | Action::CrashProducer(_)
+        | Action::ResendMarker(..)
+        | Action::Timeout(..)
+        | Action::ExpireId(..)
+        | Action::Elect(_)
+        | Action::CrashCoordinator(_)
+        | Action::StepClockBack(_)
+        | Action::FailOver(_)
+        | Action::Restart(_)
+        | Action::TakeSnapshot(_)
+        | Action::Evict(..)
+        | Action::Compact(_)
+        | Action::FollowerFetch(_)
+        | Action::Promote(_)
+        | Action::DeleteTopic(_)
+        | Action::PrepareRebalance
+        | Action::ExpireMember
+        | Action::ReplaceStaticMember(_)
+        | Action::ExpireOffsets
+        | Action::Upgrade
+        | Action::OperatorMarker(_)
+        | Action::Varied(_) => Class::Fault,
+        // A callback that resumes as rarely as a fault occurs can outlive its epoch.
+        Action::Resume(..) => Class::Fault,
     }
 }
 
-type Kind = (
-    Option<Discriminant<BaseAction>>,
-    Option<Discriminant<Message>>,
-);
+type Kind = (Discriminant<Action>, Option<Discriminant<Message>>);
 
-fn kind(action: &system::Action) -> Kind {
-    let message = match action.base() {
-        Some(BaseAction::Deliver { message, .. } | BaseAction::Stranger { message, .. }) => {
-            Some(message)
-        }
+fn kind(action: &Action) -> Kind {
+    let action = action.ordinary();
+    let message = match &action {
+        Action::Deliver { message, .. } | Action::Stranger { message, .. } => Some(message),
         _ => None,
     };
-    (action.base().map(discriminant), message.map(discriminant))
+    (discriminant(&action), message.map(discriminant))
 }

@@ -5,7 +5,7 @@ use super::messages::{consume, same_messages};
 use crate::actors::{ClientOutput, Excluded};
 use crate::{Counters, Exclusion, Mismatch};
 use fencepost_spec::actors::{Out, Step};
-use fencepost_spec::system::{Actors, BaseAction};
+use fencepost_spec::system::{Action, State};
 use fencepost_spec::types::ProducerIndex;
 
 const NAMED_CLIENT: Excluded = Excluded {
@@ -17,11 +17,11 @@ impl Comparison {
     /// Takes the step on the model's client, compares the messages that both clients send, and returns the model's state.
     pub(crate) fn client_step(
         &self,
-        before: &Actors,
-        action: &BaseAction,
+        before: &State,
+        action: &Action,
         (index, output): (ProducerIndex, ClientOutput),
         tally: &mut Counters,
-    ) -> Result<Actors, Mismatch> {
+    ) -> Result<State, Mismatch> {
         let mut then = before.clone();
         consume(&mut then, action);
         let mut out = Out::default();
@@ -33,7 +33,7 @@ impl Comparison {
             ));
         }
         for gap in &output.gaps {
-            tally.exclusions.meet(Exclusion::Client(*gap));
+            tally.exclusions.record(Exclusion::Client(*gap));
         }
         let expected = out.messages.to_vec();
         let is_left_out = output.gaps.iter().any(|gap| gap.leaves_out());

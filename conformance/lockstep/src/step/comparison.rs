@@ -9,7 +9,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Runs a scenario on the model and on production. The model's rules must be Fencepost's wherever a step depends on them.
 #[derive(Clone, Debug)]
-pub(crate) struct Comparison {
+pub struct Comparison {
+    /// The model.
     pub model: System,
     /// The model with one delivery per step and no message pruning, which exposes what each state machine sends.
     pub(super) single: System,
@@ -18,12 +19,13 @@ pub(crate) struct Comparison {
     /// A fault that a test injects into production.
     pub tamper: Option<Tamper>,
     /// If false, production takes the model's steps and is checked only against the properties.
-    pub compares: bool,
+    pub(crate) compares: bool,
     pub(super) passed: Passed,
 }
 
 impl Comparison {
-    pub(crate) fn new(model: System) -> Self {
+    /// Pairs a model with production.
+    pub fn new(model: System) -> Self {
         let mut single = model.clone();
         single.scenario.granularity = Granularity::E0;
         single.scenario.prune = false;

@@ -4,9 +4,9 @@ use super::Comparison;
 use crate::actors::{Excluded, FaultInput};
 use crate::deviations::{DEPOSED_GROUP, FINAL_ERRORS, ONE_THREAD};
 use fencepost::error_code::ErrorCode;
-use fencepost_spec::message::Message;
+use fencepost_spec::message::{AppendTxnRecord, Message};
 use fencepost_spec::system::{
-    Action, AppendError, BaseAction, LoadError, MarkerError, Pause, State, Variation,
+    Action, AppendError, LoadError, MarkerError, Pause, State, Variation,
 };
 use fencepost_spec::types::BrokerId;
 
@@ -14,78 +14,76 @@ use fencepost_spec::types::BrokerId;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Counterpart {
     /// This ordinary step.
-    Step(BaseAction),
+    Step(Action),
     /// Only the network or the transaction-state log takes it.
     Environment,
     Coordinator(BrokerId, FaultInput),
     OffsetsFailOver,
     /// Fencepost's design rules it out.
     Excluded(Excluded),
-    /// Lockstep lacks this variation, which counts as a divergence.
-    Missing,
 }
 
 impl Comparison {
     pub(crate) fn counterpart(&self, state: &State, action: &Action) -> Counterpart {
         match *action {
-            Action::Step(BaseAction::Deliver { message, .. })
-                if self.model.is_lost(&state.world, &message) =>
-            {
+            Action::Deliver { message, .. } if self.model.is_lost(state, &message) => {
                 Counterpart::Environment
             }
-            Action::Step(base) => Counterpart::Step(base),
-            Action::Varied(base, variation) => self.varied(base, variation),
+            Action::Varied(variation) => self.varied(variation),
             Action::Resume(broker, position) => match state.callback(position) {
                 Some(callback) => Counterpart::Coordinator(broker, FaultInput::Callback(callback)),
                 None => Counterpart::Excluded(ONE_THREAD.excluded()),
             },
-            _ => Counterpart::Missing,
+            _ => Counterpart::Step(*action),
         }
     }
 
-    fn varied(&self, base: BaseAction, variation: Variation) -> Counterpart {
+    fn varied(&self, variation: Variation) -> Counterpart {
         use Variation::*;
-        let message = base.carried();
-        match (variation, base, message) {
+        match variation {
             // These change the log, which is the model's on both sides.
-            (KeepsTail(_) | InPlace, ..) => Counterpart::Step(base),
-            (Pauses(Pause::AfterScan | Pause::AfterFence | Pause::AfterPrepare), ..) => {
-                Counterpart::Excluded(ONE_THREAD.excluded())
+            ElectWithTail(..) | CrashWithTail(..) | ElectInPlace(_) => {
+                Counterpart::Step(Action::Varied(variation).ordinary())
             }
-            (Pauses(Pause::BeforeMarkers), _, Some(Message::AppendTxnRecordAnswer(response))) => {
-                Counterpart::Coordinator(response.broker, FaultInput::DelayedCompletion(response))
-            }
-            (Pauses(Pause::BeforeInstall), BaseAction::Load(broker), _) => {
-                Counterpart::Coordinator(broker, FaultInput::UnfinishedLoad)
-            }
-            (
-                LoadFails(LoadError::CorruptMessage) | LoadFailsAfter(_),
-                BaseAction::Load(broker),
-                _,
-            ) => Counterpart::Coordinator(broker, FaultInput::CorruptLoad),
+            PauseHandler {
+                message: Message::AppendTxnRecordAnswer(response),
+                point: Pause::BeforeMarkers,
+                ..
+            } => Counterpart::Coordinator(response.broker, FaultInput::DelayedCompletion(response)),
             // The coordinator keeps waiting for the result.
-            (Pauses(Pause::BeforeRemoval), ..)
-            | (AppendFails(AppendError::RequestTimedOut), ..)
-            | (LoadFails(LoadError::KafkaStorageError), ..) => Counterpart::Environment,
-            (AppendFails(_) | MarkerFails(MarkerError::InvalidProducerEpoch), ..)
+            PauseHandler {
+                point: Pause::BeforeRemoval,
+                ..
+            }
+            | AppendFails(_, AppendError::RequestTimedOut)
+            | LoadFails(_, LoadError::KafkaStorageError) => Counterpart::Environment,
+            PauseHandler { .. } | PauseTimeout(..) => Counterpart::Excluded(ONE_THREAD.excluded()),
+            PauseLoad(broker) => Counterpart::Coordinator(broker, FaultInput::UnfinishedLoad),
+            LoadFails(broker, LoadError::CorruptMessage) | LoadFailsAfter(broker, _) => {
+                Counterpart::Coordinator(broker, FaultInput::CorruptLoad)
+            }
+            AppendFails(..) | MarkerFails(_, MarkerError::InvalidProducerEpoch)
                 if self.model.rules.repair.errors_are_retried =>
             {
                 Counterpart::Excluded(FINAL_ERRORS.excluded())
             }
-            (AppendFails(error), _, Some(Message::AppendTxnRecord(record))) => {
-                let error = match error {
-                    AppendError::KafkaStorageError => ErrorCode::KafkaStorageError,
-                    AppendError::MessageTooLarge => ErrorCode::MessageTooLarge,
-                    _ => return Counterpart::Missing,
-                };
-                let input = FaultInput::AppendFails(record.transactional_id, error);
-                Counterpart::Coordinator(record.broker, input)
+            AppendFails(record, AppendError::KafkaStorageError) => {
+                failed_append(&record, ErrorCode::KafkaStorageError)
             }
-            // The coordinator gets the model's response. A probe compares that with the codes which the model lacks.
-            (MarkerFails(_), ..) => Counterpart::Environment,
-            (MovesGroup, ..) => Counterpart::OffsetsFailOver,
-            (ReachesDeposedGroup, ..) => Counterpart::Excluded(DEPOSED_GROUP.excluded()),
-            _ => Counterpart::Missing,
+            AppendFails(record, AppendError::MessageTooLarge) => {
+                failed_append(&record, ErrorCode::MessageTooLarge)
+            }
+            // The coordinator gets the model's response. A probe compares the other rare errors with it.
+            MarkerFails(..) => Counterpart::Environment,
+            MoveGroup(_) => Counterpart::OffsetsFailOver,
+            FetchFromDeposedGroup(_) => Counterpart::Excluded(DEPOSED_GROUP.excluded()),
         }
     }
+}
+
+fn failed_append(record: &AppendTxnRecord, error: ErrorCode) -> Counterpart {
+    Counterpart::Coordinator(
+        record.broker,
+        FaultInput::AppendFails(record.transactional_id, error),
+    )
 }

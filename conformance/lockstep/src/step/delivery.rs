@@ -10,15 +10,15 @@ use crate::{Counters, Exclusion, Mismatch};
 use fencepost_spec::actors::coordinator::Stage;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::Granularity;
-use fencepost_spec::system::{Actors, BaseAction};
+use fencepost_spec::system::{Action, State};
 use fencepost_spec::types::TransactionalId;
 
 /// Who has taken a delivery in production. The boxes hold the model's state after it.
 pub(super) enum Delivery {
     /// A state machine of a broker, which has sent the model's messages.
-    Broker(Box<Actors>),
+    Broker(Box<State>),
     /// A client, which has sent the model's messages.
-    Client(Box<Actors>),
+    Client(Box<State>),
     /// No state machine: it belongs to the network or the transaction log, which both sides share.
     Environment,
     /// Production cannot take it.
@@ -30,8 +30,8 @@ impl Comparison {
     /// recovers after a crash during it.
     pub(super) fn deliver(
         &self,
-        before: &Actors,
-        action: &BaseAction,
+        before: &State,
+        action: &Action,
         production: &mut Production,
         crash_result: &mut Result<(), Mismatch>,
         counters: &mut Counters,
@@ -58,10 +58,10 @@ impl Comparison {
         // `single` cannot lose an unsent marker without a budget, but the scenario's own model can. No delivery follows the loss,
         // so it is a single step there too.
         let model = match action {
-            BaseAction::LoseMarker(_) if before.budgets.loses_only_unsent_markers() => &self.model,
+            Action::LoseMarker(_) if before.budgets.loses_only_unsent_markers() => &self.model,
             _ => &self.single,
         };
-        let Some(next) = model.take_base(before, action) else {
+        let Some(next) = model.take(before, action) else {
             return Err(Mismatch::Refused(
                 "the model's single step is not enabled".to_owned(),
             ));
@@ -93,8 +93,8 @@ impl Comparison {
     /// Takes the step on production, or a different one if a fault is injected.
     pub(super) fn take(
         &self,
-        before: &Actors,
-        action: &BaseAction,
+        before: &State,
+        action: &Action,
         production: &mut Production,
     ) -> Result<StepOutput, Difference> {
         let frame = self.frame(before);
@@ -128,7 +128,7 @@ impl Comparison {
     /// markers and to producers.
     pub(crate) fn settle(
         &self,
-        mut state: Actors,
+        mut state: State,
         production: &mut Production,
         crash_result: &mut Result<(), Mismatch>,
         counters: &mut Counters,
@@ -153,21 +153,21 @@ impl Comparison {
 }
 
 /// The first queued marker, or else the first response to a marker or to a producer.
-fn next_to_settle(state: &Actors) -> Option<BaseAction> {
+fn next_to_settle(state: &State) -> Option<Action> {
     for coordinator in &state.coordinators {
         for (id, slot) in (0..).map(TransactionalId).zip(&coordinator.slots) {
             if let Some(Stage::WritingMarkers { queued, .. }) =
                 slot.pending.map(|pending| pending.stage)
                 && let Some(partition) = queued.iter().next()
             {
-                return Some(BaseAction::SendMarker(coordinator.broker, id, partition));
+                return Some(Action::SendMarker(coordinator.broker, id, partition));
             }
         }
     }
     let response = state.network.iter().find(|message| {
         matches!(message, Message::WriteTxnMarkersAnswer(_)) || message.is_answer_to_producer()
     })?;
-    Some(BaseAction::Deliver {
+    Some(Action::Deliver {
         message: *response,
         broker: None,
     })

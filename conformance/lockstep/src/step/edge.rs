@@ -1,18 +1,17 @@
 //! The verdict on one step: both sides took it and agree, it is excluded, or they differ.
 
-use super::Comparison;
 use super::compare::{Since, abstracted, compare, compare_actors, count, normal, rejected};
 use super::counterpart::Counterpart;
 use super::crash::Taken;
 use super::delivery::Delivery;
-use super::fail_over;
 use super::messages::same_messages;
+use super::{Comparison, fail_over};
 use crate::actors::{
     Excluded, LAST_PRODUCER_ID, LOST_MEMBERSHIP, Outbox, Production, StepOutput, adaptation,
     compare_read,
 };
 use crate::{Counters, Exclusion, Mismatch};
-use fencepost_spec::system::{Action, Actors, BaseAction, State};
+use fencepost_spec::system::{Action, Actors, State};
 
 /// The result of a step.
 #[derive(Clone, Debug)]
@@ -33,9 +32,12 @@ pub struct After {
 }
 
 impl Comparison {
-    /// The initial states of both sides, unless they differ.
-    pub(crate) fn start(&self, counters: &mut Counters) -> Result<(Actors, After), Mismatch> {
-        let initial = self.model.initial_actors();
+    /// The initial states of both sides.
+    ///
+    /// # Errors
+    /// [`Mismatch`] if they differ.
+    pub fn start(&self, counters: &mut Counters) -> Result<(State, After), Mismatch> {
+        let initial = self.model.initial();
         let production = Production::start(&self.model.scenario, &self.model.rules, &initial)
             .map_err(rejected)?;
         let found = compare(&self.frame(&initial), &initial, &production, None, counters)?;
@@ -44,7 +46,10 @@ impl Comparison {
 
     /// Applies to production the action that took the model from `before` to `after`, and compares the results. `previous` must be the
     /// result of [`Self::start`] or of the step that led to `before`.
-    pub(crate) fn step(
+    ///
+    /// # Errors
+    /// [`Mismatch`] if the sides differ.
+    pub fn step(
         &self,
         (before, action, after): (&State, &Action, &State),
         previous: &Production,
@@ -55,13 +60,10 @@ impl Comparison {
         let mut production = previous.clone();
         let mut out = Outbox::default();
         match counterpart {
-            Counterpart::Step(base) => {
-                return self.compare_step((&before.world, &base, &after.world), previous, counters);
+            Counterpart::Step(ordinary) => {
+                return self.compare_step((before, &ordinary, after), previous, counters);
             }
             Counterpart::Excluded(step) => return exclude(step, counters),
-            Counterpart::Missing => {
-                return Err(Mismatch::Refused("lockstep lacks this step".to_owned()));
-            }
             Counterpart::Environment => counters.exclusions.record(Exclusion::Environment),
             Counterpart::Coordinator(broker, input) => {
                 let broker = production.broker(broker).map_err(rejected)?;
@@ -76,14 +78,14 @@ impl Comparison {
             }
         }
         let disabled = || Mismatch::Refused("the model's single step is not enabled".to_owned());
-        let next = self.single.take(before, action).ok_or_else(disabled)?.world;
+        let next = self.single.take(before, action).ok_or_else(disabled)?;
         let mut crash_result = Ok(());
         // Production has taken no part in a step of the environment, so it has neither messages nor writes.
         if self.compares && counterpart != Counterpart::Environment {
             let sent = self.single.output(before, action).messages;
             same_messages(sent.to_vec(), out.messages)?;
             let taken = Taken {
-                model: (&before.world, &next),
+                model: (before, &next),
                 sent: &sent,
                 production: (previous, &production),
                 writes: &out.writes,
@@ -98,22 +100,6 @@ impl Comparison {
         )
     }
 
-    /// Applies an ordinary step to production, compares the results, and counts the fields that are not compared.
-    pub(crate) fn base_step(
-        &self,
-        before: &Actors,
-        action: &BaseAction,
-        after: &Actors,
-        production: &Production,
-        counters: &mut Counters,
-    ) -> Result<Edge, Mismatch> {
-        let edge = self.compare_step((before, action, after), production, counters)?;
-        if let Edge::Taken(_) = edge {
-            self.count_excluded_fields(after, counters);
-        }
-        Ok(edge)
-    }
-
     /// Counts the parts of a state that are not compared. Unlike the rest of a step, that depends on all its actors.
     pub(crate) fn count_excluded_fields(&self, state: &Actors, counters: &mut Counters) {
         if self.compares {
@@ -124,7 +110,7 @@ impl Comparison {
     /// Compares an ordinary step: what a consumer reads, the messages of each delivery, and the resulting states.
     fn compare_step(
         &self,
-        (before, action, after): (&Actors, &BaseAction, &Actors),
+        (before, action, after): (&State, &Action, &State),
         previous: &Production,
         counters: &mut Counters,
     ) -> Result<Edge, Mismatch> {
@@ -162,7 +148,7 @@ impl Comparison {
         }
         let edge = self.conclude((before, after), (previous, production), crash_result)?;
         if self.compares
-            && let BaseAction::FailOver(partition) = *action
+            && let Action::FailOver(partition) = *action
         {
             fail_over::compare_truncated(&frame, after, previous, partition)?;
         }
@@ -204,23 +190,14 @@ impl Comparison {
         let Counterpart::Step(action) = self.counterpart(before, action) else {
             return None;
         };
-        self.base_sides(&before.world, &action, production)
-    }
-
-    /// Both sides after a step without a variation, in normal form.
-    pub(crate) fn base_sides(
-        &self,
-        before: &Actors,
-        action: &BaseAction,
-        production: &Production,
-    ) -> Option<(Actors, Actors)> {
+        let action = &action;
         let mut production = production.clone();
         let model = match self.take(before, action, &mut production).ok()? {
             // A client's messages carry the attempt number.
             StepOutput::Client(..) => &self.model,
             StepOutput::Core(_) | StepOutput::Own | StepOutput::Excluded(_) => &self.single,
         };
-        let after = model.take_base(before, action)?;
+        let after = model.take(before, action)?;
         let frame = self.frame(before);
         let found = abstracted(&frame, &after, &production).ok()?;
         Some((normal(&frame, &after), found))

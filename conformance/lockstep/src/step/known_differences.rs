@@ -7,17 +7,16 @@ use crate::actors::{Excluded, StepFrame};
 use crate::report::exclusion::STALE_MEMBER;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
-use fencepost_spec::system::{Actors, BaseAction, Fault};
+use fencepost_spec::system::{Action, Actors, Fault};
 
 /// The known difference, if any, between the two sides' responses to this step.
 pub(crate) fn known_difference(
     before: &Actors,
-    action: &BaseAction,
+    action: &Action,
     model: &[Message],
     production: &[Message],
 ) -> Option<Exclusion> {
-    let (BaseAction::Deliver { message, .. } | BaseAction::Stranger { message, .. }) = action
-    else {
+    let (Action::Deliver { message, .. } | Action::Stranger { message, .. }) = action else {
         return None;
     };
     // The model's group has yet to apply a marker that production applied when it appended it.
@@ -34,14 +33,14 @@ pub(crate) fn known_difference(
 /// Whether both sides reject a verified offset commit of a static member whose instance ID was released and reassigned meanwhile.
 pub(crate) fn stale_member(
     frame: &StepFrame<'_>,
-    action: &BaseAction,
+    action: &Action,
     model: &[Message],
     production: &[Message],
 ) -> Option<Excluded> {
     let has = |fault| frame.scenario.budgets.left(fault) > 0;
     let is_verified = matches!(
         action,
-        BaseAction::Deliver {
+        Action::Deliver {
             message: Message::VerifyAnswer { .. },
             ..
         }

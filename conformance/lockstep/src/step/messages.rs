@@ -4,11 +4,11 @@ use crate::Mismatch;
 use crate::map::without_ghost;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
-use fencepost_spec::system::{Actors, BaseAction};
+use fencepost_spec::system::{Action, Actors};
 use fencepost_spec::trace::Line;
 
 /// Takes the message that an action delivers out of the network.
-pub(crate) fn consume(state: &mut Actors, action: &BaseAction) {
+pub(crate) fn consume(state: &mut Actors, action: &Action) {
     if let Some(message) = action.carried()
         && let Some(position) = state.network.iter().position(|sent| *sent == message)
     {
@@ -17,7 +17,7 @@ pub(crate) fn consume(state: &mut Actors, action: &BaseAction) {
 }
 
 /// The messages that a single step sent: those that are new in the network, allowing for the one that it consumed.
-pub(crate) fn new_messages(before: &Actors, action: &BaseAction, after: &Actors) -> Vec<Message> {
+pub(crate) fn new_messages(before: &Actors, action: &Action, after: &Actors) -> Vec<Message> {
     let mut old: Vec<Message> = before.network.to_vec();
     if let Some(message) = action.carried()
         && let Some(at) = old.iter().position(|known| *known == message)
@@ -60,7 +60,7 @@ pub(crate) fn same_messages(model: Vec<Message>, production: Vec<Message>) -> Re
         return Ok(());
     }
     let as_line: fn(&Message) -> String = |&message| {
-        Line::from(&BaseAction::Deliver {
+        Line::from(&Action::Deliver {
             message,
             broker: None,
         })

@@ -17,4 +17,4 @@ mod messages;
 pub(crate) mod tamper;
 pub(crate) mod waiting;
 
-pub(crate) use comparison::Comparison;
+pub use comparison::Comparison;

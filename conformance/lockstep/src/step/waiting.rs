@@ -9,7 +9,7 @@ use crate::map::is_to_coordinator;
 use crate::{Counters, Exclusion, Mismatch};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
-use fencepost_spec::system::{Actors, BaseAction, System};
+use fencepost_spec::system::{Action, State, System};
 use fencepost_spec::types::{BrokerId, Payload};
 
 impl Comparison {
@@ -17,13 +17,13 @@ impl Comparison {
     /// how many there are.
     pub(crate) fn compare_rejections(
         &self,
-        state: &Actors,
+        state: &State,
         production: &Production,
         counters: &mut Counters,
-    ) -> Result<u64, (BaseAction, Mismatch)> {
+    ) -> Result<u64, (Action, Mismatch)> {
         let mut count = 0;
         for (message, broker) in requests(&self.model, state) {
-            let action = BaseAction::Deliver { message, broker };
+            let action = Action::Deliver { message, broker };
             let rejection = self.rejection(state, &action, production, counters);
             count += u64::from(rejection.map_err(|mismatch| (action, mismatch))?);
         }
@@ -33,15 +33,15 @@ impl Comparison {
     /// Returns whether the request waits, and the model has a response to it. If so, production must return the same one.
     pub(crate) fn rejection(
         &self,
-        state: &Actors,
-        action: &BaseAction,
+        state: &State,
+        action: &Action,
         production: &Production,
         counters: &mut Counters,
     ) -> Result<bool, Mismatch> {
-        if !self.compares || self.model.take_base(state, action).is_some() {
+        if !self.compares || self.model.take(state, action).is_some() {
             return Ok(false);
         }
-        let Some(rejection) = self.answering.take_base(state, action) else {
+        let Some(rejection) = self.answering.take(state, action) else {
             // The network disables this delivery, not the protocol.
             return Ok(false);
         };
@@ -97,7 +97,7 @@ fn clear_offset_of_error(response: &mut Message) {
 /// Each distinct request in the network that can wait, with each broker that it may reach.
 pub(crate) fn requests(
     model: &System,
-    state: &Actors,
+    state: &State,
 ) -> impl Iterator<Item = (Message, Option<BrokerId>)> {
     let distinct = state.network.chunk_by(|one, other| one == other);
     let distinct = distinct.map(|copies| copies[0]);
@@ -119,10 +119,10 @@ pub(crate) fn requests(
     })
 }
 
-fn is_offset_fetch(action: &BaseAction) -> bool {
+fn is_offset_fetch(action: &Action) -> bool {
     matches!(
         action,
-        BaseAction::Deliver {
+        Action::Deliver {
             message: Message::OffsetFetch(_),
             ..
         }

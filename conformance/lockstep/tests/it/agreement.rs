@@ -2,15 +2,15 @@
 
 use fencepost_lockstep::actors::Moment;
 use fencepost_lockstep::{
-    Case, Exclusion, Lockstep, MUTATION, Options, ReplayError, Report, Tamper, WriteKind,
-    out_of_sight, reachable_states, replay, run, run_all, sample_runs,
+    Case, Comparison, Exclusion, MUTATION, Options, ReplayError, Report, Tamper, WriteKind,
+    out_of_sight, reachable_states, replay, run, run_all, sample_runs, walk_settings,
 };
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{AddPartitionsToTxn, EndTxn, Message, WriteTxnMarkers};
 use fencepost_spec::scenario::{RuleSet, find, named, pairs};
+use fencepost_spec::system::{Action, System};
 use fencepost_spec::trace::TraceFile;
 use fencepost_spec::types::*;
-use fencepost_spec::world::{Action, World};
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -150,8 +150,10 @@ fn every_exclusion_applies_in_some_scenario() {
     let mut met: BTreeSet<&str> = rows.map(|row| row.what.as_str()).collect();
     // One exclusion needs asynchronous responses and expired batches together, which only a `crowd` scenario has.
     let entry = find("crowd").expect("a scenario of the catalogue");
-    let rules = entry.rules(RuleSet::Tv1);
-    let crowd = Lockstep::new(World::new(entry.scenario(RuleSet::Tv1), rules));
+    let crowd = Comparison::new(System::of(
+        entry.with_settings(&walk_settings()),
+        RuleSet::Tv1,
+    ));
     let choices: Vec<u32> = (0..24_000)
         .map(|at: u32| at.wrapping_mul(2_654_435_761))
         .collect();

@@ -2,8 +2,8 @@
 
 use crate::generated::scenario_text::for_all;
 use fencepost_lockstep::{MUTATION, Options, Run, run_case, run_case_uncached};
-use fencepost_spec::extended;
-use fencepost_spec::scenario::{Entry, RuleSet, find};
+use fencepost_spec::rules::Clients;
+use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, find};
 
 /// Compares every count, the verdicts and any divergence.
 pub(crate) fn same_without_cache(
@@ -37,7 +37,10 @@ fn the_cache_changes_nothing_for_any_kind_of_step() {
     let small = MUTATION
         .iter()
         .map(|case| (find(case.scenario).expect("a scenario"), case.rules));
-    let further = extended::CATALOGUE.iter().chain(find("reader"));
+    let further = CATALOGUE
+        .iter()
+        .filter(|entry| entry.has_internal_faults() || entry.clients() != Clients::DEFAULT)
+        .chain(find("reader"));
     for (entry, rules) in small.chain(further.map(|entry| (entry, entry.runs[0].0))) {
         same_without_cache(entry, rules, bounded(4_000)).unwrap();
     }

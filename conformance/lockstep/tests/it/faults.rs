@@ -1,9 +1,9 @@
 //! The faults that vary a step, in searches, walks and replays.
 
 use fencepost_lockstep::{Deviation, Options, ReplayError, replay, run_case_counted, sample_runs};
-use fencepost_spec::extended::{ExtendedFault, ExtendedWorld, Id};
-use fencepost_spec::fault::Fault;
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{RuleSet, named};
+use fencepost_spec::system::{Fault, System};
 use fencepost_spec::trace::{Expect, TraceFile};
 use stateright::{Checker, Model, Property};
 
@@ -12,20 +12,11 @@ const MEMBER: &str = "like: offsets-fail-over";
 #[test]
 fn each_fault_is_compared_in_every_state_or_excluded_by_name() {
     for (base, fault) in [
-        (
-            "P: send p0;faults: election",
-            ExtendedFault::UnreplicatedTail,
-        ),
-        ("P: send p0;faults: timer", ExtendedFault::PausedHandler),
-        ("P: send p0;faults: election", ExtendedFault::LateCallback),
-        (
-            "P: send p0;faults: election",
-            ExtendedFault::UnexpectedError,
-        ),
-        (
-            "like: offsets-only;faults: timer",
-            ExtendedFault::OffsetsFailOver,
-        ),
+        ("P: send p0;faults: election", Fault::UnreplicatedTail),
+        ("P: send p0;faults: timer", Fault::PausedHandler),
+        ("P: send p0;faults: election", Fault::LateCallback),
+        ("P: send p0;faults: election", Fault::UnexpectedError),
+        ("like: offsets-only;faults: timer", Fault::OffsetsFailOver),
     ] {
         let run = |text: &str| {
             run_case_counted(named(text).expect(text), RuleSet::Tv2, Options::default())
@@ -37,7 +28,7 @@ fn each_fault_is_compared_in_every_state_or_excluded_by_name() {
         let is_excluded = Deviation::met_in(&with)
             .iter()
             .any(Deviation::excludes_steps);
-        assert_eq!(is_excluded, fault == ExtendedFault::PausedHandler);
+        assert_eq!(is_excluded, fault == Fault::PausedHandler);
         let expected = if is_excluded {
             without.model_states
         } else {
@@ -49,11 +40,7 @@ fn each_fault_is_compared_in_every_state_or_excluded_by_name() {
 
 #[test]
 fn the_faults_agree_on_random_walks_beside_every_other() {
-    let all = String::from_iter(
-        ExtendedFault::ALL
-            .iter()
-            .map(|fault| format!("{} 2, ", fault.name())),
-    );
+    let all = String::from_iter(Fault::variations().map(|fault| format!("{} 2, ", fault.name())));
     let others = Fault::ALL
         .iter()
         .filter(|fault| ![Fault::Election, Fault::Upgrade].contains(fault));
@@ -78,11 +65,11 @@ fn a_first_request_that_fails_during_an_upgrade_agrees() {
 }
 
 /// A model with one invariant, so that the search ends at its first violation.
-struct Violating(ExtendedWorld, Id);
+struct Violating(System, Id);
 
 impl Model for Violating {
-    type State = <ExtendedWorld as Model>::State;
-    type Action = <ExtendedWorld as Model>::Action;
+    type State = <System as Model>::State;
+    type Action = <System as Model>::Action;
 
     fn init_states(&self) -> Vec<Self::State> {
         self.0.init_states()
@@ -133,7 +120,7 @@ fn a_replay_of_kafkas_violation_names_the_step_and_the_rule() {
         ),
     ] {
         let (scenario, rules) = (named(name).expect(name), RuleSet::Tv2);
-        let model = Violating(ExtendedWorld::new(scenario, rules), property);
+        let model = Violating(System::of(scenario, rules), property);
         let path = model
             .checker()
             .spawn_bfs()

@@ -6,7 +6,7 @@ pub(crate) mod scenario_text;
 use fencepost::client::{Api, Class};
 use fencepost_lockstep::map::impl_error;
 use fencepost_lockstep::{Divergence, Options, run_case, sample_runs};
-use fencepost_spec::client::{ErrorClass, classify};
+use fencepost_spec::actors::producer::{ErrorClass, classify};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::RequestKind;
 use fencepost_spec::scenario::{RuleSet, named};

@@ -3,12 +3,12 @@
 //!
 //! The seed is printed; `FENCEPOST_SEED` sets another one, and `FENCEPOST_WALKS` how many walks each case takes.
 
-use fencepost_lockstep::{Divergence, Lockstep, Tamper, Walk, replay};
+use fencepost_lockstep::{Comparison, Divergence, Tamper, Walk, replay, walk_settings};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::{Entry, RuleSet, find};
+use fencepost_spec::system::System;
 use fencepost_spec::trace::TraceFile;
-use fencepost_spec::world::World;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestCaseError, TestError, TestRng, TestRunner};
 use std::cell::RefCell;
@@ -25,7 +25,7 @@ fn number(name: &str, default: u64) -> u64 {
 struct Crowd {
     entry: &'static Entry,
     rules: RuleSet,
-    lockstep: Lockstep,
+    lockstep: Comparison,
 }
 
 /// Totals over a scenario's walks.
@@ -41,11 +41,11 @@ struct Walked {
 impl Crowd {
     fn new(scenario: &str, rules: RuleSet) -> Self {
         let entry = find(scenario).expect("a scenario of the catalogue");
-        let world = World::new(entry.scenario(rules), entry.rules(rules));
+        let entry = entry.with_settings(&walk_settings());
         Self {
             entry,
             rules,
-            lockstep: Lockstep::new(world),
+            lockstep: Comparison::new(System::of(entry, rules)),
         }
     }
 
@@ -127,11 +127,8 @@ fn a_diverging_walk_shrinks_to_a_short_trace_that_replays() {
         },
         ..Tamper::NONE
     };
-    let sound = Crowd::new("crowd", RuleSet::Tv2);
-    let faulty = Crowd {
-        lockstep: sound.lockstep.clone().tampered(tamper),
-        ..sound
-    };
+    let mut faulty = Crowd::new("crowd", RuleSet::Tv2);
+    faulty.lockstep.tamper = Some(tamper);
     let divergence = faulty.walk(4, SEED).expect_err("the fault is found");
     assert!(divergence.steps < 60, "{divergence}");
     let directory = Path::new(env!("CARGO_TARGET_TMPDIR"));

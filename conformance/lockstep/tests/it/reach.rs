@@ -1,14 +1,14 @@
 //! No exclusion ends a path: in the catalogue, in the generated fault pairs, or in scenarios that combine more faults.
 
 use fencepost_lockstep::{
-    Deviation, Exclusion, Lockstep, Options, ReplayError, deviations, reachable_states, replay,
-    run_case,
+    Comparison, Deviation, Exclusion, Options, ReplayError, deviations, reachable_states, replay,
+    run_case, walk_settings,
 };
 use fencepost_search::Random;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, named, pairs};
+use fencepost_spec::system::System;
 use fencepost_spec::trace::TraceFile;
-use fencepost_spec::world::World;
 use std::path::Path;
 
 const MEMBER: &str = "fetch offset, send p0, commit offset, 1 input";
@@ -22,12 +22,15 @@ fn walk(entry: &'static Entry, steps: usize) {
     let seed = std::env::var("FENCEPOST_SEED").map_or(890, |it| it.parse().expect("a number"));
     let mut random = Random::from_seed(seed);
     for (rules, _) in entry.runs {
-        let mut world = World::new(entry.scenario(*rules), entry.rules(*rules));
+        let mut world = System::of(entry, *rules);
+        for setting in walk_settings() {
+            world.rules.set(&setting);
+        }
         for deviation in deviations(entry, *rules) {
             let setting = Setting::read(deviation.rule).expect("a rule");
-            setting.apply(&mut world.rules);
+            world.rules.set(&setting);
         }
-        let lockstep = Lockstep::new(world);
+        let lockstep = Comparison::new(world);
         let mut taken = 0;
         while taken < steps {
             let choices = Vec::from_iter((0..400).map(|_| (random.number() >> 32) as u32));
@@ -48,7 +51,9 @@ fn walk(entry: &'static Entry, steps: usize) {
 }
 
 fn built_in() -> impl Iterator<Item = &'static Entry> {
-    CATALOGUE.iter().chain(pairs::all())
+    let all = CATALOGUE.iter().chain(pairs::scenarios());
+    // `faults.rs` has the others, some of whose steps production cannot take.
+    all.filter(|entry| !entry.has_internal_faults())
 }
 
 const COMBINED: [&str; 21] = [

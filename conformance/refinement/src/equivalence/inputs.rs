@@ -158,7 +158,7 @@ fn add_init_requests(inputs: &mut Vec<Input>, level: TransactionVersion) {
             expected: Some(Identity::new(UNKNOWN_ID, ProducerEpoch::FIRST)),
             ..keeping
         });
-        // Below level 2 production returns UNSUPPORTED_VERSION, which the model does not have.
+        // Below level 2 production returns UNSUPPORTED_VERSION, which Kafka's rules do not.
         if level == TransactionVersion::Tv2 {
             add(keeping);
         }

@@ -7,7 +7,8 @@ mod layout;
 mod network;
 mod shard;
 
-use fencepost_spec::system::{Actors, BaseAction};
+use fencepost_spec::system;
+use fencepost_spec::system::Actors;
 use std::mem::take;
 
 use fencepost::partition::WriteTxnMarker;
@@ -97,9 +98,9 @@ impl<'a> ShardsPath<'a> {
         step: &Step<'_, State>,
     ) -> Result<(), String> {
         match action {
-            Action::Step(BaseAction::Deliver { message, .. })
+            Action::Step(system::Action::Deliver { message, .. })
             | Action::ProduceToDeleted(message) => self.request(shard, &message),
-            Action::Step(BaseAction::Timeout(..)) => {
+            Action::Step(system::Action::Timeout(..)) => {
                 self.fire(shard, Timer::Transactions, DEADLINES)
             }
             // A client's own step.
@@ -318,7 +319,7 @@ impl Replayer for ShardsPath<'_> {
         let (mut responses, mut is_held) = (Vec::new(), false);
         self.model
             .take(step.before, &action, &mut |before, step, _| {
-                if let BaseAction::Deliver { message, .. } = step {
+                if let system::Action::Deliver { message, .. } = step {
                     responses.extend(message.is_answer_to_producer().then_some(*message));
                     is_held |= meets_markers(before, message);
                 }
@@ -354,7 +355,7 @@ impl Replayer for ShardsPath<'_> {
 
 /// An InitProducerId that aborts a transaction stays in the model's network, which stands for this response and a retry.
 fn implied_response(action: Action, after: &State) -> Option<Message> {
-    let Action::Step(BaseAction::Deliver {
+    let Action::Step(system::Action::Deliver {
         message: message @ Message::InitProducerId(request),
         ..
     }) = action

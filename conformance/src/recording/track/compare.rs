@@ -3,7 +3,7 @@
 use fencepost_spec::actors::coordinator::{TransactionMetadata, TransactionState};
 use fencepost_spec::actors::partition::{Record, RecordKind};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::system::Actors;
+use fencepost_spec::system::State;
 use fencepost_spec::types::*;
 
 use super::search::{Did, Goal, Step};
@@ -93,7 +93,7 @@ impl LogGoal<'_> {
 }
 
 impl Goal for LogGoal<'_> {
-    fn step(&mut self, did: Did, _before: &Actors, after: &Actors) -> Step {
+    fn step(&mut self, did: Did, _before: &State, after: &State) -> Step {
         if did != Did::Log {
             return Step::Unseen;
         }
@@ -132,7 +132,7 @@ impl AppendGoal {
 }
 
 impl Goal for AppendGoal {
-    fn step(&mut self, did: Did, _before: &Actors, after: &Actors) -> Step {
+    fn step(&mut self, did: Did, _before: &State, after: &State) -> Step {
         if did != Did::Append(self.at) {
             return Step::Unseen;
         }
@@ -183,9 +183,10 @@ pub(super) fn same_error(model: ErrorCode, real: i16) -> bool {
 }
 
 /// COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_OR_PARTITION,
-/// and codes that the model lacks: they describe the broker, not the transaction.
+/// UNSUPPORTED_VERSION, KAFKA_STORAGE_ERROR and codes that the model lacks: they describe the broker, not the transaction.
 pub(super) fn is_transient(error: i16) -> bool {
-    matches!(error, 14 | 15 | 16 | 6 | 3) || !ErrorCode::ALL.iter().any(|it| it.number() == error)
+    matches!(error, 14 | 15 | 16 | 6 | 3 | 35 | 56)
+        || !ErrorCode::ALL.iter().any(|it| it.number() == error)
 }
 
 /// NOT_ENOUGH_REPLICAS (too few in-sync replicas, or no coordinator to verify with) and UNKNOWN_SERVER_ERROR (a failed append).
@@ -210,7 +211,7 @@ pub(super) fn is_of_membership(error: i16) -> bool {
 }
 
 /// Whether a successor has kept the transaction. KIP-939 does not specify the error for the wrong one of their two epochs.
-pub(super) fn is_taken_over(state: &Actors) -> bool {
+pub(super) fn is_taken_over(state: &State) -> bool {
     let metadata = state.coordinators[0].slots[0].metadata;
     metadata.is_some_and(|it| {
         it.next.is_some() && (it.two_phase || it.state == TransactionState::Ongoing)

@@ -4,7 +4,7 @@ use std::slice;
 
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
-use fencepost_spec::system::{Actors, System};
+use fencepost_spec::system::{State, System};
 use fencepost_spec::types::{Identity, ProducerId};
 
 use super::moves::{uncorrelated, without};
@@ -96,7 +96,7 @@ impl Track {
     }
 
     /// Removes the abandoned copies of an idempotent request, which can do nothing that it has not done or cannot do.
-    pub(super) fn drop_copies(&self, states: &mut [Actors], request: &Message) {
+    pub(super) fn drop_copies(&self, states: &mut [State], request: &Message) {
         for (_, copy) in self.in_flight.iter().filter(|it| is_copy(&it.1, request)) {
             for state in states.iter_mut() {
                 state.network.retain(|it| it != copy);
@@ -110,7 +110,7 @@ impl Track {
         world: &System,
         request: &Message,
     ) -> Result<bool, Mismatch> {
-        let mut goal = Reached(|state: &mut Actors| {
+        let mut goal = Reached(|state: &mut State| {
             Some(take_response(state, request)?.error == ErrorCode::None)
         });
         let mut found = self.advance_routinely(world, request, &mut goal)?;
@@ -144,13 +144,12 @@ impl Track {
         let has_copy = self.in_flight[1..]
             .iter()
             .any(|(_, it)| uncorrelated(*it) == uncorrelated(*request));
-        let is_live =
-            |state: &Actors| state.network.contains(request) && !is_fenced(state, request);
+        let is_live = |state: &State| state.network.contains(request) && !is_fenced(state, request);
         self.last_failed != Some(*request) && !has_copy && self.states.iter().any(is_live)
     }
 
     /// Whether no decision is being logged, and the other requests in flight are awaited writes, or abandoned and fenced.
-    pub(super) fn is_undisturbed(&self, state: &Actors, request: &Message) -> bool {
+    pub(super) fn is_undisturbed(&self, state: &State, request: &Message) -> bool {
         let pending = state.coordinators[0].slots[0].pending.and_then(|it| it.to);
         let mut others = state.network.iter().filter(|it| *it != request);
         pending.is_none_or(|it| it.state.prepared().is_none())
@@ -185,10 +184,10 @@ impl Track {
         self.in_flight.retain(|(_, it)| it != request);
         self.last_failed.take_if(|it| it == request);
         let mut states = Vec::new();
-        let resolve = |from: &[Actors], faults: &[_], states: &mut Vec<Actors>| {
+        let resolve = |from: &[State], faults: &[_], states: &mut Vec<State>| {
             let mut responds = false;
             for verification_fails in [false, true] {
-                let mut goal = Reached(|state: &mut Actors| {
+                let mut goal = Reached(|state: &mut State| {
                     if verification_fails {
                         fail_verifications(state);
                     }
@@ -245,7 +244,7 @@ fn header(request: &Message) -> (u8, Option<Identity>) {
     }
 }
 
-fn is_fenced(state: &Actors, request: &Message) -> bool {
+fn is_fenced(state: &State, request: &Message) -> bool {
     let logged = state.log.committed[0].map(|it| it.identity());
     header(request).1.is_some_and(|sent| Some(sent) < logged)
 }
@@ -260,7 +259,7 @@ fn is_copy(a: &Message, b: &Message) -> bool {
 }
 
 /// The coordinator may have added the partition (KIP-890) although its response never reached the leader.
-fn fail_verifications(state: &mut Actors) {
+fn fail_verifications(state: &mut State) {
     for message in &mut state.network {
         if let Message::VerifyAnswer { error, .. } = message {
             *error = ErrorCode::CoordinatorNotAvailable;

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
-use fencepost_spec::system::{Actors, System};
+use fencepost_spec::system::{State, System};
 use fencepost_spec::types::Payload;
 
 use super::search::Reached;
@@ -75,7 +75,7 @@ impl Track {
             })
         };
         let mut allowed = HashSet::new();
-        let mut goal = Reached(|state: &mut Actors| {
+        let mut goal = Reached(|state: &mut State| {
             let (error, published) = take_response(state, &query.message)?;
             allowed.insert((error, published));
             let fits = match error {
@@ -126,7 +126,7 @@ impl Track {
     }
 }
 
-fn take_response(state: &mut Actors, request: &Message) -> Option<(ErrorCode, Payload)> {
+fn take_response(state: &mut State, request: &Message) -> Option<(ErrorCode, Payload)> {
     let Message::OffsetFetch(query) = request else {
         return None;
     };

@@ -22,7 +22,7 @@ use fencepost_spec::actors::coordinator::TransactionMetadata;
 use fencepost_spec::actors::partition::{ParkedRequest, Partition, RecordKind};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{GroupMember, Message};
-use fencepost_spec::system::{Actors, System};
+use fencepost_spec::system::{State, System};
 use fencepost_spec::types::*;
 
 use super::event::{InternalEventKind, Logged, Pair, PartitionId, RecordedRequest, Stored};
@@ -87,7 +87,7 @@ impl ObservedResponse {
 /// A transactional ID.
 #[derive(Clone, Debug)]
 pub(super) struct Track {
-    states: Vec<Actors>,
+    states: Vec<State>,
     /// The broker's producer IDs, in the order of the model's, from 1.
     producer_ids: Vec<i64>,
     places: Vec<PartitionId>,
@@ -118,7 +118,7 @@ pub(super) struct Track {
 impl Track {
     /// A transactional ID that has never been used.
     pub(super) fn fresh(world: &System, shown: &[InternalEventKind], options: Options) -> Self {
-        let mut state = world.initial_actors();
+        let mut state = world.initial();
         if let Some(group) = state.group.as_mut() {
             group.member = CLIENT;
         }
@@ -283,7 +283,7 @@ impl Track {
                 && known.is_maybe(response.ongoing, observed.ongoing)
         };
         let mut allowed = HashSet::new();
-        let mut goal = Reached(|state: &mut Actors| {
+        let mut goal = Reached(|state: &mut State| {
             let response = take_response(state, &message)?;
             allowed.insert(response);
             let is_unspecified = is_taken_over(state) && are_of_identity(response.error, error);
@@ -363,7 +363,7 @@ impl Track {
         };
         if found.is_empty() && crowded {
             // Adding a merged partition changes nothing in the model.
-            let same = |it: &&Actors| goal.is(it.log.committed.first().and_then(Option::as_ref));
+            let same = |it: &&State| goal.is(it.log.committed.first().and_then(Option::as_ref));
             found = self.states.iter().filter(same).cloned().collect();
         }
         if found.is_empty() {
@@ -463,7 +463,7 @@ impl Track {
             None => {}
         }
         let mut other = None;
-        let mut goal = Reached(|state: &mut Actors| {
+        let mut goal = Reached(|state: &mut State| {
             let (model, _) = deciding_markers(&state.partitions[at].log).nth(self.markers[at])?;
             let same = model == seen;
             if !same {
@@ -544,7 +544,7 @@ impl Track {
     }
 }
 
-fn unique(states: Vec<Actors>) -> Vec<Actors> {
+fn unique(states: Vec<State>) -> Vec<State> {
     if states.len() < 2 {
         return states;
     }

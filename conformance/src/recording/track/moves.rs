@@ -6,7 +6,7 @@ use fencepost_spec::actors::coordinator::Stage;
 use fencepost_spec::actors::partition::{ParkedRequest, Partition};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Message, Produce};
-use fencepost_spec::system::{Actors, BaseAction, System};
+use fencepost_spec::system::{Action, State, System};
 use fencepost_spec::types::{BrokerId, Offset, PartitionIndex};
 
 use super::{ID, OFFSETS, OTHERS};
@@ -25,13 +25,13 @@ pub(super) struct Moves<'a> {
 
 impl Moves<'_> {
     /// The states after each enabled step, including the delivery of in-flight requests.
-    pub(super) fn successors(self, state: &Actors) -> Vec<Actors> {
+    pub(super) fn successors(self, state: &State) -> Vec<State> {
         let mut next = Vec::new();
         if !state.log.appended.is_empty() {
-            next.extend(self.world.take_base(state, &BaseAction::CommitRecord));
+            next.extend(self.world.take(state, &Action::CommitRecord));
         }
         if state.group.iter().any(|it| !it.unapplied.is_empty()) {
-            next.extend(self.world.take_base(state, &BaseAction::Materialise));
+            next.extend(self.world.take(state, &Action::Materialise));
         }
         for message in state.network.iter().filter(|it| !self.is_held(state, it)) {
             match message {
@@ -53,11 +53,11 @@ impl Moves<'_> {
     }
 
     /// Removes the states that others lead to. The next search reaches them again if it needs them.
-    pub(super) fn earliest(self, states: Vec<Actors>) -> Vec<Actors> {
+    pub(super) fn earliest(self, states: Vec<State>) -> Vec<State> {
         if !self.is_external || states.len() < 2 {
             return states;
         }
-        let digests = states.iter().map(Actors::digest_without_budgets);
+        let digests = states.iter().map(State::digest_without_budgets);
         let indexes: HashMap<_, usize> = digests.zip(0..).collect();
         let mut redundant = HashSet::new();
         for root in 0..states.len() {
@@ -77,7 +77,7 @@ impl Moves<'_> {
     }
 
     /// Responses and logs that no client reads would keep otherwise equal states apart.
-    pub(super) fn discard_unread(self, state: &mut Actors) {
+    pub(super) fn discard_unread(self, state: &mut State) {
         for (_, request) in self.abandoned {
             take_response(state, request);
         }
@@ -87,7 +87,7 @@ impl Moves<'_> {
         state.ghost_broken = 0;
     }
 
-    fn is_held(self, state: &Actors, message: &Message) -> bool {
+    fn is_held(self, state: &State, message: &Message) -> bool {
         let is_held = match message {
             Message::WriteTxnMarkersAnswer(it) => it.round == OUR_ROUND,
             Message::VerifyAnswer { partition, .. } => self.is_external && *partition == OTHERS,
@@ -98,7 +98,7 @@ impl Moves<'_> {
     }
 
     /// Nobody sees its response, so it is verified and appended in one step. It may also only add its partition (KIP-890).
-    fn abandoned_batch(self, state: &Actors, batch: &Produce, next: &mut Vec<Actors>) {
+    fn abandoned_batch(self, state: &State, batch: &Produce, next: &mut Vec<State>) {
         let (request, at) = (Message::Produce(*batch), usize::from(batch.partition.0));
         let mut current = self.deliver(state, &request);
         while let Some(now) = current {
@@ -113,7 +113,7 @@ impl Moves<'_> {
                 }
                 Some(message) => self.deliver(&now, message),
                 None if now.log.appended.len() > state.log.appended.len() => {
-                    self.world.take_base(&now, &BaseAction::CommitRecord)
+                    self.world.take(&now, &Action::CommitRecord)
                 }
                 None => {
                     let is_written = now.partitions[at].log_end > state.partitions[at].log_end;
@@ -124,7 +124,7 @@ impl Moves<'_> {
         }
     }
 
-    fn message(self, state: &Actors, message: &Message) -> Option<Actors> {
+    fn message(self, state: &State, message: &Message) -> Option<State> {
         let next = self.deliver(state, message)?;
         let is_shared = matches!(message, Message::VerifyPartition(it) if it.partition == OTHERS);
         let is_abandoned = self.is_abandoned(message);
@@ -141,16 +141,16 @@ impl Moves<'_> {
         (!is_void).then_some(next)
     }
 
-    fn deliver(self, state: &Actors, message: &Message) -> Option<Actors> {
-        let action = BaseAction::Deliver {
+    fn deliver(self, state: &State, message: &Message) -> Option<State> {
+        let action = Action::Deliver {
             message: *message,
             broker: is_to_coordinator(message).then_some(BrokerId(0)),
         };
-        self.world.take_base(state, &action)
+        self.world.take(state, &action)
     }
 
     /// A broker handles the requests of a connection one at a time, and an abandoned duplicate changes nothing.
-    fn must_wait(self, state: &Actors, batch: &Produce) -> bool {
+    fn must_wait(self, state: &State, batch: &Produce) -> bool {
         let partition = &state.partitions[usize::from(batch.partition.0)];
         let is_written = |it: &Produce| {
             let entry = partition.producer(it.identity.producer_id);
@@ -186,7 +186,7 @@ impl Moves<'_> {
     }
 
     /// Abandoned requests that differ only in their correlation are interchangeable, so they arrive in order.
-    fn follows_twin(self, state: &Actors, request: &Message) -> bool {
+    fn follows_twin(self, state: &State, request: &Message) -> bool {
         let index = self.abandoned.iter().position(|(_, it)| it == request);
         let mut earlier = self.abandoned[..index.unwrap_or(0)].iter();
         earlier.any(|(_, it)| {
@@ -199,9 +199,9 @@ impl Moves<'_> {
     }
 
     /// Clients see only the append of a marker, so it is sent, appended and acknowledged in one step.
-    fn marker(self, state: &Actors, partition: PartitionIndex) -> Option<Actors> {
-        let send = BaseAction::SendMarker(BrokerId(0), ID, partition);
-        let sent = self.world.take_base(state, &send)?;
+    fn marker(self, state: &State, partition: PartitionIndex) -> Option<State> {
+        let send = Action::SendMarker(BrokerId(0), ID, partition);
+        let sent = self.world.take(state, &send)?;
         if !self.is_external {
             return Some(sent);
         }
@@ -232,7 +232,7 @@ impl Moves<'_> {
 }
 
 /// Whether `request` is a batch whose predecessor is still in flight.
-pub(super) fn overtakes(state: &Actors, request: &Message) -> bool {
+pub(super) fn overtakes(state: &State, request: &Message) -> bool {
     let Message::Produce(batch) = request else {
         return false;
     };
@@ -262,7 +262,7 @@ pub(super) fn uncorrelated(mut request: Message) -> Message {
 }
 
 /// The state in which a request that is still in flight never arrives.
-pub(super) fn without(state: &Actors, request: &Message) -> Option<Actors> {
+pub(super) fn without(state: &State, request: &Message) -> Option<State> {
     let at = state.network.iter().position(|it| it == request)?;
     let mut without = state.clone();
     without.network.remove(at);
@@ -270,7 +270,7 @@ pub(super) fn without(state: &Actors, request: &Message) -> Option<Actors> {
 }
 
 /// Drops the records below `base`, and counts offsets from there.
-pub(super) fn rebase(state: &mut Actors, at: usize, base: u8) {
+pub(super) fn rebase(state: &mut State, at: usize, base: u8) {
     let down = |offset: &mut Offset| offset.0 = offset.0.saturating_sub(base);
     let partition = &mut state.partitions[at];
     partition.log.retain(|record| record.offset.0 >= base);

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use fencepost_spec::actors::{Context, Out};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{AppendTxnRecordAnswer, Message};
-use fencepost_spec::system::{Actors, BaseAction, Fault, System};
+use fencepost_spec::system::{Action, Fault, State, System};
 use fencepost_spec::types::BrokerId;
 
 use super::moves::Moves;
@@ -50,12 +50,12 @@ pub(super) enum Step {
 /// The condition that an event places on the search.
 pub(super) trait Goal {
     /// Whether a state matches the event (true) or contradicts it (false).
-    fn reached(&mut self, _state: &mut Actors) -> Option<bool> {
+    fn reached(&mut self, _state: &mut State) -> Option<bool> {
         None
     }
 
     /// Classifies an observable step.
-    fn step(&mut self, _did: Did, _before: &Actors, _after: &Actors) -> Step {
+    fn step(&mut self, _did: Did, _before: &State, _after: &State) -> Step {
         Step::Unseen
     }
 }
@@ -63,8 +63,8 @@ pub(super) trait Goal {
 /// A goal of states alone.
 pub(super) struct Reached<F>(pub(super) F);
 
-impl<F: FnMut(&mut Actors) -> Option<bool>> Goal for Reached<F> {
-    fn reached(&mut self, state: &mut Actors) -> Option<bool> {
+impl<F: FnMut(&mut State) -> Option<bool>> Goal for Reached<F> {
+    fn reached(&mut self, state: &mut State) -> Option<bool> {
         (self.0)(state)
     }
 }
@@ -75,7 +75,7 @@ impl Track {
         &self,
         world: &System,
         goal: &mut impl Goal,
-    ) -> Result<Vec<Actors>, Mismatch> {
+    ) -> Result<Vec<State>, Mismatch> {
         use Unseen::*;
         let attempts: [(&[Unseen], bool); 10] = [
             (&[], true),
@@ -114,7 +114,7 @@ impl Track {
         world: &System,
         request: &Message,
         goal: &mut impl Goal,
-    ) -> Result<Vec<Actors>, Mismatch> {
+    ) -> Result<Vec<State>, Mismatch> {
         let mut found = Vec::new();
         for state in &self.states {
             let count = found.len();
@@ -138,7 +138,7 @@ impl Track {
     }
 
     /// Model producer IDs index the recorded ones, so one that was allocated for a lost record must be allocated again.
-    fn reuse_producer_ids(&self, mut state: Actors) -> Actors {
+    fn reuse_producer_ids(&self, mut state: State) -> State {
         let logged = state.log.committed[0].map(|it| it.next.unwrap_or(it.identity()).producer_id);
         let used = logged
             .max(state.coordinators[0].slots[0].created)
@@ -160,10 +160,10 @@ impl Track {
     pub(super) fn search(
         &self,
         world: &System,
-        from: &[Actors],
+        from: &[State],
         unseen: &[Unseen],
         goal: &mut impl Goal,
-    ) -> Result<Vec<Actors>, Mismatch> {
+    ) -> Result<Vec<State>, Mismatch> {
         let moves = Moves {
             may_reorder: unseen.contains(&Unseen::Reordering),
             ..self.moves(world)
@@ -171,7 +171,7 @@ impl Track {
         let mut found = Vec::new();
         let mut seen = HashSet::new();
         // Unless the search is exhaustive, each unseen step happens at most once and in the given order.
-        let mut open: Vec<(Actors, usize)> = from.iter().map(|it| (it.clone(), 0)).collect();
+        let mut open: Vec<(State, usize)> = from.iter().map(|it| (it.clone(), 0)).collect();
         while let Some((mut state, passed)) = open.pop() {
             match goal.reached(&mut state) {
                 Some(true) => {
@@ -226,24 +226,24 @@ pub(super) enum Unseen {
 }
 
 impl Unseen {
-    fn after(self, world: &System, state: &Actors, track: &Track) -> Option<Actors> {
-        let actions: &[BaseAction] = match self {
+    fn after(self, world: &System, state: &State, track: &Track) -> Option<State> {
+        let actions: &[Action] = match self {
             Self::FailedAppend => return fail_append(state).map(|it| track.reuse_producer_ids(it)),
             Self::Reordering => return None,
             Self::ProducerExpiry | Self::SequenceExpiry => {
                 return Some(expire_producers(state, self == Self::SequenceExpiry));
             }
-            Self::Timer => &[BaseAction::Timeout(BrokerId(0), ID)],
-            Self::OffsetExpiry => &[BaseAction::ExpireOffsets],
-            Self::IdExpiry => &[BaseAction::ExpireId(BrokerId(0), ID)],
+            Self::Timer => &[Action::Timeout(BrokerId(0), ID)],
+            Self::OffsetExpiry => &[Action::ExpireOffsets],
+            Self::IdExpiry => &[Action::ExpireId(BrokerId(0), ID)],
             Self::IdleReload if state.coordinators[0].slots[0].pending.is_some() => return None,
             Self::Reload | Self::IdleReload if track.is_external() => {
                 return reload(world, state).map(|it| track.reuse_producer_ids(it));
             }
             Self::Reload | Self::IdleReload => &[
-                BaseAction::CrashCoordinator(BrokerId(0)),
-                BaseAction::LearnElected(BrokerId(0)),
-                BaseAction::Load(BrokerId(0)),
+                Action::CrashCoordinator(BrokerId(0)),
+                Action::LearnElected(BrokerId(0)),
+                Action::Load(BrokerId(0)),
             ],
         };
         if matches!(self, Self::Reload | Self::IdleReload) && state.log.epoch.0 > 200 {
@@ -258,21 +258,19 @@ impl Unseen {
             .with(Fault::CoordinatorCrash, 1);
         let mut after = actions
             .iter()
-            .try_fold(due, |state, action| world.take_base(&state, action))?;
+            .try_fold(due, |state, action| world.take(&state, action))?;
         // Model producer IDs index the recorded ones, so a reload must not skip to a new block.
         if self == Self::Reload {
             after.coordinators[0].next_producer_id = state.coordinators[0].next_producer_id;
         }
         after.coordinators[0].ghost_timed_out.clear();
-        Some(Actors {
-            budgets: state.budgets,
-            ..after
-        })
+        after.budgets = state.budgets;
+        Some(after)
     }
 }
 
 /// Clients do not see the coordinator epoch. Keeping it makes any number of reloads a finite search.
-fn reload(world: &System, state: &Actors) -> Option<Actors> {
+fn reload(world: &System, state: &State) -> Option<State> {
     // Clients see the same if the reload comes just after the group has applied its marker.
     if state.group.iter().any(|it| !it.unapplied.is_empty()) {
         return None;
@@ -287,16 +285,17 @@ fn reload(world: &System, state: &Actors) -> Option<Actors> {
             AppendTxnRecord(_) | AppendTxnRecordAnswer(_) | WriteTxnMarkersAnswer(_)
         )
     });
-    let coordinator = &mut after.coordinators[0];
+    let world = &mut after.world;
+    let coordinator = &mut world.coordinators[0];
     coordinator.on_resignation(&ctx, &mut out);
-    coordinator.on_election(&ctx, after.log.epoch);
-    coordinator.load_log(&ctx, &after.log, &mut out);
+    coordinator.on_election(&ctx, world.log.epoch);
+    coordinator.load_log(&ctx, &world.log, &mut out);
     after.network.extend(out.messages);
     after.network.sort_unstable();
     Some(after)
 }
 
-fn expire_producers(state: &Actors, keeps_epochs: bool) -> Actors {
+fn expire_producers(state: &State, keeps_epochs: bool) -> State {
     let mut after = state.clone();
     for partition in &mut after.partitions {
         let entries = &mut partition.producers;
@@ -308,7 +307,7 @@ fn expire_producers(state: &Actors, keeps_epochs: bool) -> Actors {
 }
 
 /// The transaction log rejects an append with an error that the coordinator does not retry.
-fn fail_append(state: &Actors) -> Option<Actors> {
+fn fail_append(state: &State) -> Option<State> {
     let mut after = state.clone();
     after.network.iter_mut().find_map(|message| {
         let Message::AppendTxnRecord(append) = *message else {
@@ -327,7 +326,7 @@ fn fail_append(state: &Actors) -> Option<Actors> {
 }
 
 /// The step's observable effect.
-fn did(before: &Actors, after: &Actors) -> Option<Did> {
+fn did(before: &State, after: &State) -> Option<Did> {
     if after.log.appended.len() < before.log.appended.len() {
         return Some(Did::Log);
     }

@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::error_code::ErrorCode as ModelError;
 use fencepost_spec::message::Message;
-use fencepost_spec::system::Actors;
+use fencepost_spec::system::State;
 use fencepost_spec::types::{Identity, ProducerEpoch};
 use fencepost_wire::{ErrorCode, Producer, Router, WireError, timed_out};
 
@@ -452,12 +452,12 @@ impl TestContext {
         &mut self,
         request: &str,
         response: &str,
-        shows: impl Fn(&Actors) -> String,
+        shows: impl Fn(&State) -> String,
         rule: &str,
     ) -> Outcome {
         self.comparing(|s| {
             let allowed: BTreeSet<String> = s.oracle.reachable().iter().map(&shows).collect();
-            let fits = |state: &Actors| shows(state) == response;
+            let fits = |state: &State| shows(state) == response;
             s.oracle.keep(fits);
             s.suspicion
                 .follow_read(fits, || format!("{request} -> {response}"));

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use fencepost_spec::actors::partition::{RecordKind, read_committed_view};
-use fencepost_spec::system::Actors;
+use fencepost_spec::system::State;
 use fencepost_spec::types::{Offset, TransactionResult};
 use fencepost_wire::{BatchView, Connection, CoordinatorKey, IsolationLevel, TopicPartition};
 use kafka_protocol::messages::ApiKey;
@@ -91,7 +91,7 @@ pub(crate) fn read_log(s: &mut TestContext) -> Result<PartitionLog, Stop> {
     let at = usize::from(s.topics.index());
     let request = format!("Fetch and ListOffsets, both levels, partition {at}");
     let rule = "KIP-98: last stable offset, aborted list, read_committed";
-    let shows = |state: &Actors| partition_text(state, at, Offset(start as u8));
+    let shows = |state: &State| partition_text(state, at, Offset(start as u8));
     s.compare(&request, &response, shows, rule)?;
     Ok(PartitionLog {
         start,
@@ -129,7 +129,7 @@ fn describe_transaction(s: &mut TestContext) -> Outcome {
         s.router.any()?.leaders("__consumer_offsets")?.0.0 == TOPIC_AUTHORIZATION_FAILED;
     let is_listed = |partition: &_| !(hides_offsets && *partition == OFFSETS);
     let slot = usize::from(s.producers.model_id().0);
-    let shows = |state: &Actors| match state.coordinators[0].slots[slot].metadata {
+    let shows = |state: &State| match state.coordinators[0].slots[slot].metadata {
         None => "TRANSACTIONAL_ID_NOT_FOUND".to_owned(),
         Some(m) => format!(
             "{:?} ({},{}) {} partitions",
@@ -168,7 +168,7 @@ fn describe_producers(s: &mut TestContext) -> Outcome {
         })
         .collect();
     let at = usize::from(s.topics.index());
-    let shows = |state: &Actors| {
+    let shows = |state: &State| {
         let entries = state.partitions[at].producers.iter().map(|entry| {
             format!(
                 "({},{}) sequence {} open {}",
@@ -309,7 +309,7 @@ fn aborted_text(
 }
 
 /// The model's partition in the same format.
-fn partition_text(state: &Actors, at: usize, start: Offset) -> String {
+fn partition_text(state: &State, at: usize, start: Offset) -> String {
     let partition = &state.partitions[at];
     let stable = partition.last_stable_offset();
     let retained = || partition.log.iter().filter(|record| record.offset >= start);

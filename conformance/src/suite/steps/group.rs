@@ -261,7 +261,7 @@ pub(crate) fn offset_commit(s: &mut TestContext, offset: u8) -> Outcome {
 pub(crate) fn fetch_offset(s: &mut TestContext, require_stable: bool) -> Outcome {
     s.features.require(ApiKey::OffsetFetch, 7)?;
     let (group, partition) = (s.group.id(), s.topics.partition());
-    let seen = |state: &fencepost_spec::system::Actors| {
+    let seen = |state: &fencepost_spec::system::State| {
         let group = state.group.as_deref().cloned().unwrap_or_default();
         if require_stable && !group.staged.is_empty() {
             "UNSTABLE_OFFSET_COMMIT -1".to_owned()

@@ -6,9 +6,10 @@ use fencepost::coordinator::{
     Input as ToCoordinator, Request,
 };
 use fencepost::error_code::ErrorCode;
-use fencepost::group::{self, Input as ToGroup};
+use fencepost::group::{self, Event as ToGroup};
 use fencepost::partition::{
-    Answer, Effect, Input as ToPartition, Produce, Produced, TransactionSupport, WriteTxnMarker,
+    Answer, Effect, Event as ToPartition, ProduceBatch, Produced, TransactionSupport,
+    WriteTxnMarker,
 };
 use fencepost::types::{CoordinatorEpoch, TransactionResult, TransactionVersion};
 use fencepost_conformance::suite::loopback::{Loopback, LoopbackConfig, Tamper};
@@ -33,11 +34,11 @@ fn marker(input: ToPartition, change: fn(WriteTxnMarker) -> WriteTxnMarker) -> T
     }
 }
 
-fn produce(input: ToPartition, change: fn(Produce) -> Produce) -> ToPartition {
-    match input {
-        ToPartition::Produce(produce) => ToPartition::Produce(change(produce)),
-        other => other,
+fn produce(mut event: ToPartition, edit: fn(&mut ProduceBatch)) -> ToPartition {
+    if let ToPartition::Produce(batch) = &mut event {
+        edit(batch);
     }
+    event
 }
 
 pub(super) const FAULTS: [Fault; 22] = [
@@ -182,10 +183,10 @@ pub(super) const FAULTS: [Fault; 22] = [
             coordinator_asks: |effect| match effect {
                 coordinator::Effect::Reply(
                     to,
-                    coordinator::Answer::InitProducerId(Err(ErrorCode::ConcurrentTransactions)),
+                    coordinator::Response::InitProducerId(Err(ErrorCode::ConcurrentTransactions)),
                 ) => coordinator::Effect::Reply(
                     to,
-                    coordinator::Answer::InitProducerId(Err(ErrorCode::ProducerFenced)),
+                    coordinator::Response::InitProducerId(Err(ErrorCode::ProducerFenced)),
                 ),
                 other => other,
             },
@@ -239,9 +240,8 @@ pub(super) const FAULTS: [Fault; 22] = [
         "tv2/04",
         Tamper {
             partition_takes: |input| {
-                produce(input, |it| Produce {
-                    support: TransactionSupport::VerifyOrAbortable,
-                    ..it
+                produce(input, |it| {
+                    it.support = TransactionSupport::VerifyOrAbortable
                 })
             },
             ..Tamper::NONE
@@ -252,12 +252,10 @@ pub(super) const FAULTS: [Fault; 22] = [
         "tv2/02",
         Tamper {
             partition_takes: |input| {
-                produce(input, |it| Produce {
-                    support: match it.support {
-                        TransactionSupport::Verify => TransactionSupport::VerifyOrAbortable,
-                        other => other,
-                    },
-                    ..it
+                produce(input, |it| {
+                    if it.support == TransactionSupport::Verify {
+                        it.support = TransactionSupport::VerifyOrAbortable;
+                    }
                 })
             },
             ..Tamper::NONE
@@ -354,12 +352,15 @@ pub(super) const FAULTS: [Fault; 22] = [
         "offsets/03",
         Tamper {
             group_takes: |input| match input {
-                ToGroup::TxnOffsetCommit(commit) => ToGroup::OffsetCommit(group::OffsetCommit {
-                    request: commit.request,
-                    group: commit.group,
-                    member: commit.member,
-                    offsets: commit.offsets,
-                }),
+                ToGroup::TxnOffsetCommit(commit) => ToGroup::OffsetCommit {
+                    commit: group::OffsetCommit {
+                        request: commit.request,
+                        group: commit.group,
+                        member: commit.member,
+                        offsets: commit.offsets,
+                    },
+                    retention_ms: None,
+                },
                 other => other,
             },
             ..Tamper::NONE

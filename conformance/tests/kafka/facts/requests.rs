@@ -4,8 +4,8 @@ use std::thread;
 use std::time::Duration;
 
 use fencepost::types::{Offset, TransactionResult};
+use fencepost_admin::audit::{Decision, Flaw, LogAudit, read_live};
 use fencepost_conformance::answers::Answer;
-use fencepost_conformance::audit::{Decision, Flaw, LogAudit, read_live};
 use fencepost_wire::{
     Batch, ErrorCode, GroupMember, InitProducerId, IsolationLevel, Marker, PartitionErrors,
     Producer, TopicPartition, TransactionToAdd, TxnOffsetCommit,

@@ -9,11 +9,11 @@ use kafka_protocol::ResponseError;
 
 use super::command::Blocks;
 use super::injected_errors::InjectedErrors;
-use crate::compat::Tamper;
 use crate::protocol::rejection::response_error;
 use crate::state::controller::Controller;
 use crate::state::hooks::{Hooks, Rights};
 use crate::state::queue::{Queue, Work};
+use crate::state::tamper::Tamper;
 
 /// Faults that end with `FaultCommand::LetGo` or a restart, and what they have withheld.
 #[derive(Debug, Default)]
@@ -128,10 +128,8 @@ impl Hooks for Injector {
                 return None;
             }
             Work::Coordinator(input) => Work::Coordinator((self.tamper.coordinator_takes)(input)),
-            Work::Partition(at, event) => {
-                Work::Partition(at, event.map_input(self.tamper.partition_takes))
-            }
-            Work::Group(at, event) => Work::Group(at, event.map_input(self.tamper.group_takes)),
+            Work::Partition(at, event) => Work::Partition(at, (self.tamper.partition_takes)(event)),
+            Work::Group(at, event) => Work::Group(at, (self.tamper.group_takes)(event)),
             Work::OperatorMarker(_) => work,
         })
     }
@@ -170,7 +168,7 @@ impl Hooks for Injector {
     }
 
     fn group_output(&self, output: group::Output) -> group::Output {
-        output.map_effect(self.tamper.group_asks)
+        (self.tamper.group_asks)(output)
     }
 
     fn fetched(&self, fetched: Fetched) -> Fetched {

@@ -8,9 +8,8 @@ mod event;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::fmt;
-use std::io;
 use std::time::Duration;
+use std::{fmt, io};
 
 use fencepost::types::Offset;
 use fencepost::{coordinator, group};
@@ -40,10 +39,7 @@ use crate::state::topic_admin::TopicAdmin;
 use crate::state::topology::{Brokers, LeaderId, OtherShard};
 use crate::state::{State, data_loss, following, recovery};
 
-/// The released names.
-pub use self::{FaultCommand as Order, InjectedError as Refusal};
 pub use crate::clock::{Clock, timestamp};
-pub use crate::compat::Tamper;
 pub use crate::faults::command::{Blocks, FaultCommand};
 pub use crate::faults::injected_errors::InjectedError;
 pub use crate::state::checks::{Checks, Request, Unchecked};
@@ -52,6 +48,7 @@ pub use crate::state::connections::{ConnectionId, Outgoing, Reply};
 pub use crate::state::hooks::Rights;
 pub use crate::state::jobs::{Job, JobDone};
 pub use crate::state::recovery::StartError;
+pub use crate::state::tamper::Tamper;
 pub use crate::state::watch::{Unwatched, Watch};
 pub use event::Event;
 pub use fencepost_storage::Position;

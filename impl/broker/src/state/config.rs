@@ -14,7 +14,6 @@ use fencepost_storage::Config;
 use super::bounds::Bounds;
 use super::fence::FencedRequests;
 use super::topology::{Cluster, Topology};
-use crate::compat::Tamper;
 use crate::metadata_log::image::Image;
 use crate::security::authorization::authorizer::Authorizer;
 use crate::security::authorization::denials::Denials;
@@ -26,6 +25,7 @@ use crate::settings::describe::Describer;
 use crate::settings::dynamic::{
     ASSIGNMENT_INTERVAL, CLOSED_SHARDS, DynamicSettings, GroupLimits, Scope, VERIFICATION,
 };
+use crate::state::tamper::Tamper;
 
 /// The settings of a node.
 #[derive(Clone, Debug)]

@@ -37,6 +37,7 @@ pub(crate) mod shard_outbox;
 pub(crate) mod software;
 pub(crate) mod store;
 mod tail_cache;
+pub(crate) mod tamper;
 pub(crate) mod timers;
 pub(crate) mod topic_admin;
 pub(crate) mod topics;

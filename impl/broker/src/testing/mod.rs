@@ -39,7 +39,7 @@ use std::time::Duration;
 
 use fencepost::types::IsolationLevel;
 
-pub use crate::node::{FaultCommand, InjectedError, Order, Refusal};
+pub use crate::node::{FaultCommand, InjectedError};
 use crate::node::{Node, NodeConfig, Unwatched};
 use crate::server::{Server, ServerConfig};
 pub use connection::Error;

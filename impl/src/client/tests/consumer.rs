@@ -5,7 +5,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::batch::{BatchProducer, EndTxnMarker, NewBatch, NewRecord, RecordBatch};
-use crate::partition::{AbortedTxn, Input as PartitionInput, Partition, PartitionConfig};
+use crate::partition::{AbortedTxn, Event as PartitionInput, Partition, PartitionConfig};
 use crate::types::{CoordinatorEpoch, IsolationLevel, LeaderEpoch, Sequence, Timestamp};
 
 fn data(base: i64, id: i64, transactional: bool) -> RecordBatch {
@@ -136,8 +136,8 @@ proptest! {
         let mut partition = Partition::new(PartitionConfig::default());
         let high_watermark = Offset::new(i64::try_from(batches.len()).unwrap());
         let now = Timestamp::from_millis(0);
-        partition.step(PartitionInput::Replicate { batches: batches.clone(), high_watermark }, now);
-        partition.step(PartitionInput::BecomeLeader { leader_epoch: LeaderEpoch::new(0) }, now);
+        partition.handle(PartitionInput::Replicate { batches: batches.clone(), high_watermark }, now);
+        partition.handle(PartitionInput::BecomeLeader { leader_epoch: LeaderEpoch::new(0) }, now);
         let stable = partition.last_stable_offset();
         let from = Offset::new(stable.get() * i64::from(start) / 255);
         let fetched = partition.fetch(from, IsolationLevel::ReadCommitted, max_bytes).unwrap();

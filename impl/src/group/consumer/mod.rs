@@ -23,7 +23,6 @@ mod upgrade;
 
 use im::OrdMap;
 
-pub use super::compat::{HeartbeatTurn, MatchTopics};
 pub use super::consumer_error::ConsumerGroupError;
 pub use super::consumer_heartbeat::{ConsumerHeartbeat, HeartbeatAnswer, ResolvedRegexes};
 pub use assignor::Assignor;

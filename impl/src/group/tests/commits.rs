@@ -16,7 +16,7 @@ fn static_group() -> Host {
     let request = host.request();
     let mut first = join(request, "", "a");
     first.instance_id = Some(GroupInstanceId::new("i"));
-    host.step(Input::JoinGroup(first));
+    host.step(Event::JoinGroup(first));
     host.sync("a", 1, &[]);
     host
 }
@@ -191,7 +191,7 @@ fn txn_offset_commit_rejects_an_empty_group_id_or_transactional_id() {
             offsets: to_commit(&[(0, 1)]),
         };
         edit(&mut commit);
-        first_line(&host.step(Input::TxnOffsetCommit(commit)))
+        first_line(&host.step(Event::TxnOffsetCommit(commit)))
     };
     assert_eq!(send(&|it| it.group = GroupId::new("")), Err(InvalidGroupId));
     assert_eq!(
@@ -205,7 +205,10 @@ fn txn_offset_commit_rejects_an_empty_group_id_or_transactional_id() {
         member: MemberIdentity::anonymous(),
         offsets: to_commit(&[(0, 1)]),
     };
-    host.step(Input::OffsetCommit(plain));
+    host.step(Event::OffsetCommit {
+        commit: plain,
+        retention_ms: None,
+    });
     assert_eq!(first_line(&host.replicate_all()), Ok(()));
 }
 
@@ -217,7 +220,7 @@ fn only_the_first_txn_offset_commit_of_a_transaction_is_verified() {
         let (request, effects) = host.send_staged(7, 3, MemberIdentity::anonymous(), &[(0, 1)]);
         assert_eq!(
             effects,
-            [Effect::AskCoordinator {
+            [Output::AskCoordinator {
                 request,
                 transactional_id: TransactionalId::new("t"),
                 producer: producer(7, 3),
@@ -226,11 +229,11 @@ fn only_the_first_txn_offset_commit_of_a_transaction_is_verified() {
         );
         assert!(matches!(
             host.complete_verification(request, Ok(()))[..],
-            [Effect::Append(_)]
+            [Output::Append(_)]
         ));
         assert_eq!(responses_in(&host.replicate_all()).len(), 1);
         let (_, effects) = host.send_staged(7, 3, MemberIdentity::anonymous(), &[(1, 1)]);
-        assert!(matches!(effects[..], [Effect::Append(_)]));
+        assert!(matches!(effects[..], [Output::Append(_)]));
         assert_eq!(
             host.complete_verification(request, Ok(())),
             [],
@@ -289,7 +292,10 @@ fn offset_metadata_too_large_is_returned_per_partition() {
         member: MemberIdentity::anonymous(),
         offsets,
     };
-    host.step(Input::OffsetCommit(commit(offsets.clone())));
+    host.step(Event::OffsetCommit {
+        commit: commit(offsets.clone()),
+        retention_ms: None,
+    });
     let Some(Answer::OffsetCommit(lines)) = responses_in(&host.replicate_all()).pop() else {
         panic!("no response");
     };
@@ -301,7 +307,10 @@ fn offset_metadata_too_large_is_returned_per_partition() {
     // Nothing is left: nothing is appended.
     offsets.pop();
     let end = host.group.partition().log().end_offset();
-    let effects = host.step(Input::OffsetCommit(commit(offsets)));
+    let effects = host.step(Event::OffsetCommit {
+        commit: commit(offsets),
+        retention_ms: None,
+    });
     assert_eq!(first_line(&effects), Err(OffsetMetadataTooLarge));
     assert_eq!(host.group.partition().log().end_offset(), end);
 }
@@ -313,7 +322,7 @@ fn offset_fetch_without_partitions_returns_all_offsets() {
     host.stage(1, 0, &[(1, 10)]);
     let mut list = |require_stable| {
         let request = host.request();
-        let effects = host.step(Input::OffsetFetch(OffsetFetch {
+        let effects = host.step(Event::OffsetFetch(OffsetFetch {
             request,
             group: GroupId::new(G),
             partitions: None,
@@ -361,15 +370,18 @@ fn offset_fetch_returns_replicated_offsets_and_require_stable_waits() {
     let mut host = Host::new();
     host.commit(&[(0, 1)]);
     let request = host.request();
-    host.step(Input::OffsetCommit(OffsetCommit {
-        request,
-        group: GroupId::new(G),
-        member: MemberIdentity::anonymous(),
-        offsets: to_commit(&[(0, 2)]),
-    }));
+    host.step(Event::OffsetCommit {
+        commit: OffsetCommit {
+            request,
+            group: GroupId::new(G),
+            member: MemberIdentity::anonymous(),
+            offsets: to_commit(&[(0, 2)]),
+        },
+        retention_ms: None,
+    });
     let mut fetch = |require_stable| {
         let request = host.request();
-        responses_in(&host.step(Input::OffsetFetch(OffsetFetch {
+        responses_in(&host.step(Event::OffsetFetch(OffsetFetch {
             request,
             group: GroupId::new(G),
             partitions: Some(vec![TopicPartition::new("in", 0)]),
@@ -393,7 +405,7 @@ fn requests_are_rejected_while_loading_and_after_losing_leadership() {
     host.commit_as(member(Some(1), "a", None), &[(0, 1)])
         .unwrap();
     let (parked, _) = host.send_staged(1, 0, MemberIdentity::anonymous(), &[(0, 1)]);
-    let effects = host.step(Input::BecomeFollower {
+    let effects = host.step(Event::BecomeFollower {
         leader_epoch: LeaderEpoch::new(2),
     });
     assert_eq!(first_line(&effects), Err(NotCoordinator));
@@ -401,11 +413,11 @@ fn requests_are_rejected_while_loading_and_after_losing_leadership() {
     assert_eq!(host.fetch(0, true), Err(NotCoordinator));
     assert_eq!(host.mark(1, 0, Commit), Err(NotLeaderOrFollower));
     let leader_epoch = LeaderEpoch::new(3);
-    host.step(Input::BecomeLeader { leader_epoch });
+    host.step(Event::BecomeLeader { leader_epoch });
     assert_eq!(host.fetch(0, true), Err(CoordinatorLoadInProgress));
     assert_eq!(host.beat("a", 1), Err(CoordinatorLoadInProgress));
     assert_eq!(host.mark(1, 0, Commit), Err(NotLeaderOrFollower));
-    host.step(Input::Load {
+    host.step(Event::Load {
         leader_epoch: LeaderEpoch::new(2),
     });
     assert_eq!(
@@ -413,7 +425,7 @@ fn requests_are_rejected_while_loading_and_after_losing_leadership() {
         Err(CoordinatorLoadInProgress),
         "not this leadership"
     );
-    host.step(Input::Load { leader_epoch });
+    host.step(Event::Load { leader_epoch });
     assert_eq!(host.fetch(0, true), Ok(Some(1)));
     assert_eq!(host.beat("a", 1), Ok(()));
 }

@@ -30,8 +30,8 @@ fn come_back(of: &GroupCoordinator, batches: &[RecordBatch]) -> GroupCoordinator
     recovery.replay(batches.to_vec()).unwrap();
     let mut group = GroupCoordinator::of(GroupConfig::default(), recovery.finish());
     let leader_epoch = EPOCH;
-    group.step(
-        Input::BecomeLeader { leader_epoch },
+    group.handle(
+        Event::BecomeLeader { leader_epoch },
         Timestamp::from_millis(0),
     );
     group
@@ -48,7 +48,7 @@ fn a_log_is_loaded_in_chunks() {
         );
         // The log in memory is incomplete, so it is not loaded as the whole log.
         let leader_epoch = EPOCH;
-        group.step(Input::Load { leader_epoch }, Timestamp::from_millis(0));
+        group.handle(Event::Load { leader_epoch }, Timestamp::from_millis(0));
         assert_eq!(group.status(), Status::Loading(EPOCH));
         for piece in batches.chunks(size) {
             assert_eq!(group.replay(EPOCH, piece, &no_codecs), Ok(()));
@@ -103,10 +103,10 @@ fn chunks_for_another_leader_epoch_are_ignored() {
     assert_eq!(group, before);
     // Chunks loaded in an earlier leader epoch are discarded.
     group.replay(EPOCH, &batches, &no_codecs).unwrap();
-    let input = Input::BecomeLeader {
+    let input = Event::BecomeLeader {
         leader_epoch: newer,
     };
-    group.step(input, Timestamp::from_millis(0));
+    group.handle(input, Timestamp::from_millis(0));
     group.loaded(newer, Timestamp::from_millis(0)).unwrap();
     assert_eq!(group.offsets(), &Offsets::default());
 }
@@ -157,11 +157,11 @@ fn a_corrupt_record_is_reported_and_nothing_is_served() {
         partition.follow(batch).unwrap();
         let mut group = GroupCoordinator::of(GroupConfig::default(), partition);
         let leader_epoch = EPOCH;
-        group.step(
-            Input::BecomeLeader { leader_epoch },
+        group.handle(
+            Event::BecomeLeader { leader_epoch },
             Timestamp::from_millis(0),
         );
-        group.step(Input::Load { leader_epoch }, Timestamp::from_millis(0));
+        group.handle(Event::Load { leader_epoch }, Timestamp::from_millis(0));
         assert_eq!(
             (group.status(), group.load_error()),
             (Status::NotLeader, Some(expected))

@@ -90,7 +90,7 @@ fn run_steps(host: &mut Host, steps: &[Step]) {
             Step::End(id, result) => host.mark(id, 0, result).unwrap(),
             Step::Old => {
                 host.now += GroupConfig::default().offsets_retention_ms;
-                host.step(Input::Tick);
+                host.step(Event::Tick);
             }
         }
         naive.step(step);

@@ -65,7 +65,7 @@ fn join_group_validation_errors() {
         let mut it = join(request, "", "a");
         edit(&mut it);
         assert_eq!(
-            rejected(&responses_in(&host.step(Input::JoinGroup(it)))),
+            rejected(&responses_in(&host.step(Event::JoinGroup(it)))),
             code
         );
         assert!(
@@ -79,7 +79,7 @@ fn join_group_validation_errors() {
     let mut it = join(request, "", "b");
     it.protocols[0].0 = "sticky".to_owned();
     assert_eq!(
-        rejected(&responses_in(&host.step(Input::JoinGroup(it)))),
+        rejected(&responses_in(&host.step(Event::JoinGroup(it)))),
         InconsistentGroupProtocol
     );
 }
@@ -90,7 +90,7 @@ fn join_static(host: &mut Host, session_timeout_ms: i32) {
     let mut it = join(request, "", "s");
     it.instance_id = Some(GroupInstanceId::new("i"));
     it.session_timeout_ms = session_timeout_ms;
-    assert_eq!(responses_in(&host.step(Input::JoinGroup(it))).len(), 1);
+    assert_eq!(responses_in(&host.step(Event::JoinGroup(it))).len(), 1);
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn leave_group_removes_a_static_member_by_instance_id_alone() {
     join_static(&mut host, 10_000);
     let mut leave = |member: &str, instance: &str| {
         let request = host.request();
-        responses_in(&host.step(Input::LeaveGroup(LeaveGroup {
+        responses_in(&host.step(Event::LeaveGroup(LeaveGroup {
             request,
             group: GroupId::new(G),
             member_id: MemberId::new(member),
@@ -116,12 +116,12 @@ fn leave_group_removes_a_static_member_by_instance_id_alone() {
 #[test]
 fn a_generation_survives_coordinator_failover() {
     let mut host = two();
-    host.step(Input::BecomeFollower {
+    host.step(Event::BecomeFollower {
         leader_epoch: LeaderEpoch::new(2),
     });
     let leader_epoch = LeaderEpoch::new(3);
-    host.step(Input::BecomeLeader { leader_epoch });
-    host.step(Input::Load { leader_epoch });
+    host.step(Event::BecomeLeader { leader_epoch });
+    host.step(Event::Load { leader_epoch });
     assert_eq!(host.beat("b", 2), Ok(()));
     assert_eq!(host.sync("b", 2, &[]), [assignment("1")]);
     assert_eq!(

@@ -39,8 +39,8 @@ impl Host {
             requests: 0,
         };
         let leader_epoch = LeaderEpoch::new(1);
-        host.step(Input::BecomeLeader { leader_epoch });
-        host.step(Input::Load { leader_epoch });
+        host.step(Event::BecomeLeader { leader_epoch });
+        host.step(Event::Load { leader_epoch });
         host
     }
 
@@ -51,8 +51,8 @@ impl Host {
         })
     }
 
-    pub(super) fn step(&mut self, input: Input) -> Vec<Effect> {
-        let effects = self.group.step(input, Timestamp::from_millis(self.now));
+    pub(super) fn step(&mut self, input: Event) -> Vec<Output> {
+        let effects = self.group.handle(input, Timestamp::from_millis(self.now));
         assert_deadlines_indexed(&self.group);
         effects
     }
@@ -62,9 +62,9 @@ impl Host {
         RequestId(self.requests)
     }
 
-    pub(super) fn replicate_all(&mut self) -> Vec<Effect> {
+    pub(super) fn replicate_all(&mut self) -> Vec<Output> {
         let up_to = self.group.partition().log().end_offset();
-        self.step(Input::Replicated { up_to })
+        self.step(Event::Replicated { up_to })
     }
 
     /// Sends TxnOffsetCommit, and leaves its verification pending.
@@ -74,7 +74,7 @@ impl Host {
         epoch: i16,
         member: MemberIdentity,
         offsets: &[(i32, i64)],
-    ) -> (RequestId, Vec<Effect>) {
+    ) -> (RequestId, Vec<Output>) {
         let request = self.request();
         let commit = TxnOffsetCommit {
             request,
@@ -85,7 +85,7 @@ impl Host {
             member,
             offsets: to_commit(offsets),
         };
-        (request, self.step(Input::TxnOffsetCommit(commit)))
+        (request, self.step(Event::TxnOffsetCommit(commit)))
     }
 
     /// Sends TxnOffsetCommit, whose verification succeeds. Returns the result of the first partition.
@@ -99,7 +99,7 @@ impl Host {
         let (request, mut effects) = self.send_staged(id, epoch, member, offsets);
         if effects
             .iter()
-            .any(|it| matches!(it, Effect::AskCoordinator { .. }))
+            .any(|it| matches!(it, Output::AskCoordinator { .. }))
         {
             effects = self.complete_verification(request, Ok(()));
         }
@@ -116,8 +116,8 @@ impl Host {
         &mut self,
         request: RequestId,
         response: Result<(), ErrorCode>,
-    ) -> Vec<Effect> {
-        self.step(Input::CoordinatorAnswered {
+    ) -> Vec<Output> {
+        self.step(Event::CoordinatorAnswered {
             request,
             answer: response,
         })
@@ -129,12 +129,15 @@ impl Host {
         offsets: &[(i32, i64)],
     ) -> Result<(), ErrorCode> {
         let request = self.request();
-        let mut effects = self.step(Input::OffsetCommit(OffsetCommit {
-            request,
-            group: GroupId::new(G),
-            member,
-            offsets: to_commit(offsets),
-        }));
+        let mut effects = self.step(Event::OffsetCommit {
+            commit: OffsetCommit {
+                request,
+                group: GroupId::new(G),
+                member,
+                offsets: to_commit(offsets),
+            },
+            retention_ms: None,
+        });
         effects.extend(self.replicate_all());
         first_line(&effects)
     }
@@ -150,7 +153,7 @@ impl Host {
         result: TransactionResult,
     ) -> Result<(), ErrorCode> {
         let request = self.request();
-        let mut effects = self.step(Input::WriteTxnMarker(WriteTxnMarker {
+        let mut effects = self.step(Event::WriteTxnMarker(WriteTxnMarker {
             request,
             producer_id: ProducerId::new(id),
             producer_epoch: ProducerEpoch::new(epoch),
@@ -172,7 +175,7 @@ impl Host {
         require_stable: bool,
     ) -> Result<Option<i64>, ErrorCode> {
         let request = self.request();
-        let mut effects = self.step(Input::OffsetFetch(OffsetFetch {
+        let mut effects = self.step(Event::OffsetFetch(OffsetFetch {
             request,
             group: GroupId::new(G),
             partitions: Some(vec![TopicPartition::new("in", partition)]),
@@ -204,6 +207,27 @@ pub(super) fn assert_deadlines_indexed(coordinator: &GroupCoordinator) {
     assert_eq!(coordinator.deadlines, rebuilt.deadlines);
 }
 
+/// The response to a request, whether it is among the outputs or still waits for replication.
+pub(super) fn response_to(
+    request: RequestId,
+    coordinator: &GroupCoordinator,
+    outputs: &[Output],
+) -> Response {
+    let sent = outputs.iter().filter_map(|output| match output {
+        Output::Reply { request, response } => Some((*request, response)),
+        Output::Append(_) | Output::Truncate { .. } | Output::AskCoordinator { .. } => None,
+    });
+    let waiting = coordinator
+        .pending_responses()
+        .map(|(_, request, response)| (request, response));
+    let (_, response) = sent
+        .chain(waiting)
+        .filter(|(to, _)| *to == request)
+        .last()
+        .expect("a response");
+    response.clone()
+}
+
 pub(super) fn producer(id: i64, epoch: i16) -> ProducerIdAndEpoch {
     ProducerIdAndEpoch {
         producer_id: ProducerId::new(id),
@@ -228,18 +252,22 @@ pub(super) fn key(partition: i32) -> OffsetCommitKey {
     }
 }
 
-pub(super) fn responses_in(effects: &[Effect]) -> Vec<Answer> {
-    let response = |effect: &Effect| match effect {
-        Effect::Reply {
-            answer: response, ..
+pub(super) fn responses_in(effects: &[Output]) -> Vec<Answer> {
+    let response = |effect: &Output| match effect {
+        Output::Reply {
+            response: Response::Classic(response),
+            ..
         } => Some(response.clone()),
-        Effect::Append(_) | Effect::Truncate { .. } | Effect::AskCoordinator { .. } => None,
+        Output::Reply { .. }
+        | Output::Append(_)
+        | Output::Truncate { .. }
+        | Output::AskCoordinator { .. } => None,
     };
     effects.iter().filter_map(response).collect()
 }
 
 /// The first partition's result in the last commit response.
-pub(super) fn first_line(effects: &[Effect]) -> Result<(), ErrorCode> {
+pub(super) fn first_line(effects: &[Output]) -> Result<(), ErrorCode> {
     match responses_in(effects).pop() {
         Some(Answer::TxnOffsetCommit(lines) | Answer::OffsetCommit(lines)) => lines[0].1,
         other => panic!("{other:?}"),
@@ -274,7 +302,7 @@ pub(super) fn join(request: RequestId, id: &str, fresh: &str) -> JoinGroup {
 impl Host {
     pub(super) fn join(&mut self, id: &str, fresh: &str) -> Vec<Answer> {
         let request = self.request();
-        responses_in(&self.step(Input::JoinGroup(join(request, id, fresh))))
+        responses_in(&self.step(Event::JoinGroup(join(request, id, fresh))))
     }
 
     pub(super) fn sync(
@@ -287,7 +315,7 @@ impl Host {
         let given = |(id, bytes): &(&str, &str)| {
             (MemberId::new(id), Bytes::copy_from_slice(bytes.as_bytes()))
         };
-        let mut effects = self.step(Input::SyncGroup(SyncGroup {
+        let mut effects = self.step(Event::SyncGroup(SyncGroup {
             request,
             group: GroupId::new(G),
             member_id: MemberId::new(id),
@@ -301,7 +329,7 @@ impl Host {
 
     pub(super) fn beat(&mut self, id: &str, generation: i32) -> Result<(), ErrorCode> {
         let request = self.request();
-        let effects = self.step(Input::Heartbeat(Heartbeat {
+        let effects = self.step(Event::Heartbeat(Heartbeat {
             request,
             group: GroupId::new(G),
             member_id: MemberId::new(id),
@@ -316,7 +344,7 @@ impl Host {
 
     pub(super) fn leave(&mut self, id: &str) -> Vec<Answer> {
         let request = self.request();
-        responses_in(&self.step(Input::LeaveGroup(LeaveGroup {
+        responses_in(&self.step(Event::LeaveGroup(LeaveGroup {
             request,
             group: GroupId::new(G),
             member_id: MemberId::new(id),

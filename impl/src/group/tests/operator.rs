@@ -29,19 +29,19 @@ fn reading() -> Host {
     let mut first = join(request, "", "a");
     let subscription = Bytes::from_static(&[0, 0, 0, 0, 0, 1, 0, 2, b'i', b'n', 0, 0, 0, 0]);
     first.protocols = vec![("range".to_owned(), subscription)];
-    host.step(Input::JoinGroup(first));
+    host.step(Event::JoinGroup(first));
     host.sync("a", 1, &[("a", "0")]);
     host
 }
 
 /// Loses leadership and regains it.
 fn reload(host: &mut Host) {
-    host.step(Input::BecomeFollower {
+    host.step(Event::BecomeFollower {
         leader_epoch: LeaderEpoch::new(2),
     });
     let leader_epoch = LeaderEpoch::new(3);
-    host.step(Input::BecomeLeader { leader_epoch });
-    host.step(Input::Load { leader_epoch });
+    host.step(Event::BecomeLeader { leader_epoch });
+    host.step(Event::Load { leader_epoch });
 }
 
 /// The offsets after a replay of the whole log.
@@ -54,18 +54,49 @@ fn reloaded(host: &Host) -> Offsets {
     offsets
 }
 
+/// Deletes a group. Returns the number of appends.
+fn delete_group(host: &mut Host, group: &str) -> Result<usize, GroupError> {
+    let (request, group) = (host.request(), GroupId::new(group));
+    let outputs = host.step(Event::DeleteGroup { request, group });
+    let Response::DeleteGroup(result) = response_to(request, &host.group, &outputs) else {
+        panic!("{outputs:?}");
+    };
+    result.map(|()| outputs.len())
+}
+
+/// Deletes offsets of the group. Returns the result for each partition.
+fn delete_offsets(
+    host: &mut Host,
+    partitions: &[TopicPartition],
+) -> Result<Vec<Result<(), GroupError>>, GroupError> {
+    let request = host.request();
+    let outputs = host.step(Event::DeleteOffsets {
+        request,
+        group: GroupId::new(G),
+        partitions: partitions.to_vec(),
+    });
+    let Response::DeleteOffsets(results) = response_to(request, &host.group, &outputs) else {
+        panic!("{outputs:?}");
+    };
+    Ok(results?.into_iter().map(|(_, result)| result).collect())
+}
+
+fn delete_topic(host: &mut Host, id: Option<[u8; 16]>) -> Vec<Output> {
+    host.step(Event::TopicDeleted {
+        name: TopicName::new("in"),
+        id,
+    })
+}
+
 #[test]
 fn deleting_a_topic_deletes_its_offsets() {
     let mut host = Host::new();
-    host.group.set_topics(topics(OLD, 3));
+    host.step(Event::TopicsChanged(topics(OLD, 3)));
     host.commit(&[(0, 5)]);
     host.stage(1, 0, &[(1, 6)]);
-    let topic = TopicName::new("in");
     // The ID of another topic with the same name: these offsets are unaffected.
-    let deleted = host.group.topic_deleted(&topic, Some(NEW), now(&host));
-    assert_eq!(deleted, Ok(vec![]));
-    let deleted = host.group.topic_deleted(&topic, Some(OLD), now(&host));
-    assert_eq!(deleted.map(|effects| effects.len()), Ok(1));
+    assert_eq!(delete_topic(&mut host, Some(NEW)), []);
+    assert_eq!(delete_topic(&mut host, Some(OLD)).len(), 1);
     assert_eq!(host.group.offsets(), &Offsets::default());
     // A later marker does not restore them.
     host.mark(1, 0, TransactionResult::Commit).unwrap();
@@ -77,15 +108,15 @@ fn deleting_a_topic_deletes_its_offsets() {
 fn a_recreated_topic_does_not_inherit_offsets() {
     let mut host = Host::new();
     host.commit(&[(1, 4)]);
-    host.group.set_topics(topics(OLD, 2));
+    host.step(Event::TopicsChanged(topics(OLD, 2)));
     host.commit(&[(0, 5)]);
     assert_eq!(host.fetch(0, true), Ok(Some(5)));
-    host.group.set_topics(topics(NEW, 2));
+    host.step(Event::TopicsChanged(topics(NEW, 2)));
     assert_eq!(host.fetch(0, true), Ok(None));
     // An offset committed without a topic ID matches any topic of that name.
     assert_eq!(host.fetch(1, true), Ok(Some(4)));
     let request = host.request();
-    let everything = host.step(Input::OffsetFetch(OffsetFetch {
+    let everything = host.step(Event::OffsetFetch(OffsetFetch {
         request,
         group: GroupId::new(G),
         partitions: None,
@@ -100,11 +131,11 @@ fn a_recreated_topic_does_not_inherit_offsets() {
 #[test]
 fn an_offset_of_an_unknown_partition_is_rejected_and_opens_no_transaction() {
     let mut host = Host::new();
-    host.group.set_topics(topics(OLD, 1));
+    host.step(Event::TopicsChanged(topics(OLD, 1)));
     let commit = |host: &mut Host, partitions: &[i32]| {
         let offsets: Vec<(i32, i64)> = partitions.iter().map(|it| (*it, 7)).collect();
         let request = host.request();
-        let effects = host.step(Input::TxnOffsetCommit(TxnOffsetCommit {
+        let effects = host.step(Event::TxnOffsetCommit(TxnOffsetCommit {
             request,
             version: 5,
             transactional_id: TransactionalId::new("t"),
@@ -120,7 +151,7 @@ fn an_offset_of_an_unknown_partition_is_rejected_and_opens_no_transaction() {
     assert_eq!(first_line(&unknown), Err(UnknownTopicOrPartition));
     // Offsets of existing partitions become pending, and the response keeps the order of the request.
     let (request, requested) = commit(&mut host, &[1, 0]);
-    assert!(matches!(requested[..], [Effect::AskCoordinator { .. }]));
+    assert!(matches!(requested[..], [Output::AskCoordinator { .. }]));
     let mut effects = host.complete_verification(request, Ok(()));
     effects.extend(host.replicate_all());
     let Some(Answer::TxnOffsetCommit(lines)) = responses_in(&effects).pop() else {
@@ -143,12 +174,15 @@ fn metadata_is_counted_in_utf16_units() {
         let mut offsets = to_commit(&[(0, 1)]);
         offsets[0].metadata = metadata.to_owned();
         let request = host.request();
-        let mut effects = host.step(Input::OffsetCommit(OffsetCommit {
-            request,
-            group: GroupId::new(G),
-            member: MemberIdentity::anonymous(),
-            offsets,
-        }));
+        let mut effects = host.step(Event::OffsetCommit {
+            commit: OffsetCommit {
+                request,
+                group: GroupId::new(G),
+                member: MemberIdentity::anonymous(),
+                offsets,
+            },
+            retention_ms: None,
+        });
         effects.extend(host.replicate_all());
         first_line(&effects)
     };
@@ -160,12 +194,7 @@ fn metadata_is_counted_in_utf16_units() {
 #[test]
 fn a_group_without_members_can_be_deleted() {
     let mut host = Host::stable();
-    let group = GroupId::new(G);
-    let delete = |host: &mut Host| {
-        let now = now(host);
-        let deleted = host.group.delete_group(&group, now);
-        deleted.map(|effects| effects.len())
-    };
+    let delete = |host: &mut Host| delete_group(host, G);
     assert_eq!(delete(&mut host), Err(GroupError::NotEmpty));
     host.leave("a");
     host.commit(&[(0, 5)]);
@@ -174,7 +203,7 @@ fn a_group_without_members_can_be_deleted() {
     assert_eq!(delete(&mut host), Err(GroupError::NotFound));
     assert_eq!(reloaded(&host), Offsets::default());
     assert_eq!(host.group.list_groups(), Ok(vec![]));
-    let unnamed = host.group.delete_group(&GroupId::new(""), now(&host));
+    let unnamed = delete_group(&mut host, "");
     assert_eq!(unnamed, Err(GroupError::NotFound));
 }
 
@@ -184,19 +213,18 @@ fn a_deletion_that_fails_leaves_the_group_as_it_was() {
     host.leave("a");
     host.commit(&[(0, 5)]);
     let (before, end) = (host.clone(), host.group.partition().log().end_offset());
-    let group = GroupId::new(G);
-    host.group.delete_group(&group, now(&host)).unwrap();
+    delete_group(&mut host, G).unwrap();
     let mut joined = host.clone();
-    host.step(Input::AppendFailed { from: end });
+    host.step(Event::AppendFailed { from: end });
     assert_eq!(host.group, before.group);
     // A member is about to join under the same group ID when the append fails. The new group has no record of its own,
     // and its deletion leaves no record of the first group.
     let request = joined.request();
     let mut first = join(request, "", "b");
     first.require_known_member_id = true;
-    joined.step(Input::JoinGroup(first));
-    joined.step(Input::AppendFailed { from: end });
-    joined.group.delete_group(&group, now(&joined)).unwrap();
+    joined.step(Event::JoinGroup(first));
+    joined.step(Event::AppendFailed { from: end });
+    delete_group(&mut joined, G).unwrap();
     joined.replicate_all();
     reload(&mut joined);
     assert_eq!(joined.group.list_groups(), Ok(vec![]));
@@ -207,8 +235,8 @@ fn a_deleted_group_is_not_resurrected_after_a_failed_append() {
     let mut host = Host::stable();
     let end = host.group.partition().log().end_offset();
     host.leave("a");
-    host.step(Input::AppendFailed { from: end });
-    let deleted = host.group.delete_group(&GroupId::new(G), now(&host));
+    host.step(Event::AppendFailed { from: end });
+    let deleted = delete_group(&mut host, G);
     assert!(deleted.is_ok());
     host.replicate_all();
     reload(&mut host);
@@ -222,19 +250,16 @@ fn offset_delete_rejects_a_subscribed_topic() {
     let mut offsets = to_commit(&[(0, 1), (0, 2)]);
     offsets[1].partition = partitions[1].clone();
     let request = host.request();
-    host.step(Input::OffsetCommit(OffsetCommit {
-        request,
-        group: GroupId::new(G),
-        member: member(Some(1), "a", None),
-        offsets,
-    }));
-    let delete = |host: &mut Host| {
-        let now = now(host);
-        let deleted = host
-            .group
-            .delete_offsets(&GroupId::new(G), &partitions, now);
-        deleted.map(|it| it.results.into_iter().map(|line| line.1).collect())
-    };
+    host.step(Event::OffsetCommit {
+        commit: OffsetCommit {
+            request,
+            group: GroupId::new(G),
+            member: member(Some(1), "a", None),
+            offsets,
+        },
+        retention_ms: None,
+    });
+    let delete = |host: &mut Host| delete_offsets(host, &partitions);
     let expected: Vec<_> = vec![Err(GroupError::SubscribedToTopic), Ok(())];
     assert_eq!(delete(&mut host), Ok(expected));
     assert_eq!(host.committed(), [(0, 1)]);
@@ -246,7 +271,7 @@ fn offset_delete_rejects_a_subscribed_topic() {
     let request = host.request();
     let mut worker = join(request, "", "w");
     worker.protocol_type = "connect".to_owned();
-    host.step(Input::JoinGroup(worker));
+    host.step(Event::JoinGroup(worker));
     host.sync("w", 1, &[]);
     assert_eq!(delete(&mut host), Err(GroupError::NotEmpty));
 }
@@ -277,12 +302,15 @@ fn groups_are_listed_and_described() {
     assert_eq!(&described.members[0].assignment[..], b"0");
     // A group that only commits offsets is one too.
     let request = host.request();
-    host.step(Input::OffsetCommit(OffsetCommit {
-        request,
-        group: GroupId::new("only-offsets"),
-        member: MemberIdentity::anonymous(),
-        offsets: to_commit(&[(0, 1), (1, 1)]),
-    }));
+    host.step(Event::OffsetCommit {
+        commit: OffsetCommit {
+            request,
+            group: GroupId::new("only-offsets"),
+            member: MemberIdentity::anonymous(),
+            offsets: to_commit(&[(0, 1), (1, 1)]),
+        },
+        retention_ms: None,
+    });
     let listed = host.group.list_groups().unwrap();
     let listed: Vec<_> = listed
         .iter()
@@ -297,7 +325,7 @@ fn groups_are_listed_and_described() {
     );
     let missing = host.group.describe_group(&GroupId::new("x"));
     assert_eq!(missing.map_err(GroupError::code), Err(69));
-    host.step(Input::BecomeFollower {
+    host.step(Event::BecomeFollower {
         leader_epoch: LeaderEpoch::new(2),
     });
     assert_eq!(host.group.list_groups(), Err(NotCoordinator));
@@ -325,8 +353,7 @@ fn session_expiry_does_not_expire_offsets() {
     host.commit_as(member(Some(1), "a", None), &[(0, 5)])
         .unwrap();
     host.now = i64::MAX / 2;
-    let now = now(&host);
-    host.group.tick_members(now);
+    host.step(Event::ExpireMembers);
     assert_eq!(host.phase(), GroupPhase::Empty);
     assert_eq!(host.committed(), [(0, 5)]);
 }
@@ -349,7 +376,7 @@ fn offset_retention_starts_when_the_group_becomes_empty_or_at_a_later_commit() {
         (WEEK / 2 + WEEK, &[]),
     ] {
         host.now = now;
-        host.step(Input::Tick);
+        host.step(Event::Tick);
         assert_eq!(host.committed(), expected, "at {now}");
     }
 }
@@ -364,14 +391,16 @@ fn an_offset_expires_by_the_retention_time_of_its_commit() {
         member: MemberIdentity::anonymous(),
         offsets: to_commit(&[(0, 1)]),
     };
-    let now = now(&host);
-    host.group.commit_with_retention(&commit, 1000, now);
+    host.step(Event::OffsetCommit {
+        commit,
+        retention_ms: Some(1000),
+    });
     assert_eq!(&reloaded(&host), host.group.offsets());
     host.now = 999;
-    host.step(Input::Tick);
+    host.step(Event::Tick);
     assert_eq!(host.committed(), [(0, 1)]);
     host.now = 1000;
-    host.step(Input::Tick);
+    host.step(Event::Tick);
     assert_eq!(host.committed(), []);
 }
 
@@ -390,21 +419,16 @@ fn negative_offsets_are_stored() {
 fn a_group_outlives_the_deletion_of_its_last_offset() {
     let mut host = Host::new();
     host.commit(&[(0, 5)]);
-    let (group, now) = (GroupId::new(G), now(&host));
+    let group = GroupId::new(G);
     let mut by_topic = host.clone();
-    host.group
-        .delete_offsets(&group, &[key(0).partition], now)
-        .unwrap();
-    by_topic
-        .group
-        .topic_deleted(&"in".into(), None, now)
-        .unwrap();
+    delete_offsets(&mut host, &[key(0).partition]).unwrap();
+    delete_topic(&mut by_topic, None);
     for mut host in [host, by_topic] {
         assert_eq!(host.committed(), []);
         let mut expired = host.clone();
-        assert!(host.group.delete_group(&group, now).is_ok());
+        assert!(delete_group(&mut host, G).is_ok());
         assert!(!host.group.has_group(&group));
-        expired.step(Input::Tick);
+        expired.step(Event::Tick);
         assert!(!expired.group.has_group(&group));
     }
 }

@@ -12,7 +12,7 @@ fn a_marker_takes_effect_before_its_response() {
     let mut host = Host::new();
     host.stage(1, 0, &[(0, 10)]);
     let request = host.request();
-    let effects = host.step(Input::WriteTxnMarker(WriteTxnMarker {
+    let effects = host.step(Event::WriteTxnMarker(WriteTxnMarker {
         request,
         producer_id: ProducerId::new(1),
         producer_epoch: ProducerEpoch::new(0),
@@ -105,7 +105,7 @@ fn a_pending_offset_prevents_expiry_of_its_key_and_group() {
     host.commit(&[(0, 1), (1, 1)]);
     host.stage(1, 0, &[(0, 10)]);
     host.now = WEEK;
-    host.step(Input::Tick);
+    host.step(Event::Tick);
     assert_eq!(host.committed(), [(0, 1)]);
     host.mark(1, 0, Commit).unwrap();
     assert_eq!(host.committed(), [(0, 10)]);
@@ -118,11 +118,11 @@ fn old_offsets_expire_and_the_group_expires_with_the_last_one() {
         .unwrap();
     host.now = WEEK;
     host.beat("a", 1).unwrap();
-    host.step(Input::Tick);
+    host.step(Event::Tick);
     assert_eq!(host.committed(), [(0, 1)], "there is a member");
     host.leave("a");
     host.now = 2 * WEEK - 1;
-    host.step(Input::Tick);
+    host.step(Event::Tick);
     assert_eq!(
         host.committed(),
         [(0, 1)],
@@ -130,18 +130,18 @@ fn old_offsets_expire_and_the_group_expires_with_the_last_one() {
     );
     host.stage(1, 0, &[(1, 10)]);
     host.now = 2 * WEEK;
-    host.step(Input::Tick);
+    host.step(Event::Tick);
     assert_eq!(host.committed(), []);
     assert_eq!(host.group.groups().count(), 1, "an offset is pending");
     host.mark(1, 0, Abort).unwrap();
-    host.step(Input::Tick);
+    host.step(Event::Tick);
     assert_eq!(host.group.groups().count(), 0);
     let leader_epoch = LeaderEpoch::new(3);
-    host.step(Input::BecomeFollower {
+    host.step(Event::BecomeFollower {
         leader_epoch: LeaderEpoch::new(2),
     });
-    host.step(Input::BecomeLeader { leader_epoch });
-    host.step(Input::Load { leader_epoch });
+    host.step(Event::BecomeLeader { leader_epoch });
+    host.step(Event::Load { leader_epoch });
     assert_eq!((host.group.groups().count(), host.committed()), (0, vec![]));
 }
 
@@ -150,9 +150,9 @@ fn a_leadership_change_with_a_known_epoch_is_ignored() {
     let mut host = Host::stable();
     let before = host.group.clone();
     let leader_epoch = LeaderEpoch::new(1);
-    assert_eq!(host.step(Input::BecomeLeader { leader_epoch }), []);
-    assert_eq!(host.step(Input::Load { leader_epoch }), []);
-    assert_eq!(host.step(Input::BecomeFollower { leader_epoch }), []);
+    assert_eq!(host.step(Event::BecomeLeader { leader_epoch }), []);
+    assert_eq!(host.step(Event::Load { leader_epoch }), []);
+    assert_eq!(host.step(Event::BecomeFollower { leader_epoch }), []);
     assert_eq!(host.group, before);
 }
 
@@ -161,7 +161,7 @@ fn a_replica_that_stays_leader_does_not_reload_its_log() {
     let mut host = Host::stable();
     host.join("", "b");
     let leader_epoch = LeaderEpoch::new(2);
-    host.step(Input::BecomeLeader { leader_epoch });
+    host.step(Event::BecomeLeader { leader_epoch });
     assert_eq!(host.group.status(), Status::Serving);
     assert_eq!(
         host.join("a", "-").len(),
@@ -178,7 +178,7 @@ fn a_failed_append_leaves_no_pending_or_committed_offsets() {
     let (request, _) = host.send_staged(1, 0, MemberIdentity::anonymous(), &[(0, 10)]);
     host.complete_verification(request, Ok(()));
     let from = before.partition().log().end_offset();
-    let effects = host.step(Input::AppendFailed { from });
+    let effects = host.step(Event::AppendFailed { from });
     assert_eq!(first_line(&effects), Err(ErrorCode::NotCoordinator));
     assert_eq!(host.group.offsets(), before.offsets());
     assert_eq!(host.group.partition().log(), before.partition().log());
@@ -189,7 +189,7 @@ fn a_static_member_that_rejoins_without_its_instance_id_keeps_it() {
     let mut host = Host::new();
     let mut first = join(host.request(), "", "a");
     first.instance_id = Some(GroupInstanceId::new("static"));
-    host.step(Input::JoinGroup(first));
+    host.step(Event::JoinGroup(first));
     host.sync("a", 1, &[]);
     host.join("a", "unused");
     host.sync("a", 2, &[]);

@@ -137,41 +137,13 @@ fn malformed_client_batches_are_rejected() {
 }
 
 #[test]
-fn prevalidated_records_are_produced_like_others() {
-    let (mut checked, mut plain) = (Leader::tv1(), Leader::tv1());
-    for data in [Data::txn(1, 0, 0), Data::plain(2, 0, 0).of(3)] {
-        let (request, effects) = plain.send(data);
-        let produce = Produce {
-            request,
-            transactional_id: Some(TransactionalId::new("t")),
-            support: plain.support,
-            acks: Acks::Leader,
-            records: Bytes::new(),
-        };
-        let rules = RecordRules::default();
-        let now = Timestamp::from_millis(0);
-        let records = CheckedRecords::check(data.bytes(), 11, &rules, &no_codecs, now).unwrap();
-        let same = checked.partition.produce_checked(produce, records, now);
-        assert_eq!(same, effects);
-        assert_eq!(checked.partition, plain.partition);
-    }
-}
-
-#[test]
 fn a_nonzero_base_offset_returns_invalid_record() {
     let batch = NewBatch {
         base_offset: Offset::new(1),
         ..Data::plain(1, 0, 0).batch()
     };
-    let mut leader = Leader::tv1();
-    let effects = leader.step(Input::Produce(Produce {
-        request: RequestId(1),
-        transactional_id: None,
-        support: leader.support,
-        acks: Acks::Leader,
-        records: batch.write().unwrap().bytes().clone(),
-    }));
-    assert_eq!(produced(&effects), Some(Err(InvalidRecord)));
+    let records = batch.write().unwrap().bytes().clone();
+    assert_eq!(Leader::tv1().rejection(records), Some(InvalidRecord));
 }
 
 proptest! {

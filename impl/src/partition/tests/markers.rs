@@ -71,13 +71,13 @@ fn a_marker_is_acknowledged_after_replication() {
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.mark(Marker::tv2(1, 1, Commit)).unwrap();
     assert_eq!(
-        leader.step(Input::Replicated {
+        leader.step(Event::Replicated {
             up_to: Offset::new(1)
         }),
         []
     );
     assert!(matches!(
-        leader.step(Input::Replicated {
+        leader.step(Event::Replicated {
             up_to: Offset::new(2)
         })[..],
         [Effect::Reply {

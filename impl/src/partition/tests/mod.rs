@@ -14,7 +14,7 @@ mod segments;
 use bytes::Bytes;
 
 use super::*;
-use crate::batch::{BatchProducer, NewBatch, NewRecord};
+use crate::batch::{BatchProducer, NewBatch, NewRecord, no_codecs};
 use crate::types::{
     CoordinatorEpoch, IsolationLevel, ProducerEpoch, ProducerId, Sequence, TransactionResult,
     TransactionVersion, TransactionalId,
@@ -133,7 +133,7 @@ impl Leader {
             support,
             requests: 0,
         };
-        leader.step(Input::BecomeLeader {
+        leader.step(Event::BecomeLeader {
             leader_epoch: LeaderEpoch::new(1),
         });
         leader
@@ -158,22 +158,35 @@ impl Leader {
         Self::with(config, TransactionSupport::VerifyOrAbortable)
     }
 
-    pub(super) fn step(&mut self, input: Input) -> Vec<Effect> {
-        self.partition.step(input, Timestamp::from_millis(self.now))
+    pub(super) fn step(&mut self, input: Event) -> Vec<Effect> {
+        self.partition
+            .handle(input, Timestamp::from_millis(self.now))
     }
 
     /// Sends a batch, and leaves its verification pending.
     pub(super) fn send(&mut self, data: Data) -> (RequestId, Vec<Effect>) {
         self.requests += 1;
         let request = RequestId(self.requests);
-        let effects = self.step(Input::Produce(Produce {
+        let effects = self.step(Event::Produce(ProduceBatch::new(
             request,
-            transactional_id: Some(TransactionalId::new("t")),
-            support: self.support,
-            acks: Acks::Leader,
-            records: data.bytes(),
-        }));
+            Some(TransactionalId::new("t")),
+            self.support,
+            Acks::Leader,
+            checked(data.bytes()).unwrap(),
+        )));
         (request, effects)
+    }
+
+    /// The error with which validation or the partition rejects these records at once.
+    pub(super) fn rejection(&mut self, records: Bytes) -> Option<ErrorCode> {
+        let records = match checked(records) {
+            Ok(records) => records,
+            Err(RecordsRefused::With(code)) => return Some(code),
+            Err(other) => panic!("{other:?}"),
+        };
+        let id = Some(TransactionalId::new("t"));
+        let batch = ProduceBatch::new(RequestId(1), id, self.support, Acks::All, records);
+        produced(&self.step(Event::Produce(batch)))?.err()
     }
 
     pub(super) fn complete_verification(
@@ -181,7 +194,7 @@ impl Leader {
         request: RequestId,
         result: Result<(), ErrorCode>,
     ) -> Vec<Effect> {
-        self.step(Input::CoordinatorAnswered {
+        self.step(Event::CoordinatorAnswered {
             request,
             answer: result,
         })
@@ -202,7 +215,7 @@ impl Leader {
 
     pub(super) fn mark(&mut self, marker: Marker) -> Result<(), ErrorCode> {
         self.requests += 1;
-        let effects = self.step(Input::WriteTxnMarker(WriteTxnMarker {
+        let effects = self.step(Event::WriteTxnMarker(WriteTxnMarker {
             request: RequestId(self.requests),
             producer_id: ProducerId::new(marker.id),
             producer_epoch: ProducerEpoch::new(marker.epoch),
@@ -225,7 +238,7 @@ impl Leader {
 
     pub(super) fn replicate_all(&mut self) -> Vec<Effect> {
         let up_to = self.partition.log().end_offset();
-        self.step(Input::Replicated { up_to })
+        self.step(Event::Replicated { up_to })
     }
 
     pub(super) fn stable(&self) -> i64 {
@@ -251,6 +264,17 @@ impl Leader {
             &fetched.aborted_transactions.unwrap(),
         )
     }
+}
+
+/// Validates records as a broker does before they reach a partition.
+pub(super) fn checked(records: Bytes) -> Result<CheckedRecords, RecordsRefused> {
+    CheckedRecords::check(
+        records,
+        11,
+        &RecordRules::default(),
+        &no_codecs,
+        Timestamp::from_millis(0),
+    )
 }
 
 /// The Produce response among the effects.

@@ -35,14 +35,7 @@ fn produce_requires_exactly_one_valid_data_batch() {
     for (name, records, code) in cases {
         let mut leader = Leader::tv1();
         let before = leader.partition.clone();
-        let effects = leader.step(Input::Produce(Produce {
-            request: RequestId(1),
-            transactional_id: Some(TransactionalId::new("t")),
-            support: TransactionSupport::Verify,
-            acks: Acks::All,
-            records,
-        }));
-        assert_eq!(produced(&effects), Some(Err(code)), "{name}");
+        assert_eq!(leader.rejection(records), Some(code), "{name}");
         assert_eq!(leader.partition, before, "{name}");
     }
 }
@@ -52,13 +45,13 @@ fn a_batch_without_a_producer_id_opens_no_transaction() {
     let mut nobody = Data::txn(1, 0, 0).batch();
     nobody.producer = None;
     let mut leader = Leader::tv1();
-    let effects = leader.step(Input::Produce(Produce {
-        request: RequestId(1),
-        transactional_id: Some(TransactionalId::new("t")),
-        support: TransactionSupport::Verify,
-        acks: Acks::Leader,
-        records: nobody.write().unwrap().bytes().clone(),
-    }));
+    let effects = leader.step(Event::Produce(ProduceBatch::new(
+        RequestId(1),
+        Some(TransactionalId::new("t")),
+        TransactionSupport::Verify,
+        Acks::Leader,
+        checked(nobody.write().unwrap().bytes().clone()).unwrap(),
+    )));
     assert!(matches!(produced(&effects), Some(Ok(_))), "{effects:?}");
     assert_eq!(leader.partition.producers().ongoing().count(), 0);
     assert_eq!(leader.partition.parked().count(), 0);
@@ -67,13 +60,13 @@ fn a_batch_without_a_producer_id_opens_no_transaction() {
 #[test]
 fn a_transaction_needs_a_transactional_id() {
     let mut leader = Leader::tv1();
-    let effects = leader.step(Input::Produce(Produce {
-        request: RequestId(1),
-        transactional_id: None,
-        support: TransactionSupport::Verify,
-        acks: Acks::All,
-        records: Data::txn(1, 0, 0).bytes(),
-    }));
+    let effects = leader.step(Event::Produce(ProduceBatch::new(
+        RequestId(1),
+        None,
+        TransactionSupport::Verify,
+        Acks::All,
+        checked(Data::txn(1, 0, 0).bytes()).unwrap(),
+    )));
     assert_eq!(
         produced(&effects),
         Some(Err(TransactionalIdAuthorizationFailed))
@@ -83,7 +76,7 @@ fn a_transaction_needs_a_transactional_id() {
 #[test]
 fn a_follower_returns_not_leader_or_follower() {
     let mut leader = Leader::tv1();
-    leader.step(Input::BecomeFollower {
+    leader.step(Event::BecomeFollower {
         leader_epoch: LeaderEpoch::new(2),
     });
     assert_eq!(
@@ -100,13 +93,13 @@ fn a_follower_returns_not_leader_or_follower() {
 fn acks_determines_when_the_response_is_sent() {
     let send = |acks| {
         let mut leader = Leader::tv1();
-        let effects = leader.step(Input::Produce(Produce {
-            request: RequestId(9),
-            transactional_id: None,
-            support: TransactionSupport::Add,
+        let effects = leader.step(Event::Produce(ProduceBatch::new(
+            RequestId(9),
+            None,
+            TransactionSupport::Add,
             acks,
-            records: Data::plain(1, 0, 0).bytes(),
-        }));
+            checked(Data::plain(1, 0, 0).bytes()).unwrap(),
+        )));
         let at_once = produced(&effects).is_some();
         (at_once, produced(&leader.replicate_all()).is_some())
     };
@@ -229,13 +222,13 @@ fn a_duplicate_waits_for_the_high_watermark_like_the_original() {
     let mut leader = Leader::unverified();
     leader.produce(Data::plain(1, 0, 0)).unwrap();
     let again = |request, leader: &mut Leader| {
-        leader.step(Input::Produce(Produce {
-            request: RequestId(request),
-            transactional_id: None,
-            support: TransactionSupport::Add,
-            acks: Acks::All,
-            records: Data::plain(1, 0, 0).bytes(),
-        }))
+        leader.step(Event::Produce(ProduceBatch::new(
+            RequestId(request),
+            None,
+            TransactionSupport::Add,
+            Acks::All,
+            checked(Data::plain(1, 0, 0).bytes()).unwrap(),
+        )))
     };
     assert_eq!(again(70, &mut leader), []);
     leader.replicate_all();

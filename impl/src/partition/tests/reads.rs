@@ -27,7 +27,7 @@ fn aborted_log() -> Leader {
 fn the_last_stable_offset_waits_for_the_marker_to_be_replicated() {
     let mut leader = aborted_log();
     let stable_at = |leader: &mut Leader, up_to| {
-        leader.step(Input::Replicated {
+        leader.step(Event::Replicated {
             up_to: Offset::new(up_to),
         });
         (leader.partition.high_watermark().get(), leader.stable())
@@ -43,7 +43,7 @@ fn the_last_stable_offset_waits_for_the_marker_to_be_replicated() {
 #[test]
 fn each_isolation_level_has_its_bound() {
     let mut leader = aborted_log();
-    leader.step(Input::Replicated {
+    leader.step(Event::Replicated {
         up_to: Offset::new(3),
     });
     let uncommitted = fetch(&leader, 0, IsolationLevel::ReadUncommitted, usize::MAX).unwrap();
@@ -77,7 +77,7 @@ fn fetch_outside_the_log_is_offset_out_of_range_and_at_the_end_is_empty() {
             (0, Offset::new(4))
         );
     }
-    leader.step(Input::BecomeFollower {
+    leader.step(Event::BecomeFollower {
         leader_epoch: LeaderEpoch::new(2),
     });
     assert_eq!(

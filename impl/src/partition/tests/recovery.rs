@@ -31,15 +31,15 @@ fn a_follower_appends_the_batches_of_the_leader() {
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.mark(Marker::tv1(1, 0, Abort)).unwrap();
     leader.produce(Data::txn(1, 0, 1)).unwrap();
-    leader.step(Input::Replicated {
+    leader.step(Event::Replicated {
         up_to: Offset::new(2),
     });
     let mut follower = Partition::new(leader.partition.config);
-    let input = Input::Replicate {
+    let input = Event::Replicate {
         batches: batches(&leader.partition),
         high_watermark: Offset::new(2),
     };
-    let effects = follower.step(input.clone(), Timestamp::from_millis(5));
+    let effects = follower.handle(input.clone(), Timestamp::from_millis(5));
     assert_eq!(effects.len(), 3);
     assert_eq!(follower.producers(), leader.partition.producers());
     assert_eq!(follower.aborted(), leader.partition.aborted());
@@ -48,7 +48,10 @@ fn a_follower_appends_the_batches_of_the_leader() {
         leader.partition.last_stable_offset()
     );
     // A follower ignores batches that it already has, and a leader ignores all.
-    assert_eq!(follower.step(input.clone(), Timestamp::from_millis(5)), []);
+    assert_eq!(
+        follower.handle(input.clone(), Timestamp::from_millis(5)),
+        []
+    );
     assert_eq!(leader.step(input), []);
 }
 
@@ -59,8 +62,8 @@ fn a_follower_does_not_check_epochs() {
     newer.base_offset = Offset::ZERO;
     older.base_offset = Offset::new(1);
     let mut follower = Partition::new(PartitionConfig::default());
-    follower.step(
-        Input::Replicate {
+    follower.handle(
+        Event::Replicate {
             batches: vec![newer.write().unwrap(), older.write().unwrap()],
             high_watermark: Offset::ZERO,
         },
@@ -76,7 +79,7 @@ fn losing_leadership_fails_all_waiting_requests() {
     let mut leader = Leader::tv1();
     let (parked, _) = leader.send(Data::txn(1, 0, 0));
     leader.mark(Marker::tv1(2, 0, Commit)).unwrap();
-    let effects = leader.step(Input::BecomeFollower {
+    let effects = leader.step(Event::BecomeFollower {
         leader_epoch: LeaderEpoch::new(2),
     });
     let responses: Vec<Answer> = effects
@@ -103,8 +106,8 @@ fn a_leadership_change_with_a_known_epoch_is_ignored() {
     leader.send(Data::txn(1, 0, 0));
     let before = leader.partition.clone();
     for leader_epoch in [LeaderEpoch::new(0), LeaderEpoch::new(1)] {
-        assert_eq!(leader.step(Input::BecomeLeader { leader_epoch }), []);
-        assert_eq!(leader.step(Input::BecomeFollower { leader_epoch }), []);
+        assert_eq!(leader.step(Event::BecomeLeader { leader_epoch }), []);
+        assert_eq!(leader.step(Event::BecomeFollower { leader_epoch }), []);
     }
     assert_eq!(leader.partition, before);
 }
@@ -117,7 +120,7 @@ fn a_failed_append_is_rolled_back_with_all_later_appends() {
     let before = leader.partition.clone();
     leader.mark(Marker::tv1(1, 0, Abort)).unwrap();
     leader.produce(Data::plain(2, 0, 0)).unwrap();
-    let effects = leader.step(Input::AppendFailed {
+    let effects = leader.step(Event::AppendFailed {
         from: Offset::new(1),
     });
     assert_eq!(effects[0], Effect::Truncate { to: Offset::new(1) });
@@ -130,7 +133,7 @@ fn a_failed_append_is_rolled_back_with_all_later_appends() {
     ));
     assert_eq!(leader.partition, before);
     // Nothing that is replicated can fail.
-    assert_eq!(leader.step(Input::AppendFailed { from: Offset::ZERO }), []);
+    assert_eq!(leader.step(Event::AppendFailed { from: Offset::ZERO }), []);
 }
 
 #[test]
@@ -138,22 +141,22 @@ fn a_truncated_marker_opens_its_transaction_again() {
     let mut leader = Leader::unverified();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.produce(Data::txn(1, 0, 1)).unwrap();
-    leader.step(Input::Replicated {
+    leader.step(Event::Replicated {
         up_to: Offset::new(1),
     });
     let before = (leader.partition.producers().clone(), leader.stable());
     leader.mark(Marker::tv1(1, 0, Abort)).unwrap();
-    leader.step(Input::BecomeFollower {
+    leader.step(Event::BecomeFollower {
         leader_epoch: LeaderEpoch::new(2),
     });
-    leader.step(Input::Truncate { to: Offset::new(2) });
+    leader.step(Event::Truncate { to: Offset::new(2) });
     assert_eq!(
         (leader.partition.producers().clone(), leader.stable()),
         before
     );
     assert_eq!(leader.partition.aborted().iter().count(), 0);
     // Truncation below the high watermark, which only an unclean election causes.
-    leader.step(Input::Truncate { to: Offset::ZERO });
+    leader.step(Event::Truncate { to: Offset::ZERO });
     assert_eq!(leader.partition.producers(), &ProducerStates::default());
     assert_eq!((leader.stable(), leader.end()), (0, 0));
 }
@@ -162,7 +165,7 @@ fn a_truncated_marker_opens_its_transaction_again() {
 fn a_leader_does_not_truncate() {
     let mut leader = Leader::unverified();
     leader.produce(Data::plain(1, 0, 0)).unwrap();
-    assert_eq!(leader.step(Input::Truncate { to: Offset::ZERO }), []);
+    assert_eq!(leader.step(Event::Truncate { to: Offset::ZERO }), []);
     assert_eq!(leader.end(), 1);
 }
 
@@ -197,7 +200,7 @@ fn retries_of_all_in_flight_batches_are_deduplicated_after_a_restart() {
     let snapshot = leader.partition.snapshot();
     let snapshot = Snapshot::from_bytes(snapshot.offset, &snapshot.to_bytes()).unwrap();
     leader.partition = recovered(stored(&leader.partition, Some(snapshot)));
-    leader.step(Input::BecomeLeader {
+    leader.step(Event::BecomeLeader {
         leader_epoch: LeaderEpoch::new(2),
     });
     let again = [2, 3, 4, 5, 6].map(|sequence| leader.produce_at(Data::plain(1, 0, sequence)));
@@ -262,7 +265,7 @@ fn a_snapshot_keeps_producers_without_data() {
 fn a_snapshot_beyond_the_log_or_the_high_watermark_is_not_used() {
     let mut leader = Leader::unverified();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
-    leader.step(Input::Replicated {
+    leader.step(Event::Replicated {
         up_to: Offset::new(1),
     });
     leader.mark(Marker::tv1(1, 0, Abort)).unwrap();
@@ -300,15 +303,15 @@ fn idle_producers_expire_unless_their_transaction_is_open() {
     leader.produce(Data::txn(2, 0, 0)).unwrap();
     leader.send(Data::txn(3, 0, 0));
     leader.now = DAY - 1;
-    leader.step(Input::Tick);
+    leader.step(Event::Tick);
     assert!(leader.state(1).is_some());
     leader.now = DAY;
-    leader.step(Input::Tick);
+    leader.step(Event::Tick);
     assert_eq!(leader.state(1), None);
     assert!(leader.state(2).is_some());
     assert_eq!(leader.partition.verifications().iter().count(), 0);
     // Rolling back the log end does not restore the expired producer.
-    leader.step(Input::AppendFailed {
+    leader.step(Event::AppendFailed {
         from: Offset::new(1),
     });
     assert_eq!(leader.state(1), None);

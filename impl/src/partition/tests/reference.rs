@@ -191,7 +191,7 @@ pub(super) fn run_steps(leader: &mut Leader, steps: &[Step], tv2: bool) {
             }
             Step::Replicate { part } => {
                 let up_to = Offset::new(leader.end() * i64::from(*part) / 255);
-                leader.step(Input::Replicated { up_to });
+                leader.step(Event::Replicated { up_to });
             }
         }
         let partition = &leader.partition;
@@ -277,8 +277,8 @@ proptest! {
         }
         // After truncation at any offset, the state equals a replay of the shorter log.
         let to = Offset::new(live.log().end_offset().get() * i64::from(cut) / 255);
-        leader.step(Input::BecomeFollower { leader_epoch: LeaderEpoch::new(2) });
-        leader.step(Input::Truncate { to });
+        leader.step(Event::BecomeFollower { leader_epoch: LeaderEpoch::new(2) });
+        leader.step(Event::Truncate { to });
         let short = &leader.partition;
         let again = Partition::recover(live.config, Stored {
             batches: short.log().batches_from(Offset::ZERO).cloned().collect(),
@@ -329,7 +329,7 @@ pub(super) fn continue_steps(leader: &mut Leader, steps: &[Step], tv2: bool) {
             }
             Step::Replicate { part } => {
                 let up_to = Offset::new(leader.end() * i64::from(*part) / 255);
-                leader.step(Input::Replicated { up_to });
+                leader.step(Event::Replicated { up_to });
             }
         }
     }

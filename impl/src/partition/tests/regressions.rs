@@ -136,7 +136,7 @@ fn a_marker_for_an_expired_producer_is_accepted() {
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.mark(Marker::tv2(1, 1, Commit)).unwrap();
     leader.now = 86_400_000;
-    leader.step(Input::Tick);
+    leader.step(Event::Tick);
     assert_eq!(leader.state(1), None);
     assert_eq!(leader.mark(Marker::tv2(1, 1, Commit)), Ok(()));
 }
@@ -242,7 +242,7 @@ fn a_marker_defers_producer_expiry() {
     leader.produce(Data::txn(1, 3, 0)).unwrap();
     leader.now = 86_400_000;
     leader.mark(Marker::tv1(1, 3, Abort).by(5)).unwrap();
-    leader.step(Input::Tick);
+    leader.step(Event::Tick);
     assert_eq!(
         leader.mark(Marker::tv1(1, 3, Abort).by(4)),
         Err(TransactionCoordinatorFenced)

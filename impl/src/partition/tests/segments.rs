@@ -102,8 +102,8 @@ fn restarted(config: PartitionConfig, stored: Checkpoint, segments: &[RecordBatc
 
 fn lead(partition: &mut Partition, leader_epoch: i32) {
     let leader_epoch = LeaderEpoch::new(leader_epoch);
-    partition.step(
-        Input::BecomeLeader { leader_epoch },
+    partition.handle(
+        Event::BecomeLeader { leader_epoch },
         Timestamp::from_millis(0),
     );
 }
@@ -209,7 +209,7 @@ fn offsets_are_not_used_twice_after_retention_has_emptied_the_log() {
     lead(&mut leader.partition, 2);
     assert_eq!(leader.produce_at(Data::plain(1, 0, 3)), Ok(3));
     // Nor after the first append to the empty log has failed.
-    leader.step(Input::AppendFailed {
+    leader.step(Event::AppendFailed {
         from: Offset::new(3),
     });
     assert_eq!((leader.end(), leader.stable()), (3, 3));
@@ -225,7 +225,7 @@ fn the_log_start_moves_forward_and_never_past_the_high_watermark() {
     let mut leader = Leader::unverified();
     leader.produce(Data::plain(1, 0, 0).of(4)).unwrap();
     leader.produce(Data::plain(1, 0, 4)).unwrap();
-    leader.step(Input::Replicated {
+    leader.step(Event::Replicated {
         up_to: Offset::new(4),
     });
     let mut advance = |to| leader.partition.advance_log_start(Offset::new(to));
@@ -317,7 +317,7 @@ fn a_segment_read_sees_log_start_and_leadership_changes() {
     // Deleting the records also deletes their entries in the aborted transaction index.
     deleted.partition.advance_log_start(Offset::new(3)).unwrap();
     assert_eq!(response(&deleted), Err(OffsetOutOfRange));
-    leader.step(Input::BecomeFollower {
+    leader.step(Event::BecomeFollower {
         leader_epoch: LeaderEpoch::new(2),
     });
     assert_eq!(response(&leader), Err(NotLeaderOrFollower));
@@ -350,25 +350,25 @@ fn unreplicated_batches_are_not_evicted_and_can_be_rolled_back() {
     for sequence in 0..4 {
         leader.produce(Data::plain(1, 0, sequence)).unwrap();
     }
-    leader.step(Input::Replicated {
+    leader.step(Event::Replicated {
         up_to: Offset::new(2),
     });
     leader.partition.forget(Offset::new(4));
     assert_eq!(leader.partition.log().held_from(), Offset::new(2));
-    leader.step(Input::AppendFailed {
+    leader.step(Event::AppendFailed {
         from: Offset::new(3),
     });
     assert_eq!(leader.end(), 3);
-    leader.step(Input::BecomeFollower {
+    leader.step(Event::BecomeFollower {
         leader_epoch: LeaderEpoch::new(2),
     });
-    leader.step(Input::Truncate { to: Offset::new(2) });
+    leader.step(Event::Truncate { to: Offset::new(2) });
     assert_eq!(leader.end(), 2);
     assert_eq!(leader.state(1).unwrap().batches.len(), 2);
     // Truncation below the high watermark would have to rebuild the producer states from evicted batches.
     let below = Offset::new(1);
     assert!(!leader.partition.can_truncate(below));
-    assert_eq!(leader.step(Input::Truncate { to: below }), []);
+    assert_eq!(leader.step(Event::Truncate { to: below }), []);
     assert_eq!(leader.end(), 2);
 }
 

@@ -14,7 +14,7 @@ use crate::actors::transaction_log::tail::TimedOut;
 use crate::actors::transaction_log::{self, TransactionLog};
 use crate::actors::{Input, Outbox, Step, controller};
 use crate::protocol::types::{BrokerId, CoordinatorEpoch, TransactionVersion};
-use crate::system::BaseAction::{self, TakeAborted, TakeBound, TakeData};
+use crate::system::Action::{self, TakeAborted, TakeBound, TakeData};
 use crate::system::{Fault, Part, System};
 use crate::trace::FactList;
 use std::collections::BTreeMap;
@@ -29,13 +29,16 @@ pub(in crate::actor_model) struct CoordinatorNode {
 }
 
 impl Behaviour for CoordinatorNode {
-    fn timers(&self, system: &System, timers: &mut Vec<BaseAction>) {
+    fn timers(&self, system: &System, timers: &mut Vec<Action>) {
         coordinator::actor::timers(
             &self.coordinator,
             &system.rules,
             &system.scenario.budgets,
             |timer| timers.push(timer),
         );
+        for (position, thread) in (0..).zip(&self.paused) {
+            timers.push(Action::Resume(thread.broker, position));
+        }
     }
 
     fn step(&mut self, system: &System, input: &Input, outbox: &mut Outbox) -> Step {
@@ -68,16 +71,13 @@ pub(in crate::actor_model) struct LogNode {
 }
 
 impl Behaviour for LogNode {
-    fn timers(&self, system: &System, timers: &mut Vec<BaseAction>) {
+    fn timers(&self, system: &System, timers: &mut Vec<Action>) {
         let log = &self.log;
         transaction_log::actor::timers(log, |timer| timers.push(timer));
         // The log cannot see the coordinators' roles. One that is up to date rejects these, which disables them.
         if log.epoch > CoordinatorEpoch(0) {
-            timers.extend([
-                BaseAction::LearnElected(log.leader),
-                BaseAction::Load(log.leader),
-            ]);
-            timers.extend(brokers(system).map(BaseAction::Resign));
+            timers.extend([Action::LearnElected(log.leader), Action::Load(log.leader)]);
+            timers.extend(brokers(system).map(Action::Resign));
         }
     }
 
@@ -111,7 +111,7 @@ impl PartitionNode {
         let Some(fetch) = self.fetches.get_mut(&consumer) else {
             return Step::NotEnabled;
         };
-        let timer = Input::Base(consumer::actor::timer(consumer, fetch));
+        let timer = Input::Action(consumer::actor::timer(consumer, fetch));
         let step =
             consumer::actor::step(fetch, &self.partition, &system.rules.fetch, &timer, outbox);
         // The response ends the fetch.
@@ -123,7 +123,7 @@ impl PartitionNode {
 }
 
 impl Behaviour for PartitionNode {
-    fn timers(&self, system: &System, timers: &mut Vec<BaseAction>) {
+    fn timers(&self, system: &System, timers: &mut Vec<Action>) {
         let budgets = &system.scenario.budgets;
         partition::actor::timers(&self.partition, self.group.is_some(), budgets, |timer| {
             timers.push(timer)
@@ -155,7 +155,7 @@ impl Behaviour for PartitionNode {
                 self.fetches.insert(consumer, fetch);
                 return self.advance_fetch(system, consumer, outbox);
             }
-            Input::Base(TakeBound(consumer) | TakeData(consumer) | TakeAborted(consumer)) => {
+            Input::Action(TakeBound(consumer) | TakeData(consumer) | TakeAborted(consumer)) => {
                 return self.advance_fetch(system, consumer, outbox);
             }
             _ => {}
@@ -199,12 +199,12 @@ pub(in crate::actor_model) struct ControllerNode {
 }
 
 impl Behaviour for ControllerNode {
-    fn timers(&self, system: &System, timers: &mut Vec<BaseAction>) {
+    fn timers(&self, system: &System, timers: &mut Vec<Action>) {
         if system.scenario.budgets.has(Fault::Election) {
-            timers.extend(brokers(system).map(BaseAction::Elect));
+            timers.extend(brokers(system).map(Action::Elect));
         }
         if system.scenario.budgets.has(Fault::Upgrade) {
-            timers.push(BaseAction::Upgrade);
+            timers.push(Action::Upgrade);
         }
     }
 

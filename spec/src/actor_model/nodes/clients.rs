@@ -6,7 +6,7 @@ use crate::actors::manager::{self, Manager};
 use crate::actors::producer::{self, Producer};
 use crate::actors::{Address, Input, Outbox, Step};
 use crate::protocol::types::TransactionVersion;
-use crate::system::{BaseAction, Part, System};
+use crate::system::{Action, Part, System};
 use crate::trace::FactList;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -18,7 +18,7 @@ pub(in crate::actor_model) struct ProducerNode {
 }
 
 impl Behaviour for ProducerNode {
-    fn timers(&self, system: &System, timers: &mut Vec<BaseAction>) {
+    fn timers(&self, system: &System, timers: &mut Vec<Action>) {
         let ctx = system.producer_context(self.producer.index, self.version, self.manager);
         producer::actor::timers(&self.producer, &ctx, &system.scenario.budgets, |timer| {
             timers.push(timer)
@@ -67,7 +67,7 @@ impl ConsumerNode {
 }
 
 impl Behaviour for ConsumerNode {
-    fn timers(&self, _: &System, _: &mut Vec<BaseAction>) {}
+    fn timers(&self, _: &System, _: &mut Vec<Action>) {}
 
     fn step(&mut self, _: &System, input: &Input, outbox: &mut Outbox) -> Step {
         let Input::FetchResponse { to, .. } = *input else {
@@ -90,7 +90,7 @@ impl Behaviour for ConsumerNode {
 pub(in crate::actor_model) struct ManagerNode(pub Manager);
 
 impl Behaviour for ManagerNode {
-    fn timers(&self, _: &System, timers: &mut Vec<BaseAction>) {
+    fn timers(&self, _: &System, timers: &mut Vec<Action>) {
         manager::actor::timers(&self.0, |timer| timers.push(timer));
     }
 
@@ -110,10 +110,10 @@ pub(in crate::actor_model) struct ArbitraryClientNode;
 
 impl Behaviour for ArbitraryClientNode {
     /// The system supplies its timers, because its requests use the producer IDs and epochs that other actors hold.
-    fn timers(&self, _: &System, _: &mut Vec<BaseAction>) {}
+    fn timers(&self, _: &System, _: &mut Vec<Action>) {}
 
     fn step(&mut self, system: &System, input: &Input, outbox: &mut Outbox) -> Step {
-        let Input::Base(request @ BaseAction::Stranger { .. }) = *input else {
+        let Input::Action(request @ Action::Stranger { .. }) = *input else {
             return Step::Handled;
         };
         match system.recipient(&request) {

@@ -3,11 +3,11 @@
 use super::{Reader, ReaderStage};
 use crate::actors::partition::Partition;
 use crate::actors::{Address, Input, Outbox, Step};
-use crate::protocol::base_action::BaseAction::{self, TakeAborted, TakeBound, TakeData};
+use crate::protocol::action::Action::{self, TakeAborted, TakeBound, TakeData};
 use crate::rules::groups::FetchRules;
 
 /// The next step of the fetch in progress.
-pub(crate) fn timer(consumer: u8, fetch: &Reader) -> BaseAction {
+pub(crate) fn timer(consumer: u8, fetch: &Reader) -> Action {
     match fetch.stage {
         ReaderStage::Idle | ReaderStage::Parked => TakeBound(consumer),
         ReaderStage::Bounded { .. } => TakeData(consumer),
@@ -23,9 +23,9 @@ pub(crate) fn step(
     outbox: &mut Outbox,
 ) -> Step {
     match *input {
-        Input::Base(TakeBound(_)) => fetch.read_bound(partition, rules),
-        Input::Base(TakeData(_)) => fetch.read_data(partition, rules),
-        Input::Base(TakeAborted(consumer)) => {
+        Input::Action(TakeBound(_)) => fetch.read_bound(partition, rules),
+        Input::Action(TakeData(_)) => fetch.read_data(partition, rules),
+        Input::Action(TakeAborted(consumer)) => {
             let from = fetch.position;
             let Some(records) = fetch.read_aborted(partition, rules) else {
                 return Step::NotEnabled;

@@ -3,10 +3,10 @@
 use super::broker::Broker;
 use super::{Coordinator, Role, Stage};
 use crate::actors::{Address, Input, Outbox, Step};
-use crate::protocol::action::Variation::{KeepsTail, Pauses};
-use crate::protocol::base_action::BaseAction::{self, *};
+use crate::protocol::action::Action::{self, *};
 use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::types::TransactionalId;
+use crate::protocol::variation::Variation::*;
 use crate::rules::ProtocolRules;
 
 /// `Timeout` is armed whatever its budget, because the timeout of an abandoned transaction is no fault.
@@ -15,7 +15,7 @@ pub(crate) fn timers(
     coordinator: &Coordinator,
     rules: &ProtocolRules,
     budgets: &Budgets,
-    mut arm: impl FnMut(BaseAction),
+    mut arm: impl FnMut(Action),
 ) {
     let broker = coordinator.broker;
     let leads = coordinator.role == Role::Leader;
@@ -55,7 +55,7 @@ pub(crate) fn step(broker: &mut Broker<'_>, input: &Input, outbox: &mut Outbox) 
     let out = &mut outbox.out;
     match *input {
         // Requests and responses. `Coordinator::receive` selects the handler.
-        Input::Base(Deliver { ref message, .. }) => {
+        Input::Action(Deliver { ref message, .. }) => {
             broker.noting_exceptions(message, out, Broker::receive)
         }
         Input::ArbitraryRequest(Stranger { ref message, .. }) => {
@@ -63,9 +63,9 @@ pub(crate) fn step(broker: &mut Broker<'_>, input: &Input, outbox: &mut Outbox) 
         }
 
         // Timers.
-        Input::Base(SendMarker(_, id, partition)) => coordinator.send_marker(id, partition, out),
-        Input::Base(Timeout(_, id)) => coordinator.time_out(&ctx, id, out),
-        Input::Base(ExpireId(_, id)) => coordinator.expire_id(&ctx, id, out),
+        Input::Action(SendMarker(_, id, partition)) => coordinator.send_marker(id, partition, out),
+        Input::Action(Timeout(_, id)) => coordinator.time_out(&ctx, id, out),
+        Input::Action(ExpireId(_, id)) => coordinator.expire_id(&ctx, id, out),
 
         // Leadership of the transaction log.
         Input::Elected(epoch) if coordinator.role == Role::Follower => {
@@ -74,39 +74,39 @@ pub(crate) fn step(broker: &mut Broker<'_>, input: &Input, outbox: &mut Outbox) 
         }
         Input::LogRecords(ref log) => coordinator.load_log(&ctx, &log.to_log(), out),
         Input::Deposed(leader, epoch) => broker.resign(leader, epoch, out),
-        Input::Base(CrashCoordinator(id)) => {
+        Input::Action(CrashCoordinator(id)) => {
             broker.crash(out);
             outbox.signal(Address::Log, Input::Elect(id))
         }
-        Input::Varied(CrashCoordinator(id), KeepsTail(records)) => {
+        Input::Action(Varied(CrashWithTail(id, records))) => {
             broker.crash(out);
             outbox.signal(Address::Log, Input::ElectWithTail(id, records))
         }
 
         // Faults of markers and of the clock.
-        Input::Base(ResendMarker(_, id, partition)) => {
+        Input::Action(ResendMarker(_, id, partition)) => {
             coordinator.resend_marker(id, partition, out)
         }
-        Input::Base(LoseMarker(ref marker)) | Input::Disconnected(ref marker) => {
+        Input::Action(LoseMarker(ref marker)) | Input::Disconnected(ref marker) => {
             coordinator.on_marker_lost(&ctx, marker);
             Step::Handled
         }
-        Input::Base(FindNoLeader(ref marker)) => coordinator.on_no_leader(&ctx, marker, out),
-        Input::Base(SkipTest(ref response)) => {
+        Input::Action(FindNoLeader(ref marker)) => coordinator.on_no_leader(&ctx, marker, out),
+        Input::Action(SkipTest(ref response)) => {
             coordinator.on_marker_response(&ctx, response, false, out)
         }
-        Input::Base(StepClockBack(_)) => {
+        Input::Action(StepClockBack(_)) => {
             coordinator.clock_back = true;
             Step::Handled
         }
 
         // Threads that pause.
-        Input::Varied(Deliver { ref message, .. }, Pauses(point)) => {
-            broker.pause_handler(message, point, out)
-        }
-        Input::Varied(Timeout(_, id), Pauses(point)) => broker.pause_timer(id, point),
+        Input::Action(Varied(PauseHandler {
+            ref message, point, ..
+        })) => broker.pause_handler(message, point, out),
+        Input::Action(Varied(PauseTimeout(_, id, point))) => broker.pause_timer(id, point),
         Input::SlowLogRecords(ref log) => broker.pause_load(log.to_log()),
-        Input::Resume(position) => broker.resume(position.into(), out),
+        Input::Action(Resume(_, position)) => broker.resume(position.into(), out),
 
         // Unexpected errors.
         Input::AppendFailed(ref record, error) => broker.append_failed(record, error, out),

@@ -6,10 +6,10 @@
 use super::broker::Broker;
 use super::{Then, TransactionLog, TransactionMetadata};
 use crate::actors::{Out, Step};
-use crate::protocol::action::{AppendError, LoadError};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{AppendTxnRecord, AppendTxnRecordAnswer, WriteTxnMarkers};
 use crate::protocol::types::Identity;
+use crate::protocol::variation::{AppendError, LoadError};
 
 impl Broker<'_> {
     /// Runs the callback of a failed append.

@@ -332,12 +332,13 @@ fn request_rejection(
             (!request.authorized || !may_2pc, error)
         }
         InitGuard::KeepsOrExpects => {
-            let both = request.keep_prepared_txn && request.expected.is_some();
-            // `ErrorCode` lacks UNSUPPORTED_VERSION, which is as fatal, and also precedes every check of the state.
+            if request.keep_prepared_txn && request.expected.is_some() {
+                return Some(ErrorCode::InvalidRequest);
+            }
             let is_unsupported = request.keep_prepared_txn
                 && ctx.version == TransactionVersion::Tv1
                 && ctx.rules.repair.keep_prepared_needs_tv2;
-            (both || is_unsupported, ErrorCode::InvalidRequest)
+            (is_unsupported, ErrorCode::UnsupportedVersion)
         }
         InitGuard::TimeoutInRange => {
             let wrong = !request.timeout_in_range && !request.enable_2pc;

@@ -169,6 +169,8 @@ impl Coordinator {
             | ErrorCode::TransactionalIdAuthorizationFailed
             | ErrorCode::UnstableOffsetCommit
             | ErrorCode::ProducerFenced
+            | ErrorCode::KafkaStorageError
+            | ErrorCode::UnsupportedVersion
             | ErrorCode::TransactionAbortable => {
                 // Otherwise another copy has been acknowledged, or has failed too.
                 if awaiting.contains(own) {

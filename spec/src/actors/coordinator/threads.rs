@@ -11,10 +11,10 @@ use super::{
     reject_then, respond,
 };
 use crate::actors::{Context, Out, Step};
-use crate::protocol::action::Pause;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{AppendTxnRecordAnswer, InitProducerId, Message, RequestKind};
 use crate::protocol::types::*;
+use crate::protocol::variation::Pause;
 
 impl Broker<'_> {
     /// Runs the timer up to `point`.

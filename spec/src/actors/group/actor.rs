@@ -6,12 +6,12 @@ use super::{Group, GroupState};
 use crate::actors::partition::ParkedRequest;
 use crate::actors::partition::actor::{PartitionActor, timed_out};
 use crate::actors::{Input, Out, Outbox, Step};
-use crate::protocol::action::Variation::{MovesGroup, ReachesDeposedGroup};
-use crate::protocol::base_action::BaseAction::{self, *};
+use crate::protocol::action::Action::{self, *};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::message::Message;
 use crate::protocol::types::ProducerIndex;
+use crate::protocol::variation::Variation::*;
 use crate::rules::groups::GroupRules;
 
 /// The group's members are the first `members` producers.
@@ -21,7 +21,7 @@ pub(crate) fn timers(
     members: u8,
     rules: &GroupRules,
     budgets: &Budgets,
-    mut arm: impl FnMut(BaseAction),
+    mut arm: impl FnMut(Action),
 ) {
     let others = || {
         (0..members)
@@ -67,54 +67,48 @@ impl GroupActor<'_> {
         let out = &mut outbox.out;
         match *input {
             // Requests and responses.
-            Input::Base(Deliver { ref message, .. }) => {
+            Input::Action(Deliver { ref message, .. }) => {
                 self.leader.learn_coordinator(message);
                 self.receive(message, out)
             }
             Input::ArbitraryRequest(Stranger { ref message, .. }) => self.receive(message, out),
-            Input::Base(FailVerification(response)) => self.receive(
+            Input::Action(FailVerification(response)) => self.receive(
                 &timed_out(response, ErrorCode::CoordinatorLoadInProgress),
                 out,
             ),
             // The group responds to a marker in a later step, once it has applied the offsets.
-            Input::Base(LoseMarkerAnswer(_)) => Step::NotEnabled,
+            Input::Action(LoseMarkerAnswer(_)) => Step::NotEnabled,
 
             // Offsets.
-            Input::Base(Materialise) => group.apply_marker(self.leader.partition, &ctx, out),
-            Input::Base(ExpireOffsets) if !self.leader.partition.recovering => {
+            Input::Action(Materialise) => group.apply_marker(self.leader.partition, &ctx, out),
+            Input::Action(ExpireOffsets) if !self.leader.partition.recovering => {
                 group.remove_expired_offsets(&ctx.rules.group)
             }
 
             // Membership.
-            Input::Base(PrepareRebalance) => group.prepare_rebalance(),
-            Input::Base(CompleteRebalance(member)) => group.complete_rebalance(member),
-            Input::Base(ExpireMember) => group.expire_member(),
-            Input::Base(ReplaceStaticMember(member)) => group.replace_static_member(member),
+            Input::Action(PrepareRebalance) => group.prepare_rebalance(),
+            Input::Action(CompleteRebalance(member)) => group.complete_rebalance(member),
+            Input::Action(ExpireMember) => group.expire_member(),
+            Input::Action(ReplaceStaticMember(member)) => group.replace_static_member(member),
 
             // Leadership of the offsets partition.
-            Input::Base(Restart(_)) => {
+            Input::Action(Restart(_)) => {
                 group.unload(out);
                 self.leader.step(input, outbox)
             }
-            Input::Base(Promote(_)) => {
+            Input::Action(Promote(_)) => {
                 group.retain_tombstone();
                 self.leader.step(input, outbox)
             }
-            Input::Base(Recover(_)) => {
+            Input::Action(Recover(_)) => {
                 let step = self.leader.step(input, outbox);
                 group.load_offsets(&ctx.rules.group, self.leader.partition);
                 step
             }
-            Input::Varied(_, MovesGroup) => {
+            Input::Action(Varied(MoveGroup(_))) => {
                 fail_over::move_group(group, self.leader.partition, self.deposed, ctx.rules, out)
             }
-            Input::Varied(
-                Deliver {
-                    message: Message::OffsetFetch(ref request),
-                    ..
-                },
-                ReachesDeposedGroup,
-            ) => match self.deposed {
+            Input::Action(Varied(FetchFromDeposedGroup(ref request))) => match self.deposed {
                 Some(deposed) => deposed.offset_fetch(self.leader.partition, &ctx, request, out),
                 None => Step::NotEnabled,
             },

@@ -2,10 +2,10 @@
 
 use super::Manager;
 use crate::actors::{Input, Step};
-use crate::protocol::base_action::BaseAction::{self, ManagerDecides};
+use crate::protocol::action::Action::{self, ManagerDecides};
 use crate::protocol::types::TransactionResult;
 
-pub(crate) fn timers(manager: &Manager, mut arm: impl FnMut(BaseAction)) {
+pub(crate) fn timers(manager: &Manager, mut arm: impl FnMut(Action)) {
     if is_undecided(manager) {
         arm(ManagerDecides(TransactionResult::Abort));
         arm(ManagerDecides(TransactionResult::Commit));
@@ -15,7 +15,7 @@ pub(crate) fn timers(manager: &Manager, mut arm: impl FnMut(BaseAction)) {
 pub(crate) fn step(manager: &mut Manager, input: &Input) -> Step {
     match *input {
         Input::Prepared(identity) => manager.prepared = manager.prepared.or(identity),
-        Input::Base(ManagerDecides(result)) if is_undecided(manager) => {
+        Input::Action(ManagerDecides(result)) if is_undecided(manager) => {
             manager.decision = Some(result)
         }
         _ => return Step::NotEnabled,

@@ -3,19 +3,19 @@
 
 use super::{Parked, ParkedRequest, Partition, marker_response};
 use crate::actors::{Address, Context, Input, Out, Outbox, Step};
-use crate::protocol::action::MarkerError;
-use crate::protocol::action::Variation::MarkerFails;
-use crate::protocol::base_action::BaseAction::{self, *};
+use crate::protocol::action::Action::{self, *};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::message::{Message, WriteTxnMarkers};
+use crate::protocol::variation::MarkerError;
+use crate::protocol::variation::Variation::*;
 
 #[inline]
 pub(crate) fn timers(
     partition: &Partition,
     is_offsets: bool,
     budgets: &Budgets,
-    mut arm: impl FnMut(BaseAction),
+    mut arm: impl FnMut(Action),
 ) {
     let index = partition.index;
     if partition.recovering {
@@ -76,7 +76,7 @@ impl PartitionActor<'_> {
         let out = &mut outbox.out;
         match *input {
             // Requests and responses.
-            Input::Base(Deliver { ref message, .. }) => {
+            Input::Action(Deliver { ref message, .. }) => {
                 self.learn_coordinator(message);
                 self.receive(message, out)
             }
@@ -84,38 +84,34 @@ impl PartitionActor<'_> {
             Input::ArbitraryRequest(Stranger { ref message, .. }) => self.receive(message, out),
 
             // Replication and storage.
-            Input::Base(Replicate(_)) => partition.replicate(out),
-            Input::Base(ApplyRecord(_)) => partition.apply(),
-            Input::Base(FollowerFetch(_)) => partition.follower_fetch(),
-            Input::Base(TakeSnapshot(_)) => partition.write_snapshot(ctx.rules),
-            Input::Base(Evict(_, producer_id)) => partition.evict(producer_id),
-            Input::Base(Compact(_)) => partition.run_cleaner(&ctx.rules.storage),
+            Input::Action(Replicate(_)) => partition.replicate(out),
+            Input::Action(ApplyRecord(_)) => partition.apply(),
+            Input::Action(FollowerFetch(_)) => partition.follower_fetch(),
+            Input::Action(TakeSnapshot(_)) => partition.write_snapshot(ctx.rules),
+            Input::Action(Evict(_, producer_id)) => partition.evict(producer_id),
+            Input::Action(Compact(_)) => partition.run_cleaner(&ctx.rules.storage),
 
             // Leadership.
-            Input::Base(FailOver(_)) => partition.fail_over(out),
-            Input::Base(Restart(_)) => partition.restart(out),
-            Input::Base(Promote(_)) => partition.promote_follower(out),
-            Input::Base(Recover(_)) => partition.recover_state(ctx.rules),
+            Input::Action(FailOver(_)) => partition.fail_over(out),
+            Input::Action(Restart(_)) => partition.restart(out),
+            Input::Action(Promote(_)) => partition.promote_follower(out),
+            Input::Action(Recover(_)) => partition.recover_state(ctx.rules),
 
             // Operators.
-            Input::Base(DeleteTopic(_)) if !partition.deleted => {
+            Input::Action(DeleteTopic(_)) if !partition.deleted => {
                 partition.delete(out);
                 Step::Handled
             }
-            Input::Base(OperatorMarker(_)) => partition.write_operator_marker(&ctx),
+            Input::Action(OperatorMarker(_)) => partition.write_operator_marker(&ctx),
 
             // Faults of single messages.
-            Input::Base(FailVerification(response)) => {
+            Input::Action(FailVerification(response)) => {
                 self.receive(&timed_out(response, ErrorCode::NotEnoughReplicas), out)
             }
-            Input::Base(LoseMarkerAnswer(marker)) => self.lose_marker_response(marker, outbox),
-            Input::Varied(
-                Deliver {
-                    message: Message::WriteTxnMarkers(marker),
-                    ..
-                },
-                MarkerFails(error),
-            ) => self.reject_marker(marker, error, outbox),
+            Input::Action(LoseMarkerAnswer(marker)) => self.lose_marker_response(marker, outbox),
+            Input::Action(Varied(MarkerFails(marker, error))) => {
+                self.reject_marker(marker, error, outbox)
+            }
 
             _ => Step::NotEnabled,
         }
@@ -192,8 +188,7 @@ impl PartitionActor<'_> {
         error: MarkerError,
         outbox: &mut Outbox,
     ) -> Step {
-        // `ErrorCode` lacks KAFKA_STORAGE_ERROR, and the coordinator treats this one alike.
-        let retriable = ErrorCode::NotLeaderOrFollower;
+        let retriable = ErrorCode::KafkaStorageError;
         let error = match error {
             _ if self.ctx.rules.repair.errors_are_retried => retriable,
             MarkerError::KafkaStorageError => retriable,

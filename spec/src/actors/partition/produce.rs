@@ -284,6 +284,8 @@ fn verified_error(error: ErrorCode, version: TransactionVersion) -> ErrorCode {
         | ErrorCode::FencedInstanceId
         | ErrorCode::UnknownServerError
         | ErrorCode::InvalidRequest
+        | ErrorCode::KafkaStorageError
+        | ErrorCode::UnsupportedVersion
         | ErrorCode::OutOfOrderSequenceNumber
         | ErrorCode::InvalidProducerEpoch
         | ErrorCode::ProducerFenced

@@ -2,7 +2,7 @@
 
 use super::{Phase, Producer, ProducerContext};
 use crate::actors::{Address, Input, Out, Outbox, Step};
-use crate::protocol::base_action::BaseAction::{self, *};
+use crate::protocol::action::Action::{self, *};
 use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::message::RequestKind;
 use crate::protocol::types::TransactionResult::{Abort, Commit};
@@ -12,7 +12,7 @@ pub(crate) fn timers(
     producer: &Producer,
     ctx: &ProducerContext<'_>,
     budgets: &Budgets,
-    mut arm: impl FnMut(BaseAction),
+    mut arm: impl FnMut(Action),
 ) {
     let index = producer.index;
     match producer.phase {
@@ -62,24 +62,24 @@ pub(crate) fn step(
 ) -> Step {
     let out = &mut outbox.out;
     match *input {
-        Input::Base(Deliver { ref message, .. }) => producer.on_response(ctx, message, out),
+        Input::Action(Deliver { ref message, .. }) => producer.on_response(ctx, message, out),
 
         // The application's calls.
-        Input::Base(Start(_)) => producer.on_start(ctx, out),
-        Input::Base(End(_, result)) => producer.end_transaction(ctx, result, out),
-        Input::Base(Prepare(_)) => {
+        Input::Action(Start(_)) => producer.on_start(ctx, out),
+        Input::Action(End(_, result)) => producer.end_transaction(ctx, result, out),
+        Input::Action(Prepare(_)) => {
             outbox.signal(Address::Manager, Input::Prepared(producer.identity));
             producer.prepare_transaction(ctx)
         }
-        Input::Base(Decided(_)) => producer.complete_transaction(ctx, out),
+        Input::Action(Decided(_)) => producer.complete_transaction(ctx, out),
 
         // Faults.
-        Input::Base(ResendRequest(_)) if ctx.may_resend(producer.request) => {
+        Input::Action(ResendRequest(_)) if ctx.may_resend(producer.request) => {
             producer.retry_request(ctx, out)
         }
-        Input::Base(ResendBatch(_, batch)) => producer.retry_batch(ctx, batch.into(), out),
-        Input::Base(GiveUp(_, batch)) => producer.expire_write(ctx, batch.into(), out),
-        Input::Base(CrashProducer(_)) => producer.crash(),
+        Input::Action(ResendBatch(_, batch)) => producer.retry_batch(ctx, batch.into(), out),
+        Input::Action(GiveUp(_, batch)) => producer.expire_write(ctx, batch.into(), out),
+        Input::Action(CrashProducer(_)) => producer.crash(),
 
         _ => Step::NotEnabled,
     }
@@ -88,9 +88,9 @@ pub(crate) fn step(
 impl Producer {
     /// Takes a step alone, without the external manager's part of it.
     #[doc(hidden)]
-    pub fn take(&mut self, ctx: &ProducerContext<'_>, action: &BaseAction, out: &mut Out) -> Step {
+    pub fn take(&mut self, ctx: &ProducerContext<'_>, action: &Action, out: &mut Out) -> Step {
         let mut outbox = Outbox::default();
-        let result = step(self, ctx, &Input::Base(*action), &mut outbox);
+        let result = step(self, ctx, &Input::Action(*action), &mut outbox);
         *out = outbox.out;
         result
     }

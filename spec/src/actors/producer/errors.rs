@@ -36,6 +36,7 @@ pub fn classify(request: Option<RequestKind>, error: ErrorCode) -> ErrorClass {
         NotEnoughReplicas                  => [R, R, R, R, R, R, F],
         NotLeaderOrFollower                => [R, R, R, R, R, R, F],
         UnknownTopicOrPartition            => [R, R, R, R, R, R, F],
+        KafkaStorageError                  => [R, R, R, R, R, R, F],
         TransactionAbortable               => [A, A, A, A, A, A, F],
         FencedInstanceId                   => [A, F, A, F, A, F, F],
         IllegalGeneration                  => [A, F, A, F, A, F, F],
@@ -50,6 +51,7 @@ pub fn classify(request: Option<RequestKind>, error: ErrorCode) -> ErrorClass {
         TransactionalIdAuthorizationFailed => [F, A, F, F, F, F, F],
         InvalidProducerIdMapping           => [F, F, F, F, F, F, F],
         ProducerFenced                     => [F, F, F, F, F, F, F],
+        UnsupportedVersion                 => [F, F, F, F, F, F, F],
     };
     request.map_or(produce, |request| match request {
         RequestKind::InitProducerId => init,

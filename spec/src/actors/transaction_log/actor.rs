@@ -3,14 +3,14 @@
 use super::TransactionLog;
 use super::tail::{self, TimedOut};
 use crate::actors::{Address, Input, Outbox, Step};
-use crate::protocol::action::Variation::{AppendFails, LoadFails, LoadFailsAfter, Pauses};
-use crate::protocol::action::{AppendError, LoadError};
-use crate::protocol::base_action::BaseAction::{self, *};
+use crate::protocol::action::Action::{self, *};
 use crate::protocol::message::{AppendTxnRecord, Message};
+use crate::protocol::variation::Variation::*;
+use crate::protocol::variation::{AppendError, LoadError};
 use crate::rules::ProtocolRules;
 
 #[inline]
-pub(crate) fn timers(log: &TransactionLog, mut arm: impl FnMut(BaseAction)) {
+pub(crate) fn timers(log: &TransactionLog, mut arm: impl FnMut(Action)) {
     if !log.appended.is_empty() {
         arm(CommitRecord);
     }
@@ -27,18 +27,18 @@ impl LogActor<'_> {
     pub(crate) fn step(&mut self, input: &Input, outbox: &mut Outbox) -> Step {
         let log = &mut *self.log;
         let (broker, signal) = match *input {
-            Input::Base(Deliver {
+            Input::Action(Deliver {
                 message: Message::AppendTxnRecord(ref record),
                 ..
             }) => {
                 log.append(record, false, &mut outbox.out);
                 return Step::Handled;
             }
-            Input::Base(FailAppend(ref record)) => {
+            Input::Action(FailAppend(ref record)) => {
                 log.append(record, true, &mut outbox.out);
                 return Step::Handled;
             }
-            Input::Base(CommitRecord) => {
+            Input::Action(CommitRecord) => {
                 return tail::commit_record(log, self.timed_out, &mut outbox.out);
             }
             Input::Elect(leader) => return tail::elect(log, self.timed_out, leader, 0),
@@ -47,26 +47,20 @@ impl LogActor<'_> {
             }
 
             // These continue at a coordinator.
-            Input::Base(LearnElected(broker)) => (broker, Input::Elected(log.epoch)),
-            Input::Base(Resign(broker)) => (broker, Input::Deposed(log.leader, log.epoch)),
-            Input::Base(Load(broker)) => (broker, Input::LogRecords(tail::as_loaded(log).into())),
-            Input::Varied(Load(broker), Pauses(_)) => {
+            Input::Action(LearnElected(broker)) => (broker, Input::Elected(log.epoch)),
+            Input::Action(Resign(broker)) => (broker, Input::Deposed(log.leader, log.epoch)),
+            Input::Action(Load(broker)) => (broker, Input::LogRecords(tail::as_loaded(log).into())),
+            Input::Action(Varied(PauseLoad(broker))) => {
                 (broker, Input::SlowLogRecords(tail::as_loaded(log).into()))
             }
-            Input::Varied(Load(broker), LoadFails(error)) => {
+            Input::Action(Varied(LoadFails(broker, error))) => {
                 (broker, Input::LoadFailed(error, None))
             }
-            Input::Varied(Load(broker), LoadFailsAfter(last_read)) => (
+            Input::Action(Varied(LoadFailsAfter(broker, last_read))) => (
                 broker,
                 Input::LoadFailed(LoadError::CorruptMessage, Some(last_read)),
             ),
-            Input::Varied(
-                Deliver {
-                    message: Message::AppendTxnRecord(record),
-                    ..
-                },
-                AppendFails(error),
-            ) => {
+            Input::Action(Varied(AppendFails(record, error))) => {
                 self.fail_append(record, error);
                 (record.broker, Input::AppendFailed(record, error))
             }

@@ -1,7 +1,7 @@
 //! The steps of a cluster, and their text.
 
-use crate::journal;
-use crate::protocol::base_action::BaseAction;
+use crate::models::journal;
+use crate::system;
 use crate::trace::Line;
 use std::fmt;
 
@@ -12,7 +12,7 @@ pub enum Action {
     /// A step of a client or of the leader's state machines.
     Leader(journal::Action),
     /// The deposed leader handles a request.
-    Deposed(BaseAction),
+    Deposed(system::Action),
     /// A majority has fsynced this many more records.
     Commit(u8),
     /// The replica that leads next applies one committed record to its segments.

@@ -8,7 +8,7 @@ use super::state::{Phase, State};
 use crate::actors::Out;
 use crate::actors::partition::{self, Partition};
 use crate::models::journal::{self, Record};
-use crate::protocol::base_action::BaseAction;
+use crate::protocol::action::Action;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{CoordinatorAnswer, Message, RequestKind};
 use crate::protocol::short_list::ShortList;
@@ -131,8 +131,8 @@ impl Cluster {
     }
 
     /// Delivers a request to the deposed leader. If its response needs a quorum, the client times out and retries.
-    pub(super) fn deliver_to_deposed(&self, state: &mut State, step: BaseAction) -> Option<()> {
-        let BaseAction::Deliver { message, .. } = step else {
+    pub(super) fn deliver_to_deposed(&self, state: &mut State, step: Action) -> Option<()> {
+        let Action::Deliver { message, .. } = step else {
             return None;
         };
         let (mut before, world) = (*state.deposed.take()?, &mut state.leader.world);

@@ -19,10 +19,10 @@ pub use mutants::{MUTANTS, Mutant};
 pub use state::{Faults, State};
 
 use crate::models::journal::{self, Node};
-use crate::protocol::base_action::BaseAction;
 use crate::protocol::message::Message;
 use crate::protocol::types::TransactionVersion;
 use crate::scenario::RuleSet;
+use crate::system;
 use rules::Rules;
 use stateright::{Model, Property};
 use std::borrow::Cow;
@@ -63,7 +63,7 @@ impl Cluster {
         let Action::Leader(step) = action else {
             return false;
         };
-        if let journal::Action::Step(BaseAction::Deliver {
+        if let journal::Action::Step(system::Action::Deliver {
             message: Message::InitProducerId(request),
             ..
         }) = step

@@ -4,8 +4,8 @@ use super::Cluster;
 use super::action::{Action, Election};
 use super::state::{Phase, State};
 use crate::models::journal::{self, Record};
-use crate::protocol::base_action::BaseAction;
 use crate::protocol::types::Offset;
+use crate::system;
 
 impl Cluster {
     /// The actions that may be enabled, in a fixed order. Clients wait while no leader serves: their steps commute with Raft's.
@@ -37,10 +37,12 @@ impl Cluster {
             match step {
                 journal::Action::Flush(_) => continue,
                 // The cleaner sees applied records only.
-                journal::Action::Step(BaseAction::Compact(_)) if state.leader.journal.end() > 0 => {
+                journal::Action::Step(system::Action::Compact(_))
+                    if state.leader.journal.end() > 0 =>
+                {
                     continue;
                 }
-                journal::Action::Step(delivery @ BaseAction::Deliver { message, .. })
+                journal::Action::Step(delivery @ system::Action::Deliver { message, .. })
                     if reaches_deposed && message.is_from_producer() =>
                 {
                     actions.push(Action::Deposed(delivery));

@@ -1,11 +1,11 @@
 //! The actions of the journal model.
-use crate::protocol::base_action::BaseAction;
 
+use crate::system;
 /// One step of a node and its clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Action {
     /// An actor's step, with the internal steps that it triggers.
-    Step(BaseAction),
+    Step(system::Action),
     /// The node handles a consumer's fetch.
     Fetch(u8),
     /// A block of producer ids is recorded.

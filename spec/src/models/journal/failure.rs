@@ -106,12 +106,13 @@ impl Node {
     /// S10: the records below a consumer's position still exist and are still stable.
     fn check_consumers(&self, state: &mut State) {
         let rules = &self.system.rules;
-        for reader in &state.world.readers {
-            let mut recovered = state.world.partitions[usize::from(reader.partition.0)].clone();
+        let world = &mut *state.world;
+        for reader in &world.readers {
+            let mut recovered = world.partitions[usize::from(reader.partition.0)].clone();
             recovered.recover_state(rules);
             let bound = recovered.upper_bound(&rules.fetch, reader.isolation);
             if bound.is_none_or(|bound| bound.upper < reader.position) {
-                state.world.ghost_broken |= Id::S10.bit();
+                world.ghost_broken |= Id::S10.bit();
             }
         }
     }

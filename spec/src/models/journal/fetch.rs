@@ -4,7 +4,7 @@
 use super::rules::FetchRule;
 use super::{Node, Record, State};
 use crate::actors::consumer::ReaderStage;
-use crate::protocol::base_action::BaseAction;
+use crate::protocol::action::Action;
 use crate::protocol::types::{List, Offset, PartitionIndex};
 
 impl Node {
@@ -15,22 +15,16 @@ impl Node {
             return false;
         }
         let before = state.world.readers[at].position;
-        let Some(bounded) = self
-            .system
-            .take_base(&state.world, &BaseAction::TakeBound(reader))
-        else {
+        let Some(bounded) = self.system.take(&state.world, &Action::TakeBound(reader)) else {
             return false;
         };
         if !matches!(bounded.readers[at].stage, ReaderStage::Bounded { .. }) {
             return false;
         }
-        let steps = [
-            BaseAction::TakeData(reader),
-            BaseAction::TakeAborted(reader),
-        ];
+        let steps = [Action::TakeData(reader), Action::TakeAborted(reader)];
         let Some(mut taken) = steps
             .iter()
-            .try_fold(bounded, |world, step| self.system.take_base(&world, step))
+            .try_fold(bounded, |world, step| self.system.take(&world, step))
         else {
             return false;
         };

@@ -25,8 +25,8 @@ pub(crate) use step::error_of;
 pub(crate) use text::held;
 pub use text::{facts, facts_in};
 
-use crate::protocol::base_action::BaseAction;
 use crate::protocol::types::TransactionVersion;
+use crate::system;
 use crate::system::System;
 use stateright::{Model, Property};
 
@@ -46,7 +46,7 @@ impl Node {
     /// The model of `scenario` under `rules`.
     pub fn new(scenario: Scenario, rules: Rules) -> Self {
         Self {
-            system: System::new(scenario.actors.clone(), (&rules.protocol).into()),
+            system: System::new(scenario.actors.clone(), rules.protocol.clone()),
             scenario,
             rules,
         }
@@ -69,7 +69,7 @@ impl Node {
             Action::CutPower => {
                 self.scenario.fsync == Fsync::Never && !state.journal.unflushed.is_empty()
             }
-            Action::Step(BaseAction::Deliver { message, .. }) => {
+            Action::Step(system::Action::Deliver { message, .. }) => {
                 state.world.version == TransactionVersion::Tv1
                     && self.system.lateness(&state.world, message).is_some()
             }

@@ -1,7 +1,7 @@
 //! The journal's rules as a value, which mutants edit.
 
-use crate::compat::rules;
 use crate::protocol::types::TransactionVersion;
+use crate::rules::ProtocolRules;
 
 /// When the journal is flushed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -49,7 +49,7 @@ pub enum ProducerIdRule {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Rules {
     /// The rules of the protocol.
-    pub protocol: rules::Rules,
+    pub protocol: ProtocolRules,
     /// What the response to an appended Produce waits for.
     pub produce: AnswerRule,
     /// What every other successful response waits for.
@@ -71,7 +71,7 @@ impl Rules {
     /// The correct rules, with Apache Kafka's for the protocol.
     pub fn right(version: TransactionVersion) -> Self {
         Self {
-            protocol: rules::Rules::kafka(version),
+            protocol: ProtocolRules::kafka(version),
             produce: AnswerRule::LastRecord,
             answers: AnswerRule::LastRecord,
             refusals: AnswerRule::LastRecord,

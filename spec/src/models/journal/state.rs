@@ -2,15 +2,15 @@
 
 use super::{Journal, Node};
 use crate::protocol::clone_in_place::clone_in_place;
-use crate::system::Actors;
+use crate::system;
 use crate::system::encoding;
 use serde::{Deserialize, Serialize};
 
 /// The global state.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct State {
     /// The actors' in-memory state and the network, which includes held responses.
-    pub world: Actors,
+    pub world: system::State,
     /// The journal.
     pub journal: Journal,
     /// How often the power may still fail.
@@ -42,7 +42,7 @@ impl State {
 impl Node {
     /// The initial state, in which everything is durable.
     pub fn initial(&self) -> State {
-        let world = self.system.initial_actors();
+        let world = self.system.initial();
         State {
             journal: Journal::new(&world, self.scenario.producer_ids),
             world,

@@ -1,23 +1,23 @@
 //! The next-state relation of the journal model.
 
 use super::{Action, AnswerRule, Fsync, Node, ProducerIdRule, Record, State, Waiting};
-use crate::protocol::base_action::BaseAction;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::Message;
 use crate::protocol::short_list::ShortList;
 use crate::protocol::types::ProducerId;
+use crate::system;
 use crate::system::Actors;
 
 impl Node {
     /// Every candidate action in `state`, in a fixed order.
     pub fn candidates(&self, state: &State, actions: &mut Vec<Action>) {
         let mut steps = Vec::new();
-        self.system.base_candidates(&state.world, &mut steps);
+        self.system.candidates(&state.world, &mut steps);
         steps.retain(|step| match step {
-            BaseAction::TakeBound(_) | BaseAction::TakeData(_) | BaseAction::TakeAborted(_) => {
-                false
-            }
-            BaseAction::Deliver { message, .. } if message.is_answer_to_producer() => {
+            system::Action::TakeBound(_)
+            | system::Action::TakeData(_)
+            | system::Action::TakeAborted(_) => false,
+            system::Action::Deliver { message, .. } if message.is_answer_to_producer() => {
                 state.may_leave(message)
             }
             step => !self.follows_at_once(step),
@@ -93,7 +93,7 @@ impl Node {
     }
 
     /// A step of an actor, and what follows it at once.
-    fn step(&self, state: &State, step: &BaseAction, next: &mut State) -> bool {
+    fn step(&self, state: &State, step: &system::Action, next: &mut State) -> bool {
         if !self.may_take(state, step, &mut next.world) {
             return false;
         }
@@ -112,7 +112,7 @@ impl Node {
         let mut scratch = None;
         loop {
             steps.clear();
-            self.system.base_candidates(&state.world, &mut steps);
+            self.system.candidates(&state.world, &mut steps);
             steps.retain(|step| self.follows_at_once(step));
             if steps.is_empty() {
                 return;
@@ -128,7 +128,7 @@ impl Node {
 
     /// Overwrites `next` with the world after an actor's step. Returns false if the step is disabled or would issue a
     /// producer ID too early.
-    fn may_take(&self, state: &State, step: &BaseAction, next: &mut Actors) -> bool {
+    fn may_take(&self, state: &State, step: &system::Action, next: &mut system::State) -> bool {
         let free = match self.rules.producer_ids {
             ProducerIdRule::Durable => self.durable_ids(state),
             ProducerIdRule::Recorded => state.journal.reserved,
@@ -180,19 +180,19 @@ impl Node {
     }
 
     /// Whether this is an internal step, which the node takes before the next request.
-    fn follows_at_once(&self, step: &BaseAction) -> bool {
+    fn follows_at_once(&self, step: &system::Action) -> bool {
         let between_cores = |m: &Message| !m.is_from_producer() && !m.is_answer_to_producer();
         match step {
-            BaseAction::Deliver { message, .. } => match message {
+            system::Action::Deliver { message, .. } => match message {
                 Message::AppendTxnRecord(_) | Message::AppendTxnRecordAnswer(_) => true,
                 message => between_cores(message) && !self.scenario.stepwise,
             },
-            BaseAction::CommitRecord => true,
-            BaseAction::SendMarker(..)
-            | BaseAction::LearnElected(_)
-            | BaseAction::Load(_)
-            | BaseAction::Recover(_)
-            | BaseAction::Materialise => !self.scenario.stepwise,
+            system::Action::CommitRecord => true,
+            system::Action::SendMarker(..)
+            | system::Action::LearnElected(_)
+            | system::Action::Load(_)
+            | system::Action::Recover(_)
+            | system::Action::Materialise => !self.scenario.stepwise,
             _ => false,
         }
     }

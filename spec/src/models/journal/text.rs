@@ -1,7 +1,7 @@
 //! Actions and states as text: trace lines, prose descriptions and state fields.
 
 use super::{Action, Journal, Membership, Record, State};
-use crate::protocol::base_action::BaseAction;
+use crate::system;
 use crate::trace::{self, Fact, Line, Wording};
 use std::fmt;
 
@@ -90,7 +90,7 @@ pub fn facts_in(state: &State, wording: Wording) -> Vec<Fact> {
 /// The responses that the commit gate holds, as fields and values.
 pub(crate) fn held(journal: &Journal) -> impl Iterator<Item = (String, String)> {
     let responses = journal.waiting.iter().map(|waiting| {
-        let response = Line::from(&BaseAction::Deliver {
+        let response = Line::from(&system::Action::Deliver {
             message: waiting.answer,
             broker: None,
         });

@@ -1,6 +1,6 @@
 //! The steps of replicas, and their text.
 
-use crate::protocol::base_action::BaseAction;
+use crate::system;
 use crate::trace::Line;
 use std::fmt;
 
@@ -9,7 +9,7 @@ use std::fmt;
 #[non_exhaustive]
 pub enum Action {
     /// A step of the protocol model.
-    Step(BaseAction),
+    Step(system::Action),
     /// A step of the replica with this number. Replica 0 is the first leader.
     Replica(Topic, u8, Event),
 }

@@ -81,7 +81,7 @@ impl Model for Replicas {
     type Action = Action;
 
     fn init_states(&self) -> Vec<State> {
-        vec![State::new(self.system.initial_actors(), &self.scenario)]
+        vec![State::new(self.system.initial(), &self.scenario)]
     }
 
     fn actions(&self, state: &State, actions: &mut Vec<Action>) {
@@ -90,7 +90,7 @@ impl Model for Replicas {
 
     fn next_state(&self, state: &State, action: Action) -> Option<State> {
         let mut next = state.clone();
-        self.take_into(state, &action, &mut next, |_| ())
+        self.take_into(state, &action, &mut next, &mut None)
             .then_some(next)
     }
 }

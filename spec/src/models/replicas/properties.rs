@@ -80,7 +80,7 @@ impl Replicas {
 
 /// The state as if the excused producers had finished without an error.
 fn without_excused(state: &State) -> Actors {
-    let mut world = state.world.clone();
+    let mut world = Actors::clone(&state.world);
     for (at, producer) in world.producers.iter_mut().enumerate() {
         if state.ghost_excused & (1 << at) != 0 {
             producer.phase = Phase::Done;

@@ -7,14 +7,14 @@ use super::replica_set::{Follower, Log, ReplicaSet};
 use super::txn_log::TxnLog;
 use crate::actors::partition::Partition;
 use crate::protocol::clone_in_place::clone_in_place;
-use crate::system::Actors;
+use crate::system;
 use crate::trace::{self, Fact, Wording};
 
 /// A state of the replicas model.
 #[derive(Debug, PartialEq, Eq, Hash)]
 pub struct State {
     /// The clients, the leaders and the network.
-    pub world: Actors,
+    pub world: system::State,
     /// The remaining budgets.
     pub faults: Faults,
     pub(super) data: ReplicaSet<Partition>,
@@ -32,7 +32,7 @@ clone_in_place!(State {
 });
 
 impl State {
-    pub(super) fn new(world: Actors, scenario: &Scenario) -> Self {
+    pub(super) fn new(world: system::State, scenario: &Scenario) -> Self {
         let followers = |topic| u8::from(scenario.topic == topic) * (scenario.replicas - 1);
         Self {
             faults: scenario.faults,

@@ -6,17 +6,16 @@ use super::state::State;
 use super::txn_log::TxnLog;
 use crate::actors::coordinator::{TransactionMetadata, TransactionState};
 use crate::actors::partition::Partition;
-use crate::protocol::base_action::BaseAction;
 use crate::protocol::coverage::Cell;
 use crate::protocol::property_id::Id;
 use crate::protocol::types::{BrokerId, PartitionIndex, TransactionalId};
-use crate::system::Actors;
+use crate::system;
 
 impl Replicas {
     /// The actions that may be enabled, in a fixed order.
     pub(super) fn candidates(&self, state: &State, actions: &mut Vec<Action>) {
-        let mut offer = |step| actions.push(Action::Step(step));
-        self.system.offer_base_actions(&state.world, &mut offer);
+        self.system
+            .offer_ordinary(&state.world, &mut |step| actions.push(Action::Step(step)));
         let topic = self.scenario.topic;
         let add = |number, event| {
             if state.faults.after(event).is_some() {
@@ -31,20 +30,20 @@ impl Replicas {
         }
     }
 
-    /// Overwrites `next` with the successor by one of the state's actions, and passes `note` the decision-table cell that
+    /// Overwrites `next` with the successor by one of the state's actions, and sets `cell` to the decision-table cell that
     /// the step took. Returns whether the action was enabled.
     pub fn take_into(
         &self,
         state: &State,
         action: &Action,
         next: &mut State,
-        note: impl FnOnce(Cell),
+        cell: &mut Option<Cell>,
     ) -> bool {
         let is_enabled = match *action {
             Action::Step(step) => {
                 let is_enabled =
                     self.system
-                        .take_base_into(&state.world, &step, &mut next.world, note);
+                        .take_noting(&state.world, &step, &mut next.world, cell);
                 if is_enabled {
                     next.copy_replicas(state);
                     self.replicate(state, step, next);
@@ -64,12 +63,12 @@ impl Replicas {
     }
 
     /// Copies what a protocol step has committed to the members of the ISR.
-    fn replicate(&self, state: &State, step: BaseAction, next: &mut State) {
+    fn replicate(&self, state: &State, step: system::Action, next: &mut State) {
         let leader: &Partition = &next.world.partitions[0];
         if leader.high_watermark != state.world.partitions[0].high_watermark {
             next.data.replicate(leader, &self.rules);
         }
-        if step == BaseAction::CommitRecord && !state.txn.followers.is_empty() {
+        if step == system::Action::CommitRecord && !state.txn.followers.is_empty() {
             let record = state.world.log.appended[0];
             next.txn_leader
                 .append(record.transactional_id, record.value);
@@ -91,18 +90,22 @@ impl Replicas {
                 let mut leader = Partition::clone(&state.world.partitions[0]);
                 next.data.apply(&mut leader, step, &self.rules)?;
                 if is_election {
-                    self.stop_leader(&mut next.world, BaseAction::Restart(PartitionIndex(0)))?;
+                    self.stop_leader(&mut next.world, system::Action::Restart(PartitionIndex(0)))?;
                 }
                 *next.world.partitions[0] = leader;
             }
             Topic::TransactionState => {
                 next.txn.apply(&mut next.txn_leader, step, &self.rules)?;
                 if is_election {
-                    self.stop_leader(&mut next.world, BaseAction::CrashCoordinator(BrokerId(0)))?;
-                    for (id, committed) in (0..).zip(&mut next.world.log.committed) {
+                    self.stop_leader(
+                        &mut next.world,
+                        system::Action::CrashCoordinator(BrokerId(0)),
+                    )?;
+                    let world = &mut *next.world;
+                    for (id, committed) in (0..).zip(&mut world.log.committed) {
                         let loaded = next.txn_leader.latest(TransactionalId(id));
                         if reopens_transaction(*committed, loaded) {
-                            next.world.ghost_broken |= Id::S12.bit();
+                            world.ghost_broken |= Id::S12.bit();
                         }
                         *committed = loaded;
                     }
@@ -124,10 +127,10 @@ impl Replicas {
     }
 
     /// Fails the requests that wait at the old leader, with the protocol model's own fault, outside its budget.
-    fn stop_leader(&self, world: &mut Actors, stop: BaseAction) -> Option<()> {
+    fn stop_leader(&self, world: &mut system::State, stop: system::Action) -> Option<()> {
         let fault = stop.fault()?;
         world.budgets = world.budgets.with(fault, world.budgets.left(fault) + 1);
-        *world = self.system.take_base(world, &stop)?;
+        *world = self.system.take(world, &stop)?;
         Some(())
     }
 }

@@ -1,8 +1,8 @@
 //! The steps of the shards, and their text.
 
-use crate::protocol::base_action::BaseAction;
 use crate::protocol::message::Message;
 use crate::protocol::types::{BrokerId, PartitionIndex};
+use crate::system;
 use crate::system::is_to_coordinator_role;
 use crate::trace::Line;
 use std::fmt;
@@ -12,7 +12,7 @@ use std::fmt;
 #[non_exhaustive]
 pub enum Action {
     /// A step of a client, the delivery of its request, or a transaction timeout.
-    Step(BaseAction),
+    Step(system::Action),
     /// A shard that does not know of a topic's deletion handles a Produce request for it.
     ProduceToDeleted(Message),
     /// A shard receives a message of the other, ahead of this many earlier ones.
@@ -72,9 +72,9 @@ pub enum Event {
 }
 
 /// The protocol model's delivery of a message.
-pub(super) fn delivery(message: Message) -> BaseAction {
+pub(super) fn delivery(message: Message) -> system::Action {
     let broker = is_to_coordinator_role(&message).then_some(BrokerId(0));
-    BaseAction::Deliver { message, broker }
+    system::Action::Deliver { message, broker }
 }
 
 /// The action's line in a trace file.
@@ -119,7 +119,7 @@ impl fmt::Display for Action {
 
 impl Action {
     /// The action in prose, after the name of its actor. `describe` gives that of a protocol step.
-    pub fn sentence(&self, describe: impl Fn(&BaseAction) -> String) -> String {
+    pub fn sentence(&self, describe: impl Fn(&system::Action) -> String) -> String {
         match *self {
             Self::Step(step) => describe(&step),
             Self::ProduceToDeleted(message) => {

@@ -7,16 +7,16 @@ use super::rules::Rules;
 use super::shard::{Committed, Envelope, Shard, Token};
 use super::state::State;
 use crate::actors::Out;
-use crate::protocol::base_action::BaseAction;
+use crate::protocol::action::Action;
 use crate::protocol::coverage::Cell;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{MarkerAnswer, Message, WriteTxnMarkers};
 use crate::protocol::types::{PartitionIndex, TransactionResult, TransactionVersion};
-use crate::system::{Actors, System, is_to_coordinator_role};
+use crate::system::{self, System, is_to_coordinator_role};
 use std::mem::take;
 
 /// Sees each protocol step within a step of the shards, with the state before it and its decision-table cell.
-pub(super) type Observer<'a> = dyn FnMut(&Actors, &BaseAction, Option<Cell>) + 'a;
+pub(super) type Observer<'a> = dyn FnMut(&system::State, &Action, Option<Cell>) + 'a;
 
 pub(super) struct Leader<'a, 'b> {
     pub system: &'a System,
@@ -51,7 +51,7 @@ impl Leader<'_, '_> {
     }
 
     /// Takes a step of the protocol model; `None`, with nothing changed, if it must wait.
-    pub(super) fn step(&mut self, step: &BaseAction) -> Option<()> {
+    pub(super) fn step(&mut self, step: &Action) -> Option<()> {
         let serves_deleted = self
             .lookup(PartitionIndex(0))
             .is_some_and(|it| it.shard == self.shard && self.state.is_set_aside(it));
@@ -122,7 +122,7 @@ impl Leader<'_, '_> {
 
     /// Runs the state machines until they rest. `token` is that of the verification that the coordinator is handling.
     fn run(&mut self, token: Option<Token>) {
-        use BaseAction::{CommitRecord, LearnElected, Load, Materialise, SendMarker};
+        use Action::{CommitRecord, LearnElected, Load, Materialise, SendMarker};
         loop {
             let network = &mut self.state.world.network;
             if let Some(at) = network.iter().position(|it| !it.is_from_producer()) {
@@ -131,7 +131,7 @@ impl Leader<'_, '_> {
                 continue;
             }
             let mut steps = Vec::new();
-            self.system.base_candidates(&self.state.world, &mut steps);
+            self.system.candidates(&self.state.world, &mut steps);
             steps.retain(|it| {
                 matches!(
                     it,

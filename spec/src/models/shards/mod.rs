@@ -71,7 +71,7 @@ impl Shards {
     /// The only initial state.
     #[doc(hidden)]
     pub fn initial(&self) -> State {
-        State::new(self.system.initial_actors(), &self.scenario)
+        State::new(self.system.initial(), &self.scenario)
     }
 
     /// The safety properties that `state` violates, as a mask of bits.

@@ -9,7 +9,8 @@ use super::shard::{Committed, Envelope, Shard};
 use crate::actors::partition::Partition;
 use crate::protocol::message::Message;
 use crate::protocol::short_list::ShortList;
-use crate::system::{Actors, Part};
+use crate::system;
+use crate::system::Part;
 use crate::trace::{self, Fact, Line, Wording};
 use std::sync::Arc;
 
@@ -17,7 +18,7 @@ use std::sync::Arc;
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct State {
     /// The clients with their requests in flight, and the leaders' state machines. Partition 0 is that of the newest topic.
-    pub world: Actors,
+    pub world: system::State,
     /// The remaining budgets.
     pub faults: Faults,
     pub(super) shards: [Shard; 2],
@@ -29,7 +30,7 @@ pub struct State {
 }
 
 impl State {
-    pub(super) fn new(world: Actors, scenario: &Scenario) -> Self {
+    pub(super) fn new(world: system::State, scenario: &Scenario) -> Self {
         let mut state = Self {
             faults: scenario.faults,
             shards: Default::default(),
@@ -118,11 +119,12 @@ impl State {
             self.world.group = Some(group.clone().into());
         }
         if let Some((log, timed_out)) = &journal.transactions {
-            let coordinator = &mut self.world.coordinators[0];
+            let world = &mut *self.world;
+            let coordinator = &mut world.coordinators[0];
             coordinator.crash();
             coordinator.ghost_timed_out.clone_from(timed_out);
-            self.world.log.committed.clone_from(&log.committed);
-            self.world.log.elect(coordinator.broker);
+            world.log.committed.clone_from(&log.committed);
+            world.log.elect(coordinator.broker);
         }
         self.commit(placement, shard);
     }

@@ -1,35 +1,34 @@
 //! The next-state relation.
 
-use super::Shards;
 use super::action::{Action, Event, delivery};
 use super::faults::spend;
 use super::leader::{Leader, Observer};
 use super::placement::{COORDINATOR, Position, REMOTE};
-use super::procedures;
 use super::shard::Shard;
 use super::state::State;
+use super::{Shards, procedures};
 use crate::actors::Out;
 use crate::actors::coordinator::Coordinator;
 use crate::actors::partition::{Partition, RecordKind};
-use crate::protocol::base_action::BaseAction;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::fault::Fault;
 use crate::protocol::message::{MarkerAnswer, Message, WriteTxnMarkers};
 use crate::protocol::property_id::Id;
 use crate::protocol::types::{PartitionIndex, TransactionalId};
+use crate::system;
 
 impl Shards {
     /// The actions that may be enabled, in a fixed order.
     pub(super) fn candidates(&self, state: &State, actions: &mut Vec<Action>) {
         let mut steps = Vec::new();
         if !state.operator.online.is_restored() {
-            self.system.base_candidates(&state.world, &mut steps);
+            self.system.candidates(&state.world, &mut steps);
         }
         for step in steps {
             match step {
-                BaseAction::DeleteTopic(PartitionIndex(0)) => actions.push(Action::DeleteTopic),
-                BaseAction::DeleteTopic(_) => {}
-                BaseAction::Deliver {
+                system::Action::DeleteTopic(PartitionIndex(0)) => actions.push(Action::DeleteTopic),
+                system::Action::DeleteTopic(_) => {}
+                system::Action::Deliver {
                     message: message @ Message::Produce(request),
                     ..
                 } if request.partition.0 == 0 && state.controller != Position::Created => {
@@ -115,7 +114,7 @@ impl Shards {
             observer,
         };
         match *action {
-            Action::Step(BaseAction::Deliver { message, .. })
+            Action::Step(system::Action::Deliver { message, .. })
             | Action::ProduceToDeleted(message)
                 if leader.holds(&message) =>
             {
@@ -168,7 +167,7 @@ impl Shards {
             (known_to(it.shard, partition) == Some(it)).then_some(it.shard)
         };
         match *action {
-            Action::Step(BaseAction::Deliver { message, .. }) => match message {
+            Action::Step(system::Action::Deliver { message, .. }) => match message {
                 Message::Produce(it) => leader(state.controller, it.partition),
                 Message::AddPartitionsToTxn(it) => {
                     known_to(COORDINATOR, it.partition).map(|_| COORDINATOR)

@@ -1,11 +1,11 @@
 //! Mutants of AddPartitionsToTxn and AddOffsetsToTxn.
 
 use super::super::plan::{equivalent, killed};
-use super::Definition;
+use super::Mutant;
 use crate::properties::Id::*;
 use crate::scenario::RuleSet::*;
 
-pub(super) const M09A: Definition = Definition {
+pub(super) const M09A: Mutant = Mutant {
     id: "M09a",
     bug: "B09",
     says: "AddPartitionsToTxn succeeds without logging if the previous transaction had the partition.",
@@ -28,7 +28,7 @@ pub(super) const M09A: Definition = Definition {
     ],
 };
 
-pub(super) const M14A: Definition = Definition {
+pub(super) const M14A: Mutant = Mutant {
     id: "M14a",
     bug: "B14",
     says: "AddPartitionsToTxn responds before its record is durable.",
@@ -39,7 +39,7 @@ pub(super) const M14A: Definition = Definition {
     ],
 };
 
-pub(super) const M14B: Definition = Definition {
+pub(super) const M14B: Mutant = Mutant {
     id: "M14b",
     bug: "B14",
     says: "The Ongoing transition is not logged.",
@@ -50,7 +50,7 @@ pub(super) const M14B: Definition = Definition {
     ],
 };
 
-pub(super) const M55: Definition = Definition {
+pub(super) const M55: Mutant = Mutant {
     id: "M55",
     bug: "B55",
     says: "AddOffsetsToTxn does not open a transaction.",

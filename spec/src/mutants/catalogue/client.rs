@@ -1,11 +1,11 @@
 //! Mutants of the client.
 
 use super::super::plan::killed;
-use super::Definition;
+use super::Mutant;
 use crate::properties::Id::*;
 use crate::scenario::RuleSet::*;
 
-pub(super) const M22: Definition = Definition {
+pub(super) const M22: Mutant = Mutant {
     id: "M22",
     bug: "B22",
     says: "The producer reinitializes after INVALID_PRODUCER_ID_MAPPING.",
@@ -13,7 +13,7 @@ pub(super) const M22: Definition = Definition {
     plans: &[killed(Tv1, "expired-id", S5), killed(Tv2, "expired-id", S5)],
 };
 
-pub(super) const M41A: Definition = Definition {
+pub(super) const M41A: Mutant = Mutant {
     id: "M41a",
     bug: "B41",
     says: "The producer renumbers in-flight batches that may have been written.",
@@ -27,7 +27,7 @@ pub(super) const M41A: Definition = Definition {
     ],
 };
 
-pub(super) const M41B: Definition = Definition {
+pub(super) const M41B: Mutant = Mutant {
     id: "M41b",
     bug: "B41",
     says: "The producer bumps its epoch but resets the sequence of only one partition.",
@@ -35,7 +35,7 @@ pub(super) const M41B: Definition = Definition {
     plans: &[killed(Tv1, "idempotent", S7), killed(Tv2, "idempotent", S7)],
 };
 
-pub(super) const M41C: Definition = Definition {
+pub(super) const M41C: Mutant = Mutant {
     id: "M41c",
     bug: "B41",
     says: "The producer keeps its epoch after a batch expires.",
@@ -43,7 +43,7 @@ pub(super) const M41C: Definition = Definition {
     plans: &[killed(Tv1, "late", S2)],
 };
 
-pub(super) const M42: Definition = Definition {
+pub(super) const M42: Mutant = Mutant {
     id: "M42",
     bug: "B42",
     says: "The producer resets its sequence without bumping the epoch.",
@@ -51,7 +51,7 @@ pub(super) const M42: Definition = Definition {
     plans: &[killed(Tv1, "idempotent", S1), killed(Tv2, "idempotent", S1)],
 };
 
-pub(super) const M44: Definition = Definition {
+pub(super) const M44: Mutant = Mutant {
     id: "M44",
     bug: "B44",
     says: "The producer commits although a send has failed.",
@@ -59,7 +59,7 @@ pub(super) const M44: Definition = Definition {
     plans: &[killed(Tv1, "late", S1), killed(Tv2, "late", S1)],
 };
 
-pub(super) const M45A: Definition = Definition {
+pub(super) const M45A: Mutant = Mutant {
     id: "M45a",
     bug: "B45",
     says: "EndTxn does not wait for acknowledgements.",
@@ -71,7 +71,7 @@ pub(super) const M45A: Definition = Definition {
     ],
 };
 
-pub(super) const M45B: Definition = Definition {
+pub(super) const M45B: Mutant = Mutant {
     id: "M45b",
     bug: "B45",
     says: "EndTxn is skipped while AddPartitionsToTxn is in flight.",
@@ -79,7 +79,7 @@ pub(super) const M45B: Definition = Definition {
     plans: &[killed(Tv1, "smoke", S1)],
 };
 
-pub(super) const M45C: Definition = Definition {
+pub(super) const M45C: Mutant = Mutant {
     id: "M45c",
     bug: "-",
     says: "EndTxn overtakes the first batch of its transaction, as it can in kafka-clients 4.4.0.",
@@ -87,7 +87,7 @@ pub(super) const M45C: Definition = Definition {
     plans: &[killed(Tv2, "smoke", S7)],
 };
 
-pub(super) const M46: Definition = Definition {
+pub(super) const M46: Mutant = Mutant {
     id: "M46",
     bug: "B46",
     says: "A rejected EndTxn is reported as success.",
@@ -95,7 +95,7 @@ pub(super) const M46: Definition = Definition {
     plans: &[killed(Tv1, "zombie", S1), killed(Tv2, "zombie", S1)],
 };
 
-pub(super) const M47: Definition = Definition {
+pub(super) const M47: Mutant = Mutant {
     id: "M47",
     bug: "B47",
     says: "A non-transactional batch is accepted inside a transaction.",
@@ -106,7 +106,7 @@ pub(super) const M47: Definition = Definition {
     plans: &[killed(Tv1, "pipeline", S2), killed(Tv2, "pipeline", S2)],
 };
 
-pub(super) const M50: Definition = Definition {
+pub(super) const M50: Mutant = Mutant {
     id: "M50",
     bug: "B50",
     says: "The producer switches to TV2 without an epoch bump.",

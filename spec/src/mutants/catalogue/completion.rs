@@ -1,11 +1,11 @@
 //! Mutants of marker writing and transaction completion.
 
 use super::super::plan::{equivalent, killed};
-use super::Definition;
+use super::Mutant;
 use crate::properties::Id::*;
 use crate::scenario::RuleSet::*;
 
-pub(super) const M09B: Definition = Definition {
+pub(super) const M09B: Mutant = Mutant {
     id: "M09b",
     bug: "B09",
     says: "The partition set survives completion.",
@@ -23,7 +23,7 @@ pub(super) const M09B: Definition = Definition {
     ],
 };
 
-pub(super) const M10: Definition = Definition {
+pub(super) const M10: Mutant = Mutant {
     id: "M10",
     bug: "B10",
     says: "Two acknowledgements both write the completion record.",
@@ -31,7 +31,7 @@ pub(super) const M10: Definition = Definition {
     plans: &[killed(Tv1, "smoke", S9), killed(Tv2, "smoke", S9)],
 };
 
-pub(super) const M12: Definition = Definition {
+pub(super) const M12: Mutant = Mutant {
     id: "M12",
     bug: "B12",
     says: "The coordinator can miss the completion check after a marker response.",
@@ -42,7 +42,7 @@ pub(super) const M12: Definition = Definition {
     ],
 };
 
-pub(super) const M29: Definition = Definition {
+pub(super) const M29: Mutant = Mutant {
     id: "M29",
     bug: "B29",
     says: "A marker response also counts for another partition.",
@@ -55,7 +55,7 @@ pub(super) const M29: Definition = Definition {
     ],
 };
 
-pub(super) const M61: Definition = Definition {
+pub(super) const M61: Mutant = Mutant {
     id: "M61",
     bug: "B61",
     says: "A marker that is lost in the sender is not retried.",
@@ -68,7 +68,7 @@ pub(super) const M61: Definition = Definition {
     ],
 };
 
-pub(super) const M62: Definition = Definition {
+pub(super) const M62: Mutant = Mutant {
     id: "M62",
     bug: "B62",
     says: "A deleted partition blocks the completion.",
@@ -79,7 +79,7 @@ pub(super) const M62: Definition = Definition {
     ],
 };
 
-pub(super) const M10_M31: Definition = Definition {
+pub(super) const M10_M31: Mutant = Mutant {
     id: "M10+M31",
     bug: "B10",
     says: "Two acknowledgements both write the completion record, and a marker for an unknown producer is rejected.",

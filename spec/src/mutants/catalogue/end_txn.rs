@@ -1,7 +1,7 @@
 //! Mutants of EndTxn: its epochs, decision table, guards and response.
 
 use super::super::plan::{equivalent, killed};
-use super::Definition;
+use super::Mutant;
 use crate::actors::coordinator::{EndTxnCell, EndTxnGuard, EndTxnRow, Freshness, TransactionState};
 use crate::properties::Id::*;
 use crate::protocol::error_code::ErrorCode;
@@ -9,7 +9,7 @@ use crate::protocol::types::{TransactionResult, TransactionVersion};
 use crate::rules::EpochRule;
 use crate::scenario::RuleSet::*;
 
-pub(super) const M01A: Definition = Definition {
+pub(super) const M01A: Mutant = Mutant {
     id: "M01a",
     bug: "B01",
     says: "EndTxn does not bump the epoch.",
@@ -17,7 +17,7 @@ pub(super) const M01A: Definition = Definition {
     plans: &[killed(Tv2, "retry", S1)],
 };
 
-pub(super) const M01B: Definition = Definition {
+pub(super) const M01B: Mutant = Mutant {
     id: "M01b",
     bug: "B01",
     says: "EndTxn in Ongoing accepts any epoch up to the stored one.",
@@ -25,7 +25,7 @@ pub(super) const M01B: Definition = Definition {
     plans: &[killed(Tv2, "retry", S2)],
 };
 
-pub(super) const M01C: Definition = Definition {
+pub(super) const M01C: Mutant = Mutant {
     id: "M01c",
     bug: "B01",
     says: "An EndTxn with the opposite result is treated as a retry.",
@@ -33,7 +33,7 @@ pub(super) const M01C: Definition = Definition {
     plans: &[killed(Tv2, "timer", S1)],
 };
 
-pub(super) const M16A: Definition = Definition {
+pub(super) const M16A: Mutant = Mutant {
     id: "M16a",
     bug: "B16",
     says: "EndTxn ignores a pending transition, and accepts a commit in PrepareAbort.",
@@ -57,7 +57,7 @@ pub(super) const M16A: Definition = Definition {
     plans: &[killed(Tv1, "retry", S12), killed(Tv1, "retry", L4)],
 };
 
-pub(super) const M16A_TV2: Definition = Definition {
+pub(super) const M16A_TV2: Mutant = Mutant {
     id: "M16a-tv2",
     bug: "B16",
     says: "A late EndTxn in PrepareAbort accepts a commit.",
@@ -81,7 +81,7 @@ pub(super) const M16A_TV2: Definition = Definition {
     plans: &[killed(Tv2, "timer", S12)],
 };
 
-pub(super) const M16B: Definition = Definition {
+pub(super) const M16B: Mutant = Mutant {
     id: "M16b",
     bug: "B16",
     says: "A commit of an aborted transaction succeeds.",
@@ -105,7 +105,7 @@ pub(super) const M16B: Definition = Definition {
     )],
 };
 
-pub(super) const M16B_TV2: Definition = Definition {
+pub(super) const M16B_TV2: Mutant = Mutant {
     id: "M16b-tv2",
     bug: "B16",
     says: "A late commit of an aborted transaction succeeds.",
@@ -123,7 +123,7 @@ pub(super) const M16B_TV2: Definition = Definition {
     plans: &[killed(Tv2, "timer", S1)],
 };
 
-pub(super) const M17: Definition = Definition {
+pub(super) const M17: Mutant = Mutant {
     id: "M17",
     bug: "B17",
     says: "A retried commit gets INVALID_TXN_STATE.",
@@ -141,7 +141,7 @@ pub(super) const M17: Definition = Definition {
     plans: &[killed(Tv1, "retry-once", S7)],
 };
 
-pub(super) const M17_TV2: Definition = Definition {
+pub(super) const M17_TV2: Mutant = Mutant {
     id: "M17-tv2",
     bug: "B17",
     says: "A retried commit gets INVALID_TXN_STATE.",
@@ -159,7 +159,7 @@ pub(super) const M17_TV2: Definition = Definition {
     plans: &[killed(Tv2, "retry-once", S7)],
 };
 
-pub(super) const M19C: Definition = Definition {
+pub(super) const M19C: Mutant = Mutant {
     id: "M19c",
     bug: "B19",
     says: "At an epoch overflow, EndTxn returns the old producer ID instead of NextProducerId.",
@@ -167,7 +167,7 @@ pub(super) const M19C: Definition = Definition {
     plans: &[killed(Tv2, "exhaustion", S14)],
 };
 
-pub(super) const M19D: Definition = Definition {
+pub(super) const M19D: Mutant = Mutant {
     id: "M19d",
     bug: "B19",
     says: "AddPartitionsToTxn and EndTxn check the producer ID before the pending transition.",
@@ -183,7 +183,7 @@ pub(super) const M19D: Definition = Definition {
     plans: &[killed(Tv2, "rotation", S7)],
 };
 
-pub(super) const M16A_COMMIT: Definition = Definition {
+pub(super) const M16A_COMMIT: Mutant = Mutant {
     id: "M16a-commit",
     bug: "B16",
     says: "The coordinator accepts another EndTxn while it is preparing a commit.",
@@ -207,7 +207,7 @@ pub(super) const M16A_COMMIT: Definition = Definition {
     plans: &[killed(Tv1, "retry", S12)],
 };
 
-pub(super) const M17_M46: Definition = Definition {
+pub(super) const M17_M46: Mutant = Mutant {
     id: "M17+M46",
     bug: "B17",
     says: "The client reports every EndTxn error as success, to work around a broker that rejects retried commits.",

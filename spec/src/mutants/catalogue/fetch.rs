@@ -1,11 +1,11 @@
 //! Mutants of Fetch.
 
 use super::super::plan::killed;
-use super::Definition;
+use super::Mutant;
 use crate::properties::Id::*;
 use crate::scenario::RuleSet::*;
 
-pub(super) const M36A: Definition = Definition {
+pub(super) const M36A: Mutant = Mutant {
     id: "M36a",
     bug: "B36",
     says: "A fetch reads the high watermark twice.",
@@ -13,7 +13,7 @@ pub(super) const M36A: Definition = Definition {
     plans: &[killed(Tv1, "reader", S2), killed(Tv2, "reader", S2)],
 };
 
-pub(super) const M36B: Definition = Definition {
+pub(super) const M36B: Mutant = Mutant {
     id: "M36b",
     bug: "B36",
     says: "The last stable offset advances past records that are not yet applied to the producer state.",
@@ -24,7 +24,7 @@ pub(super) const M36B: Definition = Definition {
     ],
 };
 
-pub(super) const M36C: Definition = Definition {
+pub(super) const M36C: Mutant = Mutant {
     id: "M36c",
     bug: "B36",
     says: "The record at the last stable offset is readable.",
@@ -32,7 +32,7 @@ pub(super) const M36C: Definition = Definition {
     plans: &[killed(Tv1, "reader", S2), killed(Tv2, "reader", S2)],
 };
 
-pub(super) const M36D: Definition = Definition {
+pub(super) const M36D: Mutant = Mutant {
     id: "M36d",
     bug: "B36",
     says: "read_committed is bounded by the high watermark.",
@@ -40,7 +40,7 @@ pub(super) const M36D: Definition = Definition {
     plans: &[killed(Tv1, "reader", S2), killed(Tv2, "reader", S2)],
 };
 
-pub(super) const M36E: Definition = Definition {
+pub(super) const M36E: Mutant = Mutant {
     id: "M36e",
     bug: "B36",
     says: "A new leader serves fetches before it has recovered.",
@@ -51,7 +51,7 @@ pub(super) const M36E: Definition = Definition {
     ],
 };
 
-pub(super) const M37A: Definition = Definition {
+pub(super) const M37A: Mutant = Mutant {
     id: "M37a",
     bug: "B37",
     says: "A delayed fetch omits the aborted transactions.",
@@ -59,7 +59,7 @@ pub(super) const M37A: Definition = Definition {
     plans: &[killed(Tv1, "reader", S2), killed(Tv2, "reader", S2)],
 };
 
-pub(super) const M37B: Definition = Definition {
+pub(super) const M37B: Mutant = Mutant {
     id: "M37b",
     bug: "B37",
     says: "The aborted transactions cover only part of the fetched range.",
@@ -67,7 +67,7 @@ pub(super) const M37B: Definition = Definition {
     plans: &[killed(Tv1, "reader", S2), killed(Tv2, "reader", S2)],
 };
 
-pub(super) const X10: Definition = Definition {
+pub(super) const X10: Mutant = Mutant {
     id: "X10",
     bug: "B36",
     says: "A fetch is bounded by the log end offset instead of the high watermark.",

@@ -1,11 +1,11 @@
 //! Mutants of the group coordinator: pending transactional offsets and the validation of their committer.
 
 use super::super::plan::{equivalent, killed};
-use super::Definition;
+use super::Mutant;
 use crate::properties::Id::*;
 use crate::scenario::RuleSet::*;
 
-pub(super) const M23A: Definition = Definition {
+pub(super) const M23A: Mutant = Mutant {
     id: "M23a",
     bug: "B23",
     says: "A marker is acknowledged before its offsets are applied.",
@@ -16,7 +16,7 @@ pub(super) const M23A: Definition = Definition {
     ],
 };
 
-pub(super) const M23B: Definition = Definition {
+pub(super) const M23B: Mutant = Mutant {
     id: "M23b",
     bug: "B23",
     says: "Pending offsets are keyed by producer ID and epoch instead of producer ID alone.",
@@ -39,7 +39,7 @@ pub(super) const M23B: Definition = Definition {
     ],
 };
 
-pub(super) const M24A: Definition = Definition {
+pub(super) const M24A: Mutant = Mutant {
     id: "M24a",
     bug: "B24",
     says: "TxnOffsetCommit is not verified with the transaction coordinator.",
@@ -51,7 +51,7 @@ pub(super) const M24A: Definition = Definition {
     ],
 };
 
-pub(super) const M24B: Definition = Definition {
+pub(super) const M24B: Mutant = Mutant {
     id: "M24b",
     bug: "B24",
     says: "TxnOffsetCommit is validated before verification instead of at append.",
@@ -66,7 +66,7 @@ pub(super) const M24B: Definition = Definition {
     ],
 };
 
-pub(super) const M24C: Definition = Definition {
+pub(super) const M24C: Mutant = Mutant {
     id: "M24c",
     bug: "B24",
     says: "TxnOffsetCommit does not check the producer epoch.",
@@ -79,7 +79,7 @@ pub(super) const M24C: Definition = Definition {
     ],
 };
 
-pub(super) const M25: Definition = Definition {
+pub(super) const M25: Mutant = Mutant {
     id: "M25",
     bug: "B25",
     says: "OffsetFetch does not wait for pending offsets.",
@@ -87,7 +87,7 @@ pub(super) const M25: Definition = Definition {
     plans: &[killed(Tv1, "rebalance", S6), killed(Tv2, "rebalance", S6)],
 };
 
-pub(super) const M26: Definition = Definition {
+pub(super) const M26: Mutant = Mutant {
     id: "M26",
     bug: "B26",
     says: "TxnOffsetCommit does not check the generation.",
@@ -95,7 +95,7 @@ pub(super) const M26: Definition = Definition {
     plans: &[killed(Tv1, "rebalance", S6), killed(Tv2, "rebalance", S6)],
 };
 
-pub(super) const M28: Definition = Definition {
+pub(super) const M28: Mutant = Mutant {
     id: "M28",
     bug: "B28",
     says: "A rebalancing group acknowledges a marker but ignores it.",
@@ -103,7 +103,7 @@ pub(super) const M28: Definition = Definition {
     plans: &[killed(Tv1, "rebalance", S1), killed(Tv2, "rebalance", S1)],
 };
 
-pub(super) const M68: Definition = Definition {
+pub(super) const M68: Mutant = Mutant {
     id: "M68",
     bug: "B68",
     says: "A group's offsets expire while transactional offsets are pending.",
@@ -114,7 +114,7 @@ pub(super) const M68: Definition = Definition {
     ],
 };
 
-pub(super) const M70B: Definition = Definition {
+pub(super) const M70B: Mutant = Mutant {
     id: "M70b",
     bug: "B70",
     says: "The group coordinator serves requests while loading.",
@@ -125,7 +125,7 @@ pub(super) const M70B: Definition = Definition {
     ],
 };
 
-pub(super) const X14: Definition = Definition {
+pub(super) const X14: Mutant = Mutant {
     id: "X14",
     bug: "-",
     says: "TxnOffsetCommit does not check the member ID.",
@@ -148,7 +148,7 @@ pub(super) const X14: Definition = Definition {
     ],
 };
 
-pub(super) const X15: Definition = Definition {
+pub(super) const X15: Mutant = Mutant {
     id: "X15",
     bug: "-",
     says: "TxnOffsetCommit does not check the group instance ID.",

@@ -1,12 +1,12 @@
 //! Mutants of InitProducerId, fencing and epoch exhaustion.
 
 use super::super::plan::killed;
-use super::Definition;
+use super::Mutant;
 use crate::properties::Id::*;
 use crate::rules::EpochRule;
 use crate::scenario::RuleSet::*;
 
-pub(super) const M07: Definition = Definition {
+pub(super) const M07: Mutant = Mutant {
     id: "M07",
     bug: "B07",
     says: "A fencing abort does not bump the epoch.",
@@ -21,7 +21,7 @@ pub(super) const M07: Definition = Definition {
     ],
 };
 
-pub(super) const M19A: Definition = Definition {
+pub(super) const M19A: Mutant = Mutant {
     id: "M19a",
     bug: "B19",
     says: "A timeout or a new instance bumps the epoch twice: once to fence, and once to abort.",
@@ -29,7 +29,7 @@ pub(super) const M19A: Definition = Definition {
     plans: &[killed(Tv2, "exhaustion", S8), killed(Tv2, "exhaustion", L2)],
 };
 
-pub(super) const M19B: Definition = Definition {
+pub(super) const M19B: Mutant = Mutant {
     id: "M19b",
     bug: "B19",
     says: "A fencing abort at the last epoch does not rotate the producer ID.",
@@ -40,7 +40,7 @@ pub(super) const M19B: Definition = Definition {
     ],
 };
 
-pub(super) const M20: Definition = Definition {
+pub(super) const M20: Mutant = Mutant {
     id: "M20",
     bug: "B20",
     says: "Each fencing attempt whose append fails bumps the cached epoch again.",
@@ -54,7 +54,7 @@ pub(super) const M20: Definition = Definition {
     ],
 };
 
-pub(super) const M66B: Definition = Definition {
+pub(super) const M66B: Mutant = Mutant {
     id: "M66b",
     bug: "B66",
     says: "InitProducerId at the last epoch does not rotate the producer ID.",
@@ -65,7 +65,7 @@ pub(super) const M66B: Definition = Definition {
     ],
 };
 
-pub(super) const M14D_B51: Definition = Definition {
+pub(super) const M14D_B51: Mutant = Mutant {
     id: "M14d+B51",
     bug: "B51",
     says: "The coordinator responds before logging, and EndTxn accepts an epoch above the stored one.",
@@ -77,7 +77,7 @@ pub(super) const M14D_B51: Definition = Definition {
     plans: &[killed(Tv1, "election", S2), killed(Tv2, "election", S2)],
 };
 
-pub(super) const M14D: Definition = Definition {
+pub(super) const M14D: Mutant = Mutant {
     id: "M14d",
     bug: "B14",
     says: "InitProducerId responds before its record is durable.",

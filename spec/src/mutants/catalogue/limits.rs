@@ -1,11 +1,11 @@
 //! Known limitations: the violations expected under the unmutated rules.
 
 use super::super::plan::expected;
-use super::Definition;
+use super::Mutant;
 use crate::properties::Id::*;
 use crate::scenario::RuleSet::*;
 
-pub(super) const M21: Definition = Definition {
+pub(super) const M21: Mutant = Mutant {
     id: "M21",
     bug: "B21",
     says: "LastProducerEpoch is not persisted.",
@@ -30,7 +30,7 @@ pub(super) const M21: Definition = Definition {
 const CLEANER_IGNORES_REPLICAS: &str =
     "Kafka 4.4.0 waits only for delete.retention.ms; with the rule repaired the scenario holds";
 
-pub(super) const M39B: Definition = Definition {
+pub(super) const M39B: Mutant = Mutant {
     id: "M39b",
     bug: "B39",
     says: "Compaction drops a marker that a replica does not have.",
@@ -43,7 +43,7 @@ pub(super) const M39B: Definition = Definition {
     ],
 };
 
-pub(super) const M49: Definition = Definition {
+pub(super) const M49: Mutant = Mutant {
     id: "M49",
     bug: "B49",
     says: "An operator writes an abort marker while the coordinator still owns the transaction.",
@@ -54,7 +54,7 @@ pub(super) const M49: Definition = Definition {
     ],
 };
 
-pub(super) const M62B: Definition = Definition {
+pub(super) const M62B: Mutant = Mutant {
     id: "M62b",
     bug: "B62",
     says: "A leaderless partition is treated as deleted.",

@@ -1,11 +1,11 @@
 //! Mutants of the coordinator's log, loading, clock and timer.
 
 use super::super::plan::killed;
-use super::Definition;
+use super::Mutant;
 use crate::properties::Id::*;
 use crate::scenario::RuleSet::*;
 
-pub(super) const M08: Definition = Definition {
+pub(super) const M08: Mutant = Mutant {
     id: "M08",
     bug: "B08",
     says: "A timeout aborts without bumping the epoch.",
@@ -19,7 +19,7 @@ pub(super) const M08: Definition = Definition {
     ],
 };
 
-pub(super) const M13A: Definition = Definition {
+pub(super) const M13A: Mutant = Mutant {
     id: "M13a",
     bug: "B13",
     says: "A failed append leaves the transition pending.",
@@ -30,7 +30,7 @@ pub(super) const M13A: Definition = Definition {
     ],
 };
 
-pub(super) const M13B: Definition = Definition {
+pub(super) const M13B: Mutant = Mutant {
     id: "M13b",
     bug: "B13",
     says: "The pending transition is cleared while the completion append is retried.",
@@ -38,10 +38,12 @@ pub(super) const M13B: Definition = Definition {
     plans: &[
         killed(Tv1, "failed-append", S9),
         killed(Tv2, "failed-append", S9),
+        killed(Tv1, "failed-append", S15),
+        killed(Tv2, "failed-append", S15),
     ],
 };
 
-pub(super) const M57: Definition = Definition {
+pub(super) const M57: Mutant = Mutant {
     id: "M57",
     bug: "B57",
     says: "A re-elected coordinator keeps its old cache.",
@@ -52,15 +54,20 @@ pub(super) const M57: Definition = Definition {
     ],
 };
 
-pub(super) const M60: Definition = Definition {
+pub(super) const M60: Mutant = Mutant {
     id: "M60",
     bug: "B60",
     says: "A transition stalls if the clock steps back.",
     edit: |r| r.log.tolerate_clock_back = false,
-    plans: &[killed(Tv1, "clock", L2), killed(Tv2, "clock", L2)],
+    plans: &[
+        killed(Tv1, "clock", L2),
+        killed(Tv2, "clock", L2),
+        killed(Tv1, "clock", S15),
+        killed(Tv2, "clock", S15),
+    ],
 };
 
-pub(super) const M70: Definition = Definition {
+pub(super) const M70: Mutant = Mutant {
     id: "M70",
     bug: "B70",
     says: "The transaction coordinator serves requests while loading.",
@@ -71,7 +78,7 @@ pub(super) const M70: Definition = Definition {
     ],
 };
 
-pub(super) const M85: Definition = Definition {
+pub(super) const M85: Mutant = Mutant {
     id: "M85",
     bug: "B85",
     says: "A new coordinator does not resume transactions in PrepareCommit or PrepareAbort.",
@@ -83,7 +90,7 @@ pub(super) const M85: Definition = Definition {
     ],
 };
 
-pub(super) const X13: Definition = Definition {
+pub(super) const X13: Mutant = Mutant {
     id: "X13",
     bug: "-",
     says: "Two-phase transactions time out.",
@@ -91,7 +98,7 @@ pub(super) const X13: Definition = Definition {
     plans: &[killed(Tv2, "two-phase", S13)],
 };
 
-pub(super) const M08_M05: Definition = Definition {
+pub(super) const M08_M05: Mutant = Mutant {
     id: "M08+M05",
     bug: "B08",
     says: "A timeout aborts without bumping the epoch, and a marker at the epoch of the open transaction is accepted.",

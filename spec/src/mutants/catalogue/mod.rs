@@ -17,18 +17,29 @@ mod storage;
 use super::plan::Plan;
 use crate::rules::ProtocolRules;
 
-/// A mutant as the catalogue states it.
-pub(super) struct Definition {
+/// An edit of the correct rules.
+#[derive(Clone, Copy, Debug)]
+pub struct Mutant {
+    /// Its ID, such as `M01a`.
     pub id: &'static str,
-    /// The public bug that it reproduces.
+    /// The public bug that it reproduces, such as `B01`.
     pub bug: &'static str,
     /// The bug, in one sentence.
     pub says: &'static str,
-    pub edit: fn(&mut ProtocolRules),
+    edit: fn(&mut ProtocolRules),
+    /// The checks to run, with their expected results.
     pub plans: &'static [Plan],
 }
 
-crate::compat::mutants::catalogue![
+impl Mutant {
+    /// Injects the bug.
+    pub fn apply(&self, rules: &mut ProtocolRules) {
+        (self.edit)(rules);
+    }
+}
+
+/// Every mutant.
+pub const MUTANTS: &[Mutant] = &[
     end_txn::M01A,
     end_txn::M01B,
     end_txn::M01C,

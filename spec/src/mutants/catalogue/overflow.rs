@@ -1,11 +1,11 @@
 //! Mutants of PrevProducerId and NextProducerId.
 
 use super::super::plan::killed;
-use super::Definition;
+use super::Mutant;
 use crate::properties::Id::*;
 use crate::scenario::RuleSet::*;
 
-pub(super) const M19E: Definition = Definition {
+pub(super) const M19E: Mutant = Mutant {
     id: "M19e",
     bug: "-",
     says: "EndTxn ignores PrevProducerId, so it rejects a retry after an epoch overflow.",
@@ -13,7 +13,7 @@ pub(super) const M19E: Definition = Definition {
     plans: &[killed(Tv2, "rotation", S7)],
 };
 
-pub(super) const M19F: Definition = Definition {
+pub(super) const M19F: Mutant = Mutant {
     id: "M19f",
     bug: "B19b",
     says: "The transaction log omits PrevProducerId (PreviousProducerId) at an epoch overflow.",
@@ -21,7 +21,7 @@ pub(super) const M19F: Definition = Definition {
     plans: &[killed(Tv2, "rotation-restart", S7)],
 };
 
-pub(super) const M19G: Definition = Definition {
+pub(super) const M19G: Mutant = Mutant {
     id: "M19g",
     bug: "-",
     says: "At an epoch overflow, NextProducerId replaces the producer ID before the markers are written.",
@@ -29,7 +29,7 @@ pub(super) const M19G: Definition = Definition {
     plans: &[killed(Tv2, "rotation", S1), killed(Tv2, "rotation", L1)],
 };
 
-pub(super) const M19H: Definition = Definition {
+pub(super) const M19H: Mutant = Mutant {
     id: "M19h",
     bug: "B19b",
     says: "The transaction log omits NextProducerId at an epoch overflow.",

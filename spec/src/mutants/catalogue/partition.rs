@@ -1,12 +1,12 @@
 //! Mutants of the partition leader: verification, sequences and markers.
 
 use super::super::plan::{equivalent, killed};
-use super::Definition;
+use super::Mutant;
 use crate::properties::Id::*;
 use crate::rules::OpenRule;
 use crate::scenario::RuleSet::*;
 
-pub(super) const M02: Definition = Definition {
+pub(super) const M02: Mutant = Mutant {
     id: "M02",
     bug: "B02",
     says: "The first batch of a transaction is appended without verification.",
@@ -19,7 +19,7 @@ pub(super) const M02: Definition = Definition {
     ],
 };
 
-pub(super) const M03: Definition = Definition {
+pub(super) const M03: Mutant = Mutant {
     id: "M03",
     bug: "B03",
     says: "The verification guard is not compared at append.",
@@ -37,7 +37,7 @@ pub(super) const M03: Definition = Definition {
     ],
 };
 
-pub(super) const M04: Definition = Definition {
+pub(super) const M04: Mutant = Mutant {
     id: "M04",
     bug: "B04",
     says: "A partition ignores the epoch when it checks for an ongoing transaction.",
@@ -45,7 +45,7 @@ pub(super) const M04: Definition = Definition {
     plans: &[killed(Tv2, "smoke", L1), killed(Tv2, "smoke", S1)],
 };
 
-pub(super) const M04B: Definition = Definition {
+pub(super) const M04B: Mutant = Mutant {
     id: "M04b",
     bug: "B04",
     says: "A marker clears the verification guard of the next transaction.",
@@ -53,7 +53,7 @@ pub(super) const M04B: Definition = Definition {
     plans: &[killed(Tv2, "smoke", S7)],
 };
 
-pub(super) const M05: Definition = Definition {
+pub(super) const M05: Mutant = Mutant {
     id: "M05",
     bug: "B05",
     says: "A marker at the epoch of the open transaction is accepted.",
@@ -61,7 +61,7 @@ pub(super) const M05: Definition = Definition {
     plans: &[killed(Tv2, "markers", S2)],
 };
 
-pub(super) const M06A: Definition = Definition {
+pub(super) const M06A: Mutant = Mutant {
     id: "M06a",
     bug: "B06",
     says: "A duplicate marker is rejected.",
@@ -69,7 +69,7 @@ pub(super) const M06A: Definition = Definition {
     plans: &[killed(Tv2, "markers", L2)],
 };
 
-pub(super) const M14C: Definition = Definition {
+pub(super) const M14C: Mutant = Mutant {
     id: "M14c",
     bug: "B14",
     says: "A partition acknowledges a batch or a marker before it is replicated.",
@@ -77,7 +77,7 @@ pub(super) const M14C: Definition = Definition {
     plans: &[killed(Tv1, "storage", S1), killed(Tv2, "storage", S1)],
 };
 
-pub(super) const M31: Definition = Definition {
+pub(super) const M31: Mutant = Mutant {
     id: "M31",
     bug: "B31",
     says: "A marker for an unknown producer is rejected.",
@@ -85,7 +85,7 @@ pub(super) const M31: Definition = Definition {
     plans: &[killed(Tv1, "eviction", L2), killed(Tv2, "eviction", L2)],
 };
 
-pub(super) const M32A: Definition = Definition {
+pub(super) const M32A: Mutant = Mutant {
     id: "M32a",
     bug: "B32",
     says: "A partition does not compare coordinator epochs.",
@@ -102,7 +102,7 @@ pub(super) const M32A: Definition = Definition {
     ],
 };
 
-pub(super) const M33: Definition = Definition {
+pub(super) const M33: Mutant = Mutant {
     id: "M33",
     bug: "B33",
     says: "A batch of a new epoch joins an older open transaction, whose marker then ends it.",
@@ -113,7 +113,7 @@ pub(super) const M33: Definition = Definition {
     plans: &[killed(Tv2, "smoke", S4)],
 };
 
-pub(super) const M40: Definition = Definition {
+pub(super) const M40: Mutant = Mutant {
     id: "M40",
     bug: "B40",
     says: "Any first sequence is accepted.",
@@ -124,7 +124,7 @@ pub(super) const M40: Definition = Definition {
     ],
 };
 
-pub(super) const M66A: Definition = Definition {
+pub(super) const M66A: Mutant = Mutant {
     id: "M66a",
     bug: "B66",
     says: "Sequences do not wrap.",
@@ -135,7 +135,7 @@ pub(super) const M66A: Definition = Definition {
     ],
 };
 
-pub(super) const M72: Definition = Definition {
+pub(super) const M72: Mutant = Mutant {
     id: "M72",
     bug: "B72",
     says: "The deduplication window is smaller than the number of batches in flight.",
@@ -143,7 +143,7 @@ pub(super) const M72: Definition = Definition {
     plans: &[killed(Tv1, "idempotent", S7), killed(Tv2, "pipeline", S7)],
 };
 
-pub(super) const M91: Definition = Definition {
+pub(super) const M91: Mutant = Mutant {
     id: "M91",
     bug: "B91",
     says: "An abort leaves the transaction open at the partition.",

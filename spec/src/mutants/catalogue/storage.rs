@@ -1,11 +1,11 @@
 //! Mutants of partition storage: snapshots, expiry and compaction.
 
 use super::super::plan::{equivalent, killed};
-use super::Definition;
+use super::Mutant;
 use crate::properties::Id::*;
 use crate::scenario::RuleSet::*;
 
-pub(super) const M32B: Definition = Definition {
+pub(super) const M32B: Mutant = Mutant {
     id: "M32b",
     bug: "B32",
     says: "A partition expires a producer whose old markers may still arrive.",
@@ -25,7 +25,7 @@ pub(super) const M32B: Definition = Definition {
     ],
 };
 
-pub(super) const M35A: Definition = Definition {
+pub(super) const M35A: Mutant = Mutant {
     id: "M35a",
     bug: "B35",
     says: "A producer snapshot omits open transactions.",
@@ -33,7 +33,7 @@ pub(super) const M35A: Definition = Definition {
     plans: &[killed(Tv1, "storage", S9), killed(Tv2, "storage", S9)],
 };
 
-pub(super) const M35B: Definition = Definition {
+pub(super) const M35B: Mutant = Mutant {
     id: "M35b",
     bug: "B35",
     says: "A producer snapshot includes state from beyond its offset.",
@@ -41,7 +41,7 @@ pub(super) const M35B: Definition = Definition {
     plans: &[killed(Tv1, "storage", S9), killed(Tv2, "storage", S9)],
 };
 
-pub(super) const M39A: Definition = Definition {
+pub(super) const M39A: Mutant = Mutant {
     id: "M39a",
     bug: "B39",
     says: "Compaction drops a marker before its data.",

@@ -1,7 +1,6 @@
 //! An arbitrary client that sends any request with any producer ID and epoch, for coverage and random walks.
 
 use super::RuleSet::*;
-use super::extended::THROWS;
 use super::{Build, Entry, Profile};
 use crate::actors::producer::Workload;
 use crate::protocol::fault::Fault;
@@ -33,20 +32,17 @@ pub(super) const ANY_CLIENT_LAST_EPOCH: Entry = Entry {
     says: "An arbitrary client beside one producer that starts at epoch 32765.",
     profile: Profile::Named,
     runs: &[
-        (Tv1, &[S1, S2, S4, S6, S7, L1, L2, L4]),
-        (Tv2, &[S1, S2, S4, S6, S7, L1, L2, L4]),
+        // S15: InitProducerId throws at the last epoch (defect 14).
+        (Tv1, &[S1, S2, S4, S6, S7, L1, L2, L4, S15]),
+        (Tv2, &[S1, S2, S4, S6, S7, L1, L2, L4, S15]),
     ],
-    build: Build::AlsoViolating(
-        |_| {
-            Scenario::plain(vec![Workload::sending(&[0], 2)], 1)
-                .from(Seed::LAST_EPOCH)
-                .fault(Fault::Stranger, 2)
-                .answering()
-                .eager()
-        },
-        // InitProducerId throws at the last epoch (defect 14).
-        THROWS,
-    ),
+    build: Build::Coded(|_| {
+        Scenario::plain(vec![Workload::sending(&[0], 2)], 1)
+            .from(Seed::LAST_EPOCH)
+            .fault(Fault::Stranger, 2)
+            .answering()
+            .eager()
+    }),
 };
 
 pub(super) const ANY_CLIENT_KEPT: Entry = Entry {

@@ -5,7 +5,7 @@ mod batches;
 mod clients;
 mod elections;
 mod epochs;
-mod extended;
+mod inside_broker;
 mod instances;
 mod logs;
 mod markers;
@@ -15,9 +15,8 @@ mod requests;
 mod unverified;
 
 use super::entry::{Build, Entry, Profile, RuleSet};
-pub use extended::EXTENDED;
 
-/// Every named scenario, except the [`EXTENDED`] ones.
+/// Every named scenario.
 pub const CATALOGUE: &[Entry] = &[
     requests::SMOKE,
     requests::RETRY,
@@ -96,4 +95,17 @@ pub const CATALOGUE: &[Entry] = &[
     requests::SENDER_RACE,
     batches::IDEMPOTENT_WINDOW,
     epochs::ROTATION_RESTART,
+    inside_broker::UNCOMMITTED_LOAD,
+    inside_broker::UNCOMMITTED_ADD,
+    inside_broker::PAUSED_TIMEOUT,
+    inside_broker::PAUSED_FENCE,
+    inside_broker::LOST_FENCE,
+    inside_broker::LATE_CALLBACK,
+    inside_broker::LATE_LOAD,
+    inside_broker::OFFSETS_FAIL_OVER,
+    inside_broker::UNEXPECTED_ERROR,
+    clients::LIBRDKAFKA_LOST_RESPONSE,
+    clients::LIBRDKAFKA_LATE_WRITE,
+    clients::LIBRDKAFKA_EARLY_ABORT,
+    clients::JAVA_ABORT,
 ];

@@ -5,7 +5,7 @@ use super::clauses::{self, Wrong, number, partition, producer};
 use super::fields::{Field, fields};
 use crate::actors::producer::{Item, Workload};
 use crate::protocol::fault::{Budgets, Fault};
-use crate::protocol::property_id::extended::{Id, PROPERTIES};
+use crate::protocol::property_id::{Id, PROPERTIES};
 use crate::protocol::short_list::ShortList;
 use crate::protocol::types::IsolationLevel;
 use crate::rules::{Client, Clients, NoSetting, Setting};
@@ -14,7 +14,7 @@ use crate::scenario::fixes::{TRUNK, TV2_FIXED, Variant, fix_routing};
 use crate::scenario::known_violations::{on_fencepost, on_trunk};
 use crate::scenario::lookup::find;
 use crate::scenario::seed::Seed;
-use crate::scenario::{CATALOGUE, EXTENDED, Entry, Granularity, RuleSet, Scenario};
+use crate::scenario::{CATALOGUE, Entry, Granularity, RuleSet, Scenario};
 use crate::spelling;
 use crate::syntax::Unreadable;
 
@@ -119,7 +119,7 @@ impl Definition {
                     expected: spelling::expected(
                         "one of its scenarios",
                         like.value,
-                        CATALOGUE.iter().chain(EXTENDED).map(|e| e.name),
+                        CATALOGUE.iter().map(|e| e.name),
                     ),
                 })?;
                 Self::of(entry)
@@ -192,11 +192,7 @@ impl Definition {
     pub(crate) fn fix(&mut self) {
         let tv2 = self.runs.iter().filter(|(set, _)| *set == RuleSet::Tv2);
         let known = tv2.flat_map(|(_, ids)| ids).copied();
-        let waived = known.filter(|id| {
-            id.released()
-                .and_then(|id| self.scenario.waiver(id))
-                .is_some()
-        });
+        let waived = known.filter(|id| self.scenario.waiver(*id).is_some());
         self.runs = vec![(RuleSet::Tv2, waived.collect())];
         self.variant = Variant::Fixed;
         fix_routing(&mut self.scenario);

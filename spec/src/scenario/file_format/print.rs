@@ -110,11 +110,11 @@ fn body(text: &mut String, scenario: &Scenario) -> fmt::Result {
 
 #[cfg(test)]
 mod tests {
-    use crate::scenario::{CATALOGUE, EXTENDED, named};
+    use crate::scenario::{CATALOGUE, named};
 
     #[test]
     fn every_scenario_round_trips_as_a_file_and_as_one_line() {
-        for entry in CATALOGUE.iter().chain(EXTENDED) {
+        for entry in CATALOGUE.iter() {
             let file = entry.file();
             for text in [file.clone(), file.trim().replace('\n', ";")] {
                 let read = named(&text).unwrap_or_else(|error| panic!("{error}\n{text}"));

@@ -9,7 +9,7 @@
 //! (`cargo run --release -p fencepost-runs --example pairs`), and `check --profile pairs` compares each run with it.
 
 use super::{ClientSet, FaultCombination, Faults};
-use crate::protocol::property_id::{self, extended::Id};
+use crate::protocol::property_id::Id;
 use crate::protocol::short_list::ShortList;
 use crate::scenario::RuleSet;
 use std::collections::BTreeMap;
@@ -18,23 +18,22 @@ use std::sync::LazyLock;
 
 /// What a search of one run found.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Found<I = property_id::Id> {
+pub struct Found {
     /// Whether a state was reached that neither fault leads to alone.
     pub meet: bool,
     /// The violated properties.
-    pub breaks: Vec<I>,
+    pub breaks: Vec<Id>,
 }
 
 /// What was found, by faults and rules.
-pub type Table<I = property_id::Id> = BTreeMap<(FaultCombination, RuleSet), Found<I>>;
+pub type Table = BTreeMap<(FaultCombination, RuleSet), Found>;
 
-static TABLE: LazyLock<Table<Id>> = LazyLock::new(|| {
+static TABLE: LazyLock<Table> = LazyLock::new(|| {
     parse(include_str!("found.txt")).expect("found.txt is valid, as a test checks")
 });
 
 /// The recorded result of a run; `None` for more than two faults.
-#[doc(hidden)]
-pub fn recorded(combination: FaultCombination, rules: RuleSet) -> Option<&'static Found<Id>> {
+pub fn recorded(combination: FaultCombination, rules: RuleSet) -> Option<&'static Found> {
     TABLE.get(&(combination, rules))
 }
 
@@ -63,8 +62,7 @@ pub(super) fn known_violations(combination: FaultCombination, rules: RuleSet) ->
 }
 
 /// Parses a table; `None` if the text is invalid.
-#[doc(hidden)]
-pub fn parse(text: &str) -> Option<Table<Id>> {
+pub fn parse(text: &str) -> Option<Table> {
     let mut table = Table::new();
     for line in text.lines().filter(|line| !line.is_empty()) {
         let mut parts = line.split('|').map(str::trim);
@@ -85,7 +83,7 @@ pub fn parse(text: &str) -> Option<Table<Id>> {
 }
 
 /// `tv1`, `tv1:S2,S7` or `(tv1)`.
-fn run(word: &str) -> Option<(RuleSet, Found<Id>)> {
+fn run(word: &str) -> Option<(RuleSet, Found)> {
     let apart = word.strip_prefix('(').and_then(|it| it.strip_suffix(')'));
     let word = apart.unwrap_or(word);
     let (rules, ids) = word.split_once(':').unwrap_or((word, ""));
@@ -98,9 +96,7 @@ fn run(word: &str) -> Option<(RuleSet, Found<Id>)> {
 }
 
 /// The table as a text that [`parse`] takes.
-#[doc(hidden)]
-#[inline]
-pub fn print(table: &Table<Id>) -> String {
+pub fn print(table: &Table) -> String {
     let mut text = String::new();
     // By faults first: a pair has one line.
     let mut rows: Vec<_> = table.iter().collect();
@@ -129,43 +125,4 @@ pub fn print(table: &Table<Id>) -> String {
         };
     }
     text + "\n"
-}
-
-/// The recorded result of a run; `None` for more than two faults. This and the functions below omit the properties that have no
-/// [released ID](property_id::Id).
-pub fn of(combination: FaultCombination, rules: RuleSet) -> Option<&'static Found> {
-    static RELEASED: LazyLock<Table> = LazyLock::new(|| convert(&TABLE, Id::released));
-    RELEASED.get(&(combination, rules))
-}
-
-/// A run's known violations. For more than two faults, the union of those of its pairs.
-pub fn breaks(combination: FaultCombination, rules: RuleSet) -> Vec<property_id::Id> {
-    known_violations(combination, rules)
-        .into_iter()
-        .filter_map(Id::released)
-        .collect()
-}
-
-/// Parses a table; `None` if the text is invalid.
-#[inline]
-pub fn read(text: &str) -> Option<Table> {
-    Some(convert(&parse(text)?, Id::released))
-}
-
-/// The table as a text that [`read`] takes.
-#[inline]
-pub fn write(table: &Table) -> String {
-    print(&convert(table, |id| Some(id.into())))
-}
-
-fn convert<I: Copy, J>(table: &Table<I>, id: fn(I) -> Option<J>) -> Table<J> {
-    let convert = |found: &Found<I>| Found {
-        meet: found.meet,
-        breaks: found.breaks.iter().copied().filter_map(id).collect(),
-    };
-    let mut converted = Table::new();
-    for (run, found) in table {
-        converted.insert(*run, convert(found));
-    }
-    converted
 }

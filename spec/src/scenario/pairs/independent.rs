@@ -2,8 +2,7 @@
 //! finding.
 
 use super::Faults;
-use crate::compat::fault::Fault;
-use crate::protocol::fault;
+use crate::protocol::fault::Fault;
 
 /// Faults that interact in no run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,7 +28,7 @@ pub const APART: &[Apart] = &[
     Apart {
         one: Fault::LoseMarker,
         others: &[],
-        except: &[Fault::ResendMarker],
+        except: &[Fault::ResendMarker, Fault::LateCallback],
         why: "a lost marker is resent, and so only delayed, unless a late callback has replaced it",
     },
     Apart {
@@ -43,20 +42,16 @@ pub const APART: &[Apart] = &[
 impl Apart {
     /// Whether this entry applies to these faults: two of them never interact, or one has no effect.
     pub fn separates(&self, faults: Faults) -> bool {
-        // The type of `except` cannot name this one.
-        if self.one == Fault::LoseMarker
-            && faults.count() == 2
-            && faults.has(fault::Fault::LateCallback)
-        {
-            return false;
-        }
-        let is_other = |fault: fault::Fault| match self.others.is_empty() {
-            true => !Faults::of(self.except.iter().copied()).has(fault),
-            false => Faults::of(self.others.iter().copied()).has(fault),
+        let is_other = |fault: Fault| {
+            if self.others.is_empty() {
+                !self.except.contains(&fault)
+            } else {
+                self.others.contains(&fault)
+            }
         };
-        let mut others = faults.members().filter(|fault| *fault != self.one.into());
+        let mut others = faults.members().filter(|fault| *fault != self.one);
         let alone = self.others.is_empty() && faults.count() == 1;
-        faults.contains(self.one) && (alone || others.any(is_other))
+        faults.has(self.one) && (alone || others.any(is_other))
     }
 }
 

@@ -1,34 +1,33 @@
 //! A cell of the fault-pair matrix: where two faults interact, and the violations that neither causes alone.
 
-use super::found;
-use super::{Apart, ClientSet, FaultCombination, Faults, apart, singles_and_pairs};
+use super::{Apart, ClientSet, FaultCombination, Faults, apart, found, singles_and_pairs};
 use crate::protocol::fault::Fault;
-use crate::protocol::property_id::{self, extended::Id};
+use crate::protocol::property_id::Id;
 use crate::scenario::RuleSet;
 
 /// The results for two faults, or for one alone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Square<I = property_id::Id> {
+pub struct Square {
     /// The faults.
     pub faults: Faults,
     /// The runs in which they interact.
     pub meets: Vec<(ClientSet, RuleSet)>,
     /// The new violations in those runs.
-    pub news: Vec<News<I>>,
+    pub news: Vec<News>,
 }
 
 /// The violations in a run that none of its faults causes alone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct News<I = property_id::Id> {
+pub struct News {
     /// The clients.
     pub cast: ClientSet,
     /// The rule set.
     pub rules: RuleSet,
     /// The properties.
-    pub breaks: Vec<I>,
+    pub breaks: Vec<Id>,
 }
 
-impl<I> News<I> {
+impl News {
     /// Its run, for the faults of its square.
     pub fn strike(&self, faults: Faults) -> FaultCombination {
         let cast = self.cast;
@@ -37,38 +36,6 @@ impl<I> News<I> {
 }
 
 impl Square {
-    /// The square of these faults.
-    pub fn of(faults: Faults) -> Self {
-        let Square { meets, news, .. } = Square::recorded(faults);
-        let released = news.into_iter().map(
-            |News {
-                 cast,
-                 rules,
-                 breaks,
-             }| News {
-                cast,
-                rules,
-                breaks: breaks.into_iter().filter_map(Id::released).collect(),
-            },
-        );
-        let news = released.filter(|news| !news.breaks.is_empty()).collect();
-        Self {
-            faults,
-            meets,
-            news,
-        }
-    }
-
-    /// Every square of [`Fault`]s, line by line.
-    pub fn all() -> impl Iterator<Item = Self> {
-        singles_and_pairs()
-            .into_iter()
-            .filter(|faults| !faults.has_variation())
-            .map(Self::of)
-    }
-}
-
-impl Square<Id> {
     fn recorded(faults: Faults) -> Self {
         let (mut meets, mut all) = (Vec::new(), Vec::new());
         let rows = ClientSet::ALL.into_iter().flat_map(|cast| {
@@ -100,14 +67,11 @@ impl Square<Id> {
         }
     }
 
-    /// Every square, line by line, with every property.
-    #[doc(hidden)]
+    /// Every square, line by line.
     pub fn grid() -> impl Iterator<Item = Self> {
         singles_and_pairs().into_iter().map(Self::recorded)
     }
-}
 
-impl<I> Square<I> {
     /// Why the two never interact.
     pub fn apart(&self) -> Option<&'static Apart> {
         apart(self.faults)

@@ -12,13 +12,9 @@ pub use super::combination::{ClientSet, FaultCombination, Faults};
 pub use independent::{APART, Apart, apart};
 pub use matrix::{News, Square};
 
-// The released names.
-pub use self::{ClientSet as Cast, FaultCombination as Strike};
-
 use super::entry::{Definition, Entry, RuleSet};
 use crate::protocol::fault::Fault;
 use crate::protocol::short_list::ShortList;
-use std::sync::LazyLock;
 
 impl FaultCombination {
     /// The rule sets that it runs under.
@@ -56,7 +52,6 @@ fn singles_and_pairs() -> Vec<Faults> {
 }
 
 /// The scenarios of every pair, and of each fault alone.
-#[doc(hidden)]
 pub fn scenarios() -> impl Iterator<Item = &'static Entry> {
     singles_and_pairs()
         .into_iter()
@@ -65,31 +60,12 @@ pub fn scenarios() -> impl Iterator<Item = &'static Entry> {
 }
 
 /// The scenarios for every set of `size` faults, except sets with a pair that never interacts.
-#[doc(hidden)]
 pub fn scenarios_of(size: usize) -> impl Iterator<Item = &'static Entry> {
     let sets = Faults::every()
         .subsets(size)
         .into_iter()
         .filter(|faults| apart(*faults).is_none());
     sets.flat_map(combinations_of).map(FaultCombination::entry)
-}
-
-/// The scenarios of every pair of [`Fault`]s, and of each alone.
-pub fn all() -> &'static [Entry] {
-    static ENTRIES: LazyLock<Vec<Entry>> = LazyLock::new(|| {
-        scenarios()
-            .filter(|entry| !entry.is_extended())
-            .copied()
-            .collect()
-    });
-    &ENTRIES
-}
-
-/// The scenarios for every set of `size` [`Fault`]s, except sets with a pair that never interacts.
-pub fn sets(size: usize) -> Vec<&'static Entry> {
-    scenarios_of(size)
-        .filter(|entry| !entry.is_extended())
-        .collect()
 }
 
 /// These faults with every cast that they apply to.

@@ -2,10 +2,9 @@
 //! violation in [`found`] has a reason, and that every reason is used.
 
 use super::{ClientSet, FaultCombination, Faults, found};
-use crate::compat::fault::Fault;
-use crate::protocol::fault::{self, Budgets};
+use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::property_id::Id::{self, *};
-use crate::protocol::property_id::{PROPERTIES, extended};
+use crate::protocol::property_id::PROPERTIES;
 use crate::scenario::RuleSet::{self, *};
 use itertools::Itertools;
 
@@ -284,15 +283,15 @@ impl Reason {
     pub fn explains(&self, combination: FaultCombination, rules: RuleSet, id: Id) -> bool {
         self.faults
             .iter()
-            .all(|fault| combination.faults.contains(*fault))
+            .all(|fault| combination.faults.has(*fault))
             && (self.casts.is_empty() || self.casts.contains(&combination.cast))
             && self.rules.contains(&rules)
             && self.breaks.contains(&id)
     }
 }
 
-/// Why this run violates this property.
-pub fn of(combination: FaultCombination, rules: RuleSet, id: Id) -> Option<&'static Reason> {
+/// The listed reason for which this run violates this property.
+pub(super) fn of(combination: FaultCombination, rules: RuleSet, id: Id) -> Option<&'static Reason> {
     REASONS
         .iter()
         .find(|reason| reason.explains(combination, rules, id))
@@ -300,10 +299,10 @@ pub fn of(combination: FaultCombination, rules: RuleSet, id: Id) -> Option<&'sta
 
 /// What goes wrong under a fault inside a broker, its upstream issue, and the rules that repair it; `None` for any other fault.
 fn inside_broker(
-    fault: fault::Fault,
+    fault: Fault,
 ) -> Option<(&'static str, Option<&'static str>, &'static [&'static str])> {
     Some(match fault {
-        fault::Fault::UnreplicatedTail => (
+        Fault::UnreplicatedTail => (
             "a new coordinator acts on records above the high watermark",
             Some("KAFKA-21349"),
             &[
@@ -312,7 +311,7 @@ fn inside_broker(
                 "rule: log.log_last_epoch=on",
             ],
         ),
-        fault::Fault::PausedHandler => (
+        Fault::PausedHandler => (
             "a thread releases the lock between its check, its fence, its abort and the completion",
             None,
             &[
@@ -321,17 +320,17 @@ fn inside_broker(
                 "rule: repair.prepare_stays_pending=on",
             ],
         ),
-        fault::Fault::LateCallback => (
+        Fault::LateCallback => (
             "a callback of an earlier coordinator epoch changes the new cache",
             None,
             &["rule: repair.callbacks_check_epoch=on"],
         ),
-        fault::Fault::OffsetsFailOver => (
+        Fault::OffsetsFailOver => (
             "a deposed group coordinator returns a stale committed offset",
             None,
             &["rule: repair.group_confirms_leadership=on"],
         ),
-        fault::Fault::UnexpectedError => (
+        Fault::UnexpectedError => (
             "the coordinator gives up after an error of an append, a marker or a load",
             None,
             &["rule: repair.errors_are_retried=on"],
@@ -340,12 +339,12 @@ fn inside_broker(
     })
 }
 
-/// Why this run violates any property, with the upstream issue.
+/// Why this run violates this property, with the upstream issue.
 #[doc(hidden)]
 pub fn cause(
     combination: FaultCombination,
     rules: RuleSet,
-    id: extended::Id,
+    id: Id,
 ) -> Option<(&'static str, Option<&'static str>)> {
     let listed = |faults| {
         of(
@@ -354,7 +353,7 @@ pub fn cause(
                 ..combination
             },
             rules,
-            id.released()?,
+            id,
         )
     };
     // A fault inside a broker brings in the elections or restarts that it needs.
@@ -367,7 +366,7 @@ pub fn cause(
     if let Some(reason) = listed(all) {
         return Some((reason.says, reason.reported));
     }
-    let suffices = |fault: &fault::Fault| {
+    let suffices = |fault: &Fault| {
         let faults = Faults::from_iter([*fault]);
         found::known_violations(
             FaultCombination {
@@ -386,18 +385,17 @@ pub fn cause(
     Some((cause, issue))
 }
 
-/// The known violations of these faults under this rule set, of any property.
+/// The known violations of these faults under this rule set.
 #[doc(hidden)]
 #[inline]
-pub fn known_violations(faults: Faults, rules: RuleSet) -> Vec<extended::Id> {
+pub fn known_violations(faults: Faults, rules: RuleSet) -> Vec<Id> {
     let casts = ClientSet::ALL
         .into_iter()
         .filter(|_| faults.has_variation());
     let recorded =
         casts.flat_map(|cast| found::known_violations(FaultCombination { cast, faults }, rules));
-    breaks(faults, rules)
+    explained(faults, rules)
         .into_iter()
-        .map(Into::into)
         .chain(recorded)
         .unique()
         .collect()
@@ -423,8 +421,8 @@ pub(crate) fn remedy(budgets: Budgets, rules: RuleSet) -> Option<String> {
     (!lines.is_empty()).then_some(lines)
 }
 
-/// The known violations of these faults under this rule set, over all casts.
-pub fn breaks(faults: Faults, rules: RuleSet) -> Vec<Id> {
+/// The violations that a reason explains for these faults under this rule set, with any clients.
+fn explained(faults: Faults, rules: RuleSet) -> Vec<Id> {
     // An upgrade has the old rules before it and the new ones after.
     let sets = RuleSet::ALL.into_iter();
     let sets: Vec<_> = sets

@@ -1,5 +1,4 @@
 use super::*;
-use crate::protocol::property_id::extended::Id;
 use std::collections::BTreeSet;
 
 #[test]
@@ -26,7 +25,7 @@ fn larger_fault_combinations_are_built_on_demand() {
 }
 
 /// Every run that has been searched.
-fn searched() -> impl Iterator<Item = (FaultCombination, RuleSet, &'static found::Found<Id>)> {
+fn searched() -> impl Iterator<Item = (FaultCombination, RuleSet, &'static found::Found)> {
     scenarios().flat_map(|entry| {
         let combination = entry.strike().expect("the scenario is a fault combination");
         entry.runs.iter().map(move |(rules, _)| {
@@ -50,10 +49,7 @@ fn every_pair_has_a_recorded_result_and_every_violation_a_reason() {
                 reasons::cause(combination, rules, *id).is_some(),
                 "{combination} {rules:?} {id:?}"
             );
-            needed.extend(
-                id.released()
-                    .and_then(|id| Some((place(reasons::of(combination, rules, id)?), id))),
-            );
+            needed.extend(reasons::of(combination, rules, *id).map(|reason| (place(reason), *id)));
         }
     }
     for reason in reasons::REASONS {
@@ -78,6 +74,6 @@ fn found_txt_round_trips() {
     let table = found::parse(text).expect("a table");
     assert_eq!(found::print(&table), text);
     for wrong in ["timer nothing", "timer | nobody tv1", "timer | two tv1:S99"] {
-        assert!(found::read(wrong).is_none(), "{wrong}");
+        assert!(found::parse(wrong).is_none(), "{wrong}");
     }
 }

@@ -23,7 +23,8 @@ impl State {
         (orbit.swap_remove(0), size)
     }
 
-    fn renamed(&self, renaming: &Renaming) -> Self {
+    /// The same state with its producers, transactional IDs and partitions permuted.
+    pub fn renamed(&self, renaming: &Renaming) -> Self {
         let mut state = self.clone();
         state.world = renaming.state(&self.world);
         for thread in &mut state.effects.paused {

@@ -34,7 +34,7 @@ impl System {
     /// The permutations that preserve the scenario and its initial state, except the identity.
     #[inline]
     pub fn symmetries(&self) -> Vec<Renaming> {
-        let start = self.initial_actors();
+        let start = self.initial().world;
         self.scenario
             .renamings()
             .filter(|renaming| !renaming.is_identity() && renaming.keeps(&self.scenario))
@@ -42,19 +42,6 @@ impl System {
             .filter(|renaming| renaming.state(&start) == start)
             .collect()
     }
-}
-
-/// The least state in the orbit of `state`, and the size of the orbit.
-pub fn canonical(symmetries: &[Renaming], state: &Actors) -> (Actors, usize) {
-    let mut orbit = vec![state.clone()];
-    for renamed in symmetries.iter().map(|renaming| renaming.state(state)) {
-        if !orbit.contains(&renamed) {
-            orbit.push(renamed);
-        }
-    }
-    let size = orbit.len();
-    let least = orbit.into_iter().min();
-    (least.unwrap_or_else(|| state.clone()), size)
 }
 
 impl Scenario {

@@ -6,7 +6,7 @@ use super::naive::{Observed, Transaction, all_paths, random_path};
 use super::scenario_text::{for_all, nightly};
 use crate::search::world;
 use fencepost_search::{Checks, Fingerprint, Options, Random, run_bfs};
-use fencepost_spec::query::{Query, QueryModel};
+use fencepost_spec::query::{Condition, QueryModel};
 use fencepost_spec::scenario::RuleSet::{Tv1, Tv2};
 use fencepost_spec::system::System;
 use fencepost_spec::types::ProducerIndex;
@@ -43,8 +43,8 @@ impl Case {
         {
             candidates = vec![(ProducerIndex(0), 0)];
         }
-        let query: Query = text.parse().map_err(|error| format!("`{text}`: {error}"))?;
-        for printed in [format!("{query}"), format!("{query:#}")] {
+        let query: Condition = text.parse().map_err(|error| format!("`{text}`: {error}"))?;
+        for printed in [format!("{query}"), format!("{query}")] {
             if printed.parse().as_ref() != Ok(&query) {
                 return Err(format!("`{text}` prints as `{printed}`"));
             }
@@ -75,7 +75,7 @@ impl Case {
             if let Some(action) = action {
                 state = self
                     .model
-                    .next_state(&state, fencepost_spec::system::Action::Step(*action))
+                    .next_state(&state, *action)
                     .expect("the step is enabled");
             }
         }

@@ -3,19 +3,19 @@
 use super::naive::{Observed, Transaction};
 use super::scenario_text::{chance, pick};
 use fencepost_search::Random;
+use fencepost_spec::actors::coordinator::TransactionState;
+use fencepost_spec::actors::partition::{Partition, Record, RecordKind};
 use fencepost_spec::actors::producer::{Outcome, Phase};
-use fencepost_spec::coordinator::TransactionState;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
-use fencepost_spec::partition::{Partition, Record, RecordKind};
 use fencepost_spec::properties::PROPERTIES;
 use fencepost_spec::scenario::Scenario;
-use fencepost_spec::system::{Actors, BaseAction, Fault};
+use fencepost_spec::system::{Action, Fault, State};
 use fencepost_spec::trace::Line;
 use fencepost_spec::types::*;
 
 type Meaning = Box<dyn Fn(&Observed<'_>, usize, Transaction) -> bool>;
-type Value = Box<dyn Fn(&Actors) -> Option<i32>>;
+type Value = Box<dyn Fn(&State) -> Option<i32>>;
 
 pub(super) struct Fact {
     pub text: String,
@@ -28,7 +28,7 @@ fn fact(text: String, holds: impl Fn(&Observed<'_>, usize, Transaction) -> bool 
     Fact { text, holds }
 }
 
-fn of_state(text: String, holds: impl Fn(&Actors, Transaction) -> bool + 'static) -> Fact {
+fn of_state(text: String, holds: impl Fn(&State, Transaction) -> bool + 'static) -> Fact {
     fact(text, move |run, at, it| holds(&run.path.states[at], it))
 }
 
@@ -314,7 +314,7 @@ impl FactGenerator<'_> {
             move |run, at, _| {
                 let [before, now] = [0, at].map(|at| run.path.states[at].budgets.left(fault));
                 // A crashed producer's transaction times out without a budget.
-                let is_timeout = |it: &BaseAction| matches!(it, BaseAction::Timeout(..));
+                let is_timeout = |it: &Action| matches!(it, Action::Timeout(..));
                 now < before
                     || fault == Fault::Timer && run.path.actions[..at].iter().any(is_timeout)
             },
@@ -327,9 +327,9 @@ impl FactGenerator<'_> {
             format!("{} is violated", id.name()),
             move |run, at, _| {
                 let state = &run.path.states[at];
-                let mut violated = run.world.violated_by_actors(state);
+                let mut violated = run.world.violated(state);
                 if run.path.is_complete && at == run.path.actions.len() {
-                    violated |= run.world.violated_terminally_by_actors(state);
+                    violated |= run.world.violated_terminally(state);
                 }
                 violated & id.bit() != 0
             },
@@ -350,7 +350,7 @@ impl FactGenerator<'_> {
     }
 
     fn number(&mut self) -> Option<(String, Value)> {
-        fn term(text: String, of: impl Fn(&Actors) -> Option<i32> + 'static) -> (String, Value) {
+        fn term(text: String, of: impl Fn(&State) -> Option<i32> + 'static) -> (String, Value) {
             (text, Box::new(of))
         }
         let scenario = self.scenario;
@@ -377,7 +377,7 @@ impl FactGenerator<'_> {
             }),
         ];
         if let Some(id) = self.random.below(scenario.ids) {
-            let logged = move |s: &Actors| s.log.committed[id];
+            let logged = move |s: &State| s.log.committed[id];
             let field = |name: &str| format!("id {id} {name}");
             terms.extend([
                 term(field("epoch"), move |s| {

@@ -5,7 +5,7 @@ use super::scenario_text::{chance, pick};
 use fencepost_search::Random;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::Scenario;
-use fencepost_spec::system::{Actors, BaseAction, System};
+use fencepost_spec::system::{Action, State, System};
 use fencepost_spec::types::ProducerIndex;
 
 /// A producer and the number of one of its transactions.
@@ -13,9 +13,9 @@ pub(super) type Transaction = (ProducerIndex, u8);
 
 #[derive(Clone)]
 pub(super) struct Path {
-    pub actions: Vec<BaseAction>,
+    pub actions: Vec<Action>,
     /// One more than there are actions.
-    pub states: Vec<Actors>,
+    pub states: Vec<State>,
     /// Whether no step is enabled at its end.
     pub is_complete: bool,
 }
@@ -24,18 +24,18 @@ impl Path {
     fn new(world: &System) -> Self {
         Self {
             actions: Vec::new(),
-            states: vec![world.initial_actors()],
+            states: vec![world.initial()],
             is_complete: false,
         }
     }
 
-    fn steps(&mut self, world: &System) -> Vec<(BaseAction, Actors)> {
-        let steps = world.enabled_base(&self.states[self.actions.len()]);
+    fn steps(&mut self, world: &System) -> Vec<(Action, State)> {
+        let steps = world.enabled(&self.states[self.actions.len()]);
         self.is_complete = steps.is_empty();
         steps
     }
 
-    fn push(&mut self, (action, state): (BaseAction, Actors)) {
+    fn push(&mut self, (action, state): (Action, State)) {
         self.actions.push(action);
         self.states.push(state);
     }
@@ -53,7 +53,7 @@ pub(super) fn random_path(world: &System, random: &mut Random) -> Path {
         }
         let budgets = path.states[path.actions.len()].budgets;
         let is_fault = chance(random, fault_percent);
-        let is_wanted = |(_, next): &(BaseAction, Actors)| (next.budgets != budgets) == is_fault;
+        let is_wanted = |(_, next): &(Action, State)| (next.budgets != budgets) == is_fault;
         if steps.iter().any(is_wanted) {
             steps.retain(is_wanted);
         }
@@ -94,11 +94,9 @@ impl<'a> Observed<'a> {
             ..world.scenario.clone()
         };
         let unpruned = System::new(scenario, world.rules.clone());
-        let (mut state, mut sent) = (unpruned.initial_actors(), Vec::new());
+        let (mut state, mut sent) = (unpruned.initial(), Vec::new());
         for action in &path.actions {
-            let next = unpruned
-                .take_base(&state, action)
-                .expect("the step is enabled");
+            let next = unpruned.take(&state, action).expect("the step is enabled");
             let mut new = next.network.to_vec();
             for old in &state.network {
                 if let Some(at) = new.iter().position(|it| it == old) {

@@ -1,15 +1,15 @@
 //! Every fault, line and property of a scenario takes part in its verdict.
 
 use super::scenario_text::{for_all, pick};
-use crate::extended::{checks, model};
+use crate::search::{checks, world};
 use fencepost_search::{Goal, Liveness, Options, Random, Strength, run_bfs, run_liveness};
 use fencepost_spec::message::Message;
 use fencepost_spec::mutants::MUTANTS;
-use fencepost_spec::properties::WITH_LASSOS;
-use fencepost_spec::properties::fair::FAIR_CLASSES;
+use fencepost_spec::properties::fair::{FAIR_CLASSES, fair_class};
+use fencepost_spec::properties::{Id, WITH_LASSOS};
 use fencepost_spec::scenario::RuleSet::{Tv1, Tv2};
 use fencepost_spec::scenario::{Entry, named};
-use fencepost_spec::system::{Action, Fault, Id, State, System};
+use fencepost_spec::system::{Action, Budgets, Fault, State, System};
 use itertools::iproduct;
 
 /// The violated properties as a mask, in states and on fair cycles; `None` if that takes more than `max_states`. The search stops
@@ -37,7 +37,7 @@ fn violated(model: &System, wanted: u32, max_states: u64) -> Option<u32> {
             Strength::Weak
         };
         liveness = liveness.fair(class.name, strength, move |_, _, action: &Action| {
-            action.fair_class() == Some(index)
+            fair_class(action) == Some(index)
         });
     }
     for id in WITH_LASSOS {
@@ -113,7 +113,7 @@ fn selecting_rules_or_budgets_drops_no_line_without_a_warning() {
         ("rules: trunk", Entry::on_trunk),
         ("rules: fencepost", Entry::on_fencepost),
         ("faults: none;faults: paused-handler", |entry| {
-            entry.with_faults(Default::default())
+            entry.with_budgets(Budgets::default().with(Fault::PausedHandler, 1))
         }),
     ];
     for_all(83, 200, |text| {
@@ -158,7 +158,7 @@ fn a_handler_throws_if_and_only_if_its_transition_is_invalid() {
             rules.name()
         );
         if (rules, epoch) != (Tv1, "retry") {
-            let mask = violated(&model(&text, rules), 0, 50_000).expect(&text);
+            let mask = violated(&world(&text, rules), 0, 50_000).expect(&text);
             let throws = mask & Id::S15.bit() != 0;
             assert_eq!(throws, mask & Id::S12.bit() != 0, "{text}");
             verdicts[usize::from(throws)] += 1;
@@ -181,7 +181,7 @@ fn every_path_on_which_a_timer_aborts_a_two_phase_transaction_violates_s13() {
             }
             is_enabled
         });
-        let outcome = run_bfs(&model(text, rules), &checks, &Options::default());
+        let outcome = run_bfs(&world(text, rules), &checks, &Options::default());
         assert!(outcome.violation("S13").is_some());
     }
 }

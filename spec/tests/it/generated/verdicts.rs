@@ -165,7 +165,7 @@ fn reductions_agree(world: &System, states: u64) -> Result<(), String> {
     // A request that is retried for ever ends in no terminal state.
     let [held, sent] = [true, false].map(|it| safety(verdict(granularity, true, it, states * 4)));
     same_verdict("`retriable: held`", held, sent)?;
-    let report = ActorSystem::from_system(world).check(1, Some(states as usize));
+    let report = ActorSystem::from_system(world).search(1, Some(states as usize));
     let by_stateright = report.violated().into_iter().map(Id::bit).sum();
     same_verdict(
         "our engine",

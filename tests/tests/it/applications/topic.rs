@@ -4,7 +4,7 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use fencepost::batch::{Header, NewBatch, NewRecord};
 use fencepost::types::{Offset, Timestamp};
-use fencepost_conformance::audit::read_live;
+use fencepost_admin::audit::read_live;
 use fencepost_conformance::suite::wire::{
     Connection, Endpoint, ErrorCode, IsolationLevel, Router, TopicPartition, TopicSpec,
 };

@@ -5,9 +5,9 @@ use std::path::Path;
 
 use fencepost_model::export::{Chart, mermaid};
 use fencepost_model::traces::{Trace, replay};
-use fencepost_spec::coordinator::{Stage, Then};
+use fencepost_spec::actors::coordinator::{Stage, Then};
 use fencepost_spec::scenario::{self, RuleSet};
-use fencepost_spec::system::{Actors, System};
+use fencepost_spec::system::{State, System};
 
 /// A trace from `first_step` on, counting from 1, without the brokers' bookkeeping.
 pub(crate) fn sequence(trace: &Path, first_step: usize) -> String {
@@ -23,9 +23,9 @@ pub(crate) fn coordinator_states() -> String {
     for name in ["smoke", "timer-once", "zombie"] {
         let entry = scenario::find(name).expect(name);
         let world = System::of(entry, RuleSet::Tv2);
-        let (mut seen, mut pending) = (HashSet::new(), vec![world.initial_actors()]);
+        let (mut seen, mut pending) = (HashSet::new(), vec![world.initial()]);
         while let Some(state) = pending.pop() {
-            for (_, next) in world.enabled_base(&state) {
+            for (_, next) in world.enabled(&state) {
                 let [from, to] =
                     [&state, &next].map(|state| state.log.committed[0].map(|record| record.state));
                 if from != to {
@@ -50,7 +50,7 @@ pub(crate) fn coordinator_states() -> String {
 }
 
 /// Why the coordinator is appending a record.
-fn cause(state: &Actors) -> &'static str {
+fn cause(state: &State) -> &'static str {
     let pending = state.coordinators[0].slots[0].pending;
     match pending.expect("a transition is pending").stage {
         Stage::Appending(Then::AnswerInit { .. } | Then::Fence { .. }) => "InitProducerId",

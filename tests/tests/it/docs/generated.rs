@@ -10,8 +10,9 @@ use fencepost_conformance::suite::wire::{
     Batch, Connection, ErrorCode, InitProducerId, TopicPartition, TopicSpec,
 };
 use fencepost_proof::assumptions::GROUNDS;
+use fencepost_spec::properties::PROPERTIES;
 use fencepost_spec::scenario::{KEYS, pairs};
-use fencepost_spec::system::{Fault, PROPERTIES};
+use fencepost_spec::system::Fault;
 use fencepost_tests::program::{program, root};
 use kafka_protocol::messages::ApiKey;
 use serde_json::Value;

@@ -1,14 +1,15 @@
 //! Runs of the protocol model, whose ghost state tells what became of each transaction, as logs and recordings.
 
+use fencepost_spec::rules::Clients;
 use std::collections::BTreeMap;
 use std::fs;
 
 use fastrand::Rng;
+use fencepost_spec::actors::partition::{Partition, Record, RecordKind, decided};
 use fencepost_spec::message::{Correlation, Message};
-use fencepost_spec::partition::{Partition, Record, RecordKind, decided};
 use fencepost_spec::properties::{Kind, PROPERTIES};
 use fencepost_spec::scenario::{CATALOGUE, Granularity, Profile};
-use fencepost_spec::system::{Actors, BaseAction, System};
+use fencepost_spec::system::{Action, State, System};
 use fencepost_spec::trace::TraceFile;
 use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use fencepost_spec::types::{Identity, TransactionVersion, TransactionalId};
@@ -24,9 +25,9 @@ const MAX_STEPS: usize = 400;
 
 struct Run {
     world: System,
-    actions: Vec<BaseAction>,
+    actions: Vec<Action>,
     /// One more than `actions`.
-    states: Vec<Actors>,
+    states: Vec<State>,
 }
 
 /// What a run's final logs mean for consumers.
@@ -47,7 +48,7 @@ impl Run {
     fn finish(mut self, rng: &mut Rng, fault_percent: u8) -> Self {
         while self.actions.len() < MAX_STEPS {
             let (mut enabled, allows_fault) = (
-                self.world.enabled_base(self.last()),
+                self.world.enabled(self.last()),
                 rng.u8(..100) < fault_percent,
             );
             enabled.retain(|(_, next)| allows_fault || next.budgets == self.last().budgets);
@@ -60,7 +61,7 @@ impl Run {
         self
     }
 
-    fn last(&self) -> &Actors {
+    fn last(&self) -> &State {
         self.states.last().expect("the initial state")
     }
 
@@ -107,7 +108,7 @@ impl Run {
     fn has_late_end_txn(&self) -> bool {
         let mut latest = BTreeMap::new();
         self.actions.iter().any(|action| {
-            let BaseAction::Deliver { message, .. } = action else {
+            let Action::Deliver { message, .. } = action else {
                 return false;
             };
             request(message).is_some_and(|((it, _), _)| {
@@ -126,7 +127,7 @@ impl Run {
         }
         let (mut recording, mut in_flight) = (Recording::default(), BTreeMap::<_, Vec<_>>::new());
         for (action, states) in self.actions.iter().zip(self.states.windows(2)) {
-            if let BaseAction::Deliver { message, .. } = action
+            if let Action::Deliver { message, .. } = action
                 && let Some((key, request)) = request(message)
             {
                 in_flight
@@ -134,7 +135,7 @@ impl Run {
                     .or_default()
                     .push(recording.ask(&request));
             }
-            for message in self.world.sent(&states[0], action) {
+            for message in self.world.output(&states[0], action).messages {
                 if let Some((key, response)) = response(&message, &states[1])
                     && let Some(exchange) = in_flight.get_mut(&key).and_then(Vec::pop)
                 {
@@ -200,7 +201,7 @@ impl Run {
             let has_operator = self
                 .actions
                 .iter()
-                .any(|it| matches!(it, BaseAction::OperatorMarker(_)));
+                .any(|it| matches!(it, Action::OperatorMarker(_)));
             // It also objects to a write that only a broker without verification accepts.
             let is_standard = !has_operator && self.world.rules.verification;
             let report = validate(&recording, is_tv2, true);
@@ -321,7 +322,7 @@ fn request(message: &Message) -> Option<(Key, Value)> {
     Some(((correlation, None), request))
 }
 
-fn response(message: &Message, state: &Actors) -> Option<(Key, Value)> {
+fn response(message: &Message, state: &State) -> Option<(Key, Value)> {
     use fencepost_spec::message::RequestKind::{EndTxn, InitProducerId};
     let (correlation, error) = match *message {
         Message::CoordinatorAnswer(it) if matches!(it.request, InitProducerId | EndTxn) => {
@@ -359,13 +360,17 @@ fn response(message: &Message, state: &Actors) -> Option<(Key, Value)> {
 
 /// A random run of Kafka's rules, with the faults of a random scenario.
 pub(crate) fn a_modelled_run_is_reported_as_it_was(rng: &mut Rng) -> Result<bool, String> {
-    let entries = Vec::from_iter(CATALOGUE.iter().filter(|it| it.profile == Profile::Default));
+    let entries = Vec::from_iter(CATALOGUE.iter().filter(|it| {
+        it.profile == Profile::Default
+            && !it.has_internal_faults()
+            && it.clients() == Clients::DEFAULT
+    }));
     let entry = rng.choice(entries).expect("a scenario");
     let rules = rng.choice(entry.runs).expect("a rule set").0;
     let mut scenario = entry.scenario(rules);
     scenario.granularity = Granularity::E0;
     let world = System::new(scenario, entry.protocol_rules(rules));
-    let (actions, states) = (Vec::new(), vec![world.initial_actors()]);
+    let (actions, states) = (Vec::new(), vec![world.initial()]);
     let run = Run {
         world,
         actions,

@@ -3,7 +3,7 @@
 use crate::actor_model;
 use crate::output::property_names;
 use fencepost_spec::actor_model::ActorSystem;
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::Id;
 use serde::Serialize;
 
 /// What stateright found in one run.

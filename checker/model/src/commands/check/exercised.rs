@@ -1,8 +1,9 @@
 //! Evidence that a property did not hold vacuously in a set of runs.
 
 use crate::model::{AnyModel, Catalogued, Expected, MUTANTS, Model, Target};
+use fencepost_spec::properties::Id;
 use fencepost_spec::properties::witness::{WITNESSES, witnessed};
-use fencepost_spec::system::{Budgets, Id, System};
+use fencepost_spec::system::{Budgets, System};
 use stateright::Model as _;
 use std::hash::{DefaultHasher, Hash, Hasher};
 

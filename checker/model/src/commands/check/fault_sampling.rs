@@ -3,8 +3,9 @@
 use crate::numbers::several;
 use crate::select::Run;
 use fencepost_runs::FaultCoverage;
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::pairs::{Faults, reasons};
-use fencepost_spec::system::{Fault, Id};
+use fencepost_spec::system::Fault;
 use serde::Serialize;
 use std::fmt::Write;
 

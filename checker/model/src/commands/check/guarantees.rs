@@ -7,9 +7,8 @@ use crate::defects::{CATALOGUE, Summary};
 use crate::model::{Kind, Model, SCENARIOS, Scenario, Target};
 use crate::output::property_names;
 use crate::{actor_model, wrap};
-use fencepost_spec::properties::WITH_LASSOS;
+use fencepost_spec::properties::{Id, PROPERTIES, WITH_LASSOS};
 use fencepost_spec::scenario::{Profile, RuleSet};
-use fencepost_spec::system::{Id, PROPERTIES};
 use std::collections::BTreeMap;
 
 /// Whose behaviour a run shows.

@@ -8,7 +8,7 @@ use crate::output::property_names;
 use crate::search::search;
 use crate::traces::known_defect;
 use crate::{run, wrap};
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::Id;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Each further defect costs another search, so larger runs get none.

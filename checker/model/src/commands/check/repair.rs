@@ -3,8 +3,8 @@
 use super::report::RunReport;
 use crate::args::{Check, RulesArg};
 use crate::warnings::S7_RULE;
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::KEYS;
-use fencepost_spec::system::Id;
 use std::fmt::Write;
 
 /// Adjusts the report of a run with changed rules: a known violation need not occur, and counts as repaired if the property

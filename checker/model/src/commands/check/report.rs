@@ -11,13 +11,13 @@ use crate::exit::Failure;
 use crate::model::{Model, Target, scenario_files};
 use crate::modes::{How, Method, Observations, Observed, Symmetry, Uncovered};
 use crate::plan::properties::Checked;
-use crate::program;
 use crate::regression::Comparison;
 use crate::search::{Counterexample, Stats};
 use crate::traces::{known_defect, replay};
-use crate::{actor_model, address, warnings};
+use crate::{actor_model, address, program, warnings};
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{TRUNK, TRUNK_NOTE};
-use fencepost_spec::system::{Fault, Id, Idle};
+use fencepost_spec::system::{Fault, Idle};
 use serde::{Serialize, Serializer};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -436,8 +436,9 @@ impl Violation {
     pub(super) fn is_waived(&self) -> bool {
         let target = self.target();
         let run = target.entry().filter(|_| target.modification().is_none());
-        run.zip(self.found.property.released())
-            .is_some_and(|((entry, rules), id)| entry.scenario(rules).waiver(id).is_some())
+        run.is_some_and(|(entry, rules)| {
+            entry.scenario(rules).waiver(self.found.property).is_some()
+        })
     }
 
     /// Whether neither the scenario, nor a known defect, nor a waiver accounts for it.

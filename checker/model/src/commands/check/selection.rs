@@ -7,9 +7,9 @@ use crate::names::{self, Example};
 use crate::plan::properties::Checked;
 use crate::select;
 use crate::traces::known_defect;
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{Profile, overflow, pairs};
-use fencepost_spec::system::Id;
-use fencepost_spec::trace::Expectation as Expect;
+use fencepost_spec::trace::Expect;
 
 /// The positional arguments, resolved.
 pub(super) struct Selection {

@@ -14,8 +14,8 @@ use crate::regression::baseline;
 use crate::traces::Cause;
 use crate::{idle, warnings, wrap};
 use fencepost_junit::Outcome;
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::system::Id;
 use std::collections::BTreeSet;
 
 /// How many further violations are listed after the one that is shown.

@@ -10,7 +10,7 @@ use crate::regression::Comparison;
 use crate::traces::{Trace, replay, text};
 use crate::{program, wrap};
 use fencepost_spec::system::System;
-use fencepost_spec::trace::Expectation as Expect;
+use fencepost_spec::trace::Expect;
 
 /// One run, for `--verbose`. A known violation takes one line unless its scenario was `named`.
 pub(super) fn of_run(run: &RunReport, named: bool) -> Result<String, Failure> {
@@ -119,7 +119,7 @@ pub(super) fn counterexample(
     let waiver = trace
         .target
         .entry()
-        .and_then(|(entry, rules)| entry.scenario(rules).waiver(id.released()?));
+        .and_then(|(entry, rules)| entry.scenario(rules).waiver(id));
     let cause = comparison
         .cause(&violation.found, &run)
         .map(|it| text::cause(&it));

@@ -7,8 +7,7 @@ use crate::notation::{Actor, Meaning, Names, Response};
 use fencepost_spec::actors::producer::{Item, Outcome, Phase, Producer};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::RequestKind;
-use fencepost_spec::properties::{is_excused, known_outcome};
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::{Id, is_excused, known_outcome};
 use fencepost_spec::types::{Ghost, ProducerIndex};
 use maud::{Markup, html};
 

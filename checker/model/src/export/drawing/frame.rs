@@ -4,8 +4,8 @@ use crate::model::AnyState;
 use crate::traces::{Replay, Step, Trace};
 use fencepost_spec::actors::producer::Workload;
 use fencepost_spec::models::replicas;
-use fencepost_spec::properties::Kind;
-use fencepost_spec::system::{Actors, Id, System};
+use fencepost_spec::properties::{Id, Kind};
+use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::{Ghost, ProducerIndex};
 use maud::{Markup, html};
 

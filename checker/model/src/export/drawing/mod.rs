@@ -51,7 +51,7 @@ mod tests {
     use super::*;
     use crate::builtin_traces;
     use crate::traces::replay;
-    use fencepost_spec::system::Id;
+    use fencepost_spec::properties::Id;
 
     /// The drawing finds what is wrong in the logs and responses. The spec's properties are the independent judge of that.
     #[test]

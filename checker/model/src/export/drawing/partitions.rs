@@ -5,7 +5,7 @@ use super::writes::{Fate, Write, ever_written, writes};
 use crate::export::palette;
 use crate::notation::{Actor, Names};
 use fencepost_spec::actors::partition::{Partition, Record, RecordKind};
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::Id;
 use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use fencepost_spec::types::{Ghost, Offset};
 use maud::{Markup, html};

@@ -8,7 +8,7 @@ use crate::notation::Names;
 use fencepost_spec::actors::coordinator::{
     Coordinator, Role, TransactionMetadata, TransactionState,
 };
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::Id;
 use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use fencepost_spec::types::{Ghost, ProducerId};
 use maud::{Markup, html};

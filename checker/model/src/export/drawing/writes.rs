@@ -7,8 +7,7 @@ use fencepost_spec::actors::partition::{
     Partition, Record, RecordKind, decided, read_committed_view,
 };
 use fencepost_spec::actors::producer::Outcome;
-use fencepost_spec::properties::{commit_requested, known_outcome};
-use fencepost_spec::system::Id;
+use fencepost_spec::properties::{Id, commit_requested, known_outcome};
 use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use fencepost_spec::types::{Ghost, IsolationLevel, Offset};
 

@@ -35,7 +35,7 @@ pub(super) struct Mapping<'a> {
 
 impl<'a> Mapping<'a> {
     pub(super) fn new(world: &'a System, id: TransactionalId) -> Self {
-        let initial = world.initial_actors();
+        let initial = world.initial();
         let blocks = initial.coordinators.iter().map(|it| it.next_producer_id);
         Self {
             world,

@@ -86,7 +86,7 @@ impl Offsets {
             .collect::<Result<_, _>>()?;
         partition.parked.sort_unstable();
         // The model's group keeps the markers that await their acknowledgement.
-        let waiting = self.core.waiting();
+        let waiting = self.pending_responses();
         for (reached, request, response) in
             waiting.filter(|entry| !is_marker(entry.1) && entry.1 != REQUEST)
         {

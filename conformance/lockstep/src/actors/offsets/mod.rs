@@ -19,7 +19,9 @@ use fencepost::group::{
 use fencepost::partition::{Partition, PartitionConfig};
 use fencepost::protocol_fixes::ProtocolFixes;
 use fencepost::records::offset_commit::OffsetCommitKey;
-use fencepost::types::{GroupId, LeaderEpoch, Offset, RequestId, TopicPartition};
+use fencepost::types::{
+    GroupId, LeaderEpoch, Offset as ImplOffset, Offset, RequestId, TopicPartition,
+};
 use fencepost_spec::actors::group::GroupState;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::*;
@@ -384,11 +386,20 @@ impl Offsets {
         !self.held.is_empty() || self.unreplicated_marker().is_some()
     }
 
+    /// The responses that await replication, each with its offset. The model has only the requests of classic groups.
+    fn pending_responses(&self) -> impl Iterator<Item = (ImplOffset, RequestId, &Answer)> {
+        self.core
+            .pending_responses()
+            .filter_map(|(reached, request, response)| match response {
+                Response::Classic(response) => Some((reached, request, response)),
+                _ => None,
+            })
+    }
+
     /// The oldest marker that awaits replication and that the model has not applied, with its response.
     fn unreplicated_marker(&self) -> Option<(RequestId, &Answer)> {
         let mut waiting = self
-            .core
-            .waiting()
+            .pending_responses()
             .map(|(_, request, response)| (request, response));
         waiting.find(|(it, _)| is_marker(*it) && !self.acknowledged.contains(it))
     }

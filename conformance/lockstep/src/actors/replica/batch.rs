@@ -4,9 +4,7 @@ use super::{LEADERSHIP, now};
 use crate::actors::Difference;
 use crate::map::{self, Unmapped};
 use bytes::Bytes;
-use fencepost::batch::{ControlRecord, RecordBatch, no_codecs};
-use fencepost::partition::{CheckedRecords, Produce, ProduceBatch, RecordRules};
-use fencepost::types::Timestamp;
+use fencepost::batch::{ControlRecord, RecordBatch};
 use fencepost_spec::actors::partition as s;
 use fencepost_spec::types::*;
 
@@ -95,25 +93,4 @@ pub(in crate::actors) fn seed_batch(record: &s::Record) -> Result<RecordBatch, D
     batch
         .write()
         .map_err(|error| Unmapped::new("batch", error).into())
-}
-
-/// Validates the records as the broker does before they reach the partition.
-pub(super) fn validated(produce: Produce, now: Timestamp) -> Result<ProduceBatch, Unmapped> {
-    // Validation depends on the version only for zstd, which no scenario uses.
-    const VERSION: i16 = 12;
-    let records = CheckedRecords::check(
-        produce.records,
-        VERSION,
-        &RecordRules::default(),
-        &no_codecs,
-        now,
-    );
-    let records = records.map_err(|error| Unmapped::new("rejected batch", error))?;
-    Ok(ProduceBatch::new(
-        produce.request,
-        produce.transactional_id,
-        produce.support,
-        produce.acks,
-        records,
-    ))
 }

@@ -211,8 +211,8 @@ impl Replica {
             None => now(),
         };
         let key = self.has_one_key.then_some(batch::KEY);
-        let produce = map::produce_at(request, copy, created, key)?;
-        let input = Event::Produce(batch::validated(produce, self.now())?);
+        let produce = map::produce_at(request, copy, created, key, self.now())?;
+        let input = Event::Produce(produce);
         self.step(frame, input, out)
     }
 

@@ -4,8 +4,7 @@ use super::data::Followers;
 use super::outruns_followers;
 use super::txn_log::TxnLogs;
 use crate::actors::{Excluded, Production};
-use crate::map::Topics;
-use crate::map::with_ghosts;
+use crate::map::{Topics, with_ghosts};
 use crate::report::run::{Properties, crash_rows, rows};
 use crate::step::Comparison;
 use crate::step::compare::{compare, rejected};
@@ -13,7 +12,8 @@ use crate::{After, Counters, Divergence, Edge, Mismatch, Options, PropertyVerdic
 use fencepost_search::Fingerprint;
 use fencepost_spec::models::replicas::{Action, Entry, Event, Replicas, State, Topic};
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::system::{Actors, BaseAction, Fault};
+use fencepost_spec::system;
+use fencepost_spec::system::{Actors, Fault};
 use fencepost_spec::types::{BrokerId, PartitionIndex};
 use stateright::Model;
 use std::collections::{HashMap, HashSet, VecDeque};
@@ -204,14 +204,14 @@ impl Search {
     fn leader_step(
         &mut self,
         cluster: &mut Cluster,
-        step: BaseAction,
+        step: system::Action,
         (before, after): (&State, &State),
     ) -> Result<Actors, Mismatch> {
         if let Some(logs) = &mut cluster.txn_logs {
-            if step == BaseAction::CommitRecord {
+            if step == system::Action::CommitRecord {
                 logs.commit(self.topics, before).map_err(rejected)?;
                 logs.fetch((before, after));
-            } else if let BaseAction::Load(broker) = step {
+            } else if let system::Action::Load(broker) = step {
                 let records = logs.records().map_err(rejected)?;
                 let broker = cluster.leaders.broker(broker).map_err(rejected)?;
                 broker.load_next(records);
@@ -255,18 +255,18 @@ impl Search {
         &mut self,
         leaders: &mut Production,
         topic: Topic,
-        before: &Actors,
+        before: &system::State,
     ) -> Result<(), Mismatch> {
         let (stop, fault) = match topic {
-            Topic::Data => (BaseAction::Restart(PartitionIndex(0)), Fault::Restart),
+            Topic::Data => (system::Action::Restart(PartitionIndex(0)), Fault::Restart),
             _ => (
-                BaseAction::CrashCoordinator(BrokerId(0)),
+                system::Action::CrashCoordinator(BrokerId(0)),
                 Fault::CoordinatorCrash,
             ),
         };
         let mut before = before.clone();
         before.budgets = before.budgets.with(fault, 1);
-        let stopped = self.model.system.take_base(&before, &stop);
+        let stopped = self.model.system.take(&before, &stop);
         let stopped =
             stopped.ok_or_else(|| Mismatch::Refused("the leader cannot stop".to_owned()))?;
         self.step(leaders, &before, stop, &stopped).map(drop)
@@ -275,17 +275,19 @@ impl Search {
     fn step(
         &mut self,
         leaders: &mut Production,
-        before: &Actors,
-        action: BaseAction,
-        after: &Actors,
+        before: &system::State,
+        action: system::Action,
+        after: &system::State,
     ) -> Result<Actors, Mismatch> {
         match self
             .lockstep
-            .base_step(before, &action, after, leaders, &mut self.counters)?
+            .step((before, &action, after), leaders, &mut self.counters)?
         {
-            Edge::Taken(after) => {
-                *leaders = after.production;
-                Ok(after.found)
+            Edge::Taken(next) => {
+                self.lockstep
+                    .count_excluded_fields(after, &mut self.counters);
+                *leaders = next.production;
+                Ok(next.found)
             }
             Edge::Excluded => Err(Mismatch::Refused("the step is excluded".to_owned())),
         }
@@ -327,7 +329,7 @@ impl Search {
 
     fn check_properties(&mut self, state: &State, found: Actors) -> Result<(), Mismatch> {
         let mut production = state.clone();
-        production.world = with_ghosts(&state.world, found, false);
+        *production.world = with_ghosts(&state.world, found, false);
         let mut actions = Vec::new();
         self.model.actions(state, &mut actions);
         let is_terminal = actions

@@ -212,14 +212,25 @@ fn dynamic_topic_defaults_reach_validation_retention_and_fsync() {
     let assert_applied = |broker: &mut Fixture, is_applied: bool| {
         let syncs = broker.disk.syncs();
         // A request would not pass the size limit.
-        let append = partition::Input::Produce(partition::Produce {
-            request: RequestId(0),
-            transactional_id: None,
-            support: TransactionSupport::Verify,
-            acks: Acks::All,
-            records: batch("1").write().unwrap().bytes().clone(),
-        });
-        let work = Work::Partition(TopicPartition::new("t", 0), append.into());
+        let bytes = batch("1").write().unwrap().bytes().clone();
+        let records = partition::CheckedRecords::check(
+            bytes,
+            11,
+            &partition::RecordRules::default(),
+            &fencepost::batch::no_codecs,
+            BEGIN,
+        );
+        let append = partition::ProduceBatch::new(
+            RequestId(0),
+            None,
+            TransactionSupport::Verify,
+            Acks::All,
+            records.unwrap(),
+        );
+        let work = Work::Partition(
+            TopicPartition::new("t", 0),
+            partition::Event::Produce(append),
+        );
         broker.node.router().run_with(work);
         broker.write();
         assert_eq!(broker.disk.syncs() > syncs, is_applied);

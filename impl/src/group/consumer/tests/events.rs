@@ -56,11 +56,8 @@ fn responses_wait_for_replication_and_fail_with_the_append() {
     ] {
         let mut host = Host::new(&[('a', 1)]);
         host.join("m", "a");
+        host.send(&beating("m", -1)).unwrap();
         let from = host.group.partition().log().end_offset();
-        let now = Timestamp::from_millis(host.now);
-        host.group
-            .consumer_heartbeat(&beating("m", -1), &begins_with, now)
-            .unwrap();
         assert_eq!(responses(&mut host, event), []);
         let up_to = host.group.partition().log().end_offset();
         let (leader_epoch, moved) = (LeaderEpoch::new(2), Some(ErrorCode::NotCoordinator.code()));

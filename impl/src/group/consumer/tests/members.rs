@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::error_code::ErrorCode;
-use crate::group::{Answer, Effect, JoinGroup};
+use crate::group::{Answer, JoinGroup, Output};
 use crate::types::RequestId;
 
 fn code(result: Result<HeartbeatAnswer, ConsumerGroupError>) -> i16 {
@@ -15,7 +15,7 @@ fn a_silent_member_is_reported_and_removed() {
     host.join("m", "a");
     host.now = 45_000;
     host.join("n", "a");
-    host.step(Input::Tick);
+    host.step(Event::Tick);
     assert_eq!(host.members(), ["m", "n"]);
     host.now = 45_001;
     let late: Vec<_> = host
@@ -26,7 +26,7 @@ fn a_silent_member_is_reported_and_removed() {
         late,
         [(&GroupId::new(G), &MemberId::new("m"), DroppedFor::Silence)]
     );
-    host.step(Input::Tick);
+    host.step(Event::Tick);
     assert_eq!(host.members(), ["n"]);
 }
 
@@ -76,7 +76,7 @@ fn a_full_group_returns_group_max_size_reached() {
 
 /// The error of a classic JoinGroup.
 fn join_classic(host: &mut Host, member: &str) -> Option<ErrorCode> {
-    let effects = host.step(Input::JoinGroup(JoinGroup {
+    let effects = host.step(Event::JoinGroup(JoinGroup {
         request: RequestId(1),
         group: GroupId::new(G),
         member_id: MemberId::new(member),
@@ -92,8 +92,8 @@ fn join_classic(host: &mut Host, member: &str) -> Option<ErrorCode> {
     }));
     host.replicate_all();
     effects.into_iter().find_map(|effect| match effect {
-        Effect::Reply {
-            answer: Answer::JoinGroup(Err(rejected)),
+        Output::Reply {
+            response: Response::Classic(Answer::JoinGroup(Err(rejected))),
             ..
         } => Some(rejected.code),
         _ => None,
@@ -117,7 +117,7 @@ fn an_empty_group_can_change_its_protocol() {
     // The classic member never sends SyncGroup.
     for _ in 0..4 {
         host.now += 10_000;
-        host.step(Input::Tick);
+        host.step(Event::Tick);
     }
     host.join("m", "a");
     assert_eq!(host.group.group(&GroupId::new(G)), None);

@@ -35,9 +35,9 @@ fn a_rejected_classic_join_logs_its_deletion_of_an_empty_group() {
     };
     let effects = setup
         .host
-        .step(Input::JoinGroup(stale.join("a", RequestId(1))));
+        .step(Event::JoinGroup(stale.join("a", RequestId(1))));
     let logged = effects.iter().find_map(|effect| match effect {
-        Effect::Append(batch) => Some((batch.base_offset(), batch.next_offset())),
+        Output::Append(batch) => Some((batch.base_offset(), batch.next_offset())),
         _ => None,
     });
     assert_eq!(
@@ -257,14 +257,17 @@ pub(super) fn read_again(setup: &MultiMember) -> GroupCoordinator {
     let mut again = GroupCoordinator::of(GroupConfig::default(), partition);
     let leader_epoch = LeaderEpoch::new(2);
     let now = Timestamp::from_millis(setup.host.now);
-    again.step(Input::BecomeLeader { leader_epoch }, now);
+    again.handle(Event::BecomeLeader { leader_epoch }, now);
     let log = setup.host.group.partition().log();
     let batches: Vec<_> = log.batches_from(Offset::ZERO).cloned().collect();
     again
         .replay(leader_epoch, &batches, &no_codecs)
         .expect("a valid log");
     again.loaded(leader_epoch, now);
-    again.set_topics(setup.host.topics.clone());
+    again.handle(
+        Event::TopicsChanged(setup.host.topics.clone()),
+        Timestamp::from_millis(0),
+    );
     again
 }
 
@@ -308,8 +311,8 @@ fn an_upgrade_after_a_failed_append_deletes_the_classic_record() {
     let from = setup.host.group.partition().log().end_offset();
     setup
         .host
-        .step(Input::JoinGroup(old[0].join("a", RequestId(98))));
-    setup.host.step(Input::SyncGroup(SyncGroup {
+        .step(Event::JoinGroup(old[0].join("a", RequestId(98))));
+    setup.host.step(Event::SyncGroup(SyncGroup {
         request: RequestId(99),
         group: group(),
         member_id: MemberId::new(&old[0].id),
@@ -318,7 +321,7 @@ fn an_upgrade_after_a_failed_append_deletes_the_classic_record() {
         assignments: Vec::new(),
     }));
     assert!(setup.host.group.partition().log().end_offset() > from);
-    setup.host.step(Input::AppendFailed { from });
+    setup.host.step(Event::AppendFailed { from });
     setup.send(&joining("new", "a")).expect("joins");
     assert_eq!(read_again(&setup).group(&group()), None);
 }

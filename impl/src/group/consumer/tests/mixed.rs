@@ -197,13 +197,9 @@ fn carry_out(setup: &mut MultiMember, clients: &mut Clients, act: &Act, transiti
             };
             let before = written(&setup.host.group);
             let from = setup.host.group.partition().log().end_offset();
-            let now = Timestamp::from_millis(setup.host.now);
-            let transition = setup
-                .host
-                .group
-                .consumer_heartbeat(&beat, &begins_with, now);
-            setup.record_responses(transition.map_or_else(|_| Vec::new(), |it| it.effects));
-            setup.step(Input::AppendFailed { from });
+            let (outputs, _) = setup.host.handle_heartbeat(&beat);
+            setup.record_responses(outputs);
+            setup.step(Event::AppendFailed { from });
             assert_eq!(written(&setup.host.group), before);
         }
     }

@@ -9,13 +9,14 @@ mod multi_member;
 mod records;
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use super::*;
-use crate::group::tests::assert_deadlines_indexed;
-use crate::group::{Effect, GroupConfig, GroupCoordinator, Input, Topic};
+use crate::group::tests::{assert_deadlines_indexed, response_to};
+use crate::group::{Event, GroupConfig, GroupCoordinator, Output, Response, Topic};
 use crate::partition::PartitionConfig;
 use crate::records::consumer_group::TopicPartitions;
-use crate::types::{GroupId, LeaderEpoch, Timestamp, TopicName};
+use crate::types::{GroupId, LeaderEpoch, RequestId, Timestamp, TopicName};
 
 const G: &str = "g";
 
@@ -55,8 +56,8 @@ impl Host {
             host.set_topic(*name, *count);
         }
         let leader_epoch = LeaderEpoch::new(1);
-        host.step(Input::BecomeLeader { leader_epoch });
-        host.step(Input::Load { leader_epoch });
+        host.step(Event::BecomeLeader { leader_epoch });
+        host.step(Event::Load { leader_epoch });
         host.configure(|config| config.assignment_interval_ms = 0);
         host
     }
@@ -71,25 +72,49 @@ impl Host {
         let id = topic_id(name as u8);
         let name = TopicName::new(&name.to_string());
         self.topics.insert(name, Topic { id, partitions });
-        self.group.set_topics(self.topics.clone());
+        self.step(Event::TopicsChanged(self.topics.clone()));
     }
 
-    fn step(&mut self, input: Input) -> Vec<Effect> {
-        let effects = self.group.step(input, Timestamp::from_millis(self.now));
+    fn step(&mut self, input: Event) -> Vec<Output> {
+        let effects = self.group.handle(input, Timestamp::from_millis(self.now));
         assert_deadlines_indexed(&self.group);
         effects
     }
 
     fn replicate_all(&mut self) {
         let up_to = self.group.partition().log().end_offset();
-        self.step(Input::Replicated { up_to });
+        self.step(Event::Replicated { up_to });
+    }
+
+    /// Handles a heartbeat, with its regexes resolved. Returns the outputs, and the response even if it waits for replication.
+    fn handle_heartbeat(
+        &mut self,
+        beat: &ConsumerHeartbeat,
+    ) -> (Vec<Output>, Result<HeartbeatAnswer, ConsumerGroupError>) {
+        let stale = self
+            .group
+            .consumer_group(&beat.group)
+            .filter(|it| !it.has_seen(&self.topics));
+        let mut wanted = stale.map(|group| group.regexes()).unwrap_or_default();
+        wanted.extend(beat.topic_regex.as_deref().filter(|it| !it.is_empty()));
+        let resolve = |regex: &str| (regex.to_owned(), Arc::new(begins_with(regex, &self.topics)));
+        let request = RequestId(u64::MAX - self.group.pending_responses().count() as u64);
+        let outputs = self.step(Event::ConsumerHeartbeat {
+            request,
+            heartbeat: Box::new(beat.clone()),
+            regexes: wanted.into_iter().map(resolve).collect(),
+        });
+        let Response::ConsumerHeartbeat(response) = response_to(request, &self.group, &outputs)
+        else {
+            panic!("{outputs:?}");
+        };
+        (outputs, response)
     }
 
     fn send(&mut self, beat: &ConsumerHeartbeat) -> Result<HeartbeatAnswer, ConsumerGroupError> {
-        let now = Timestamp::from_millis(self.now);
-        let transition = self.group.consumer_heartbeat(beat, &begins_with, now)?;
+        let response = self.handle_heartbeat(beat).1?;
         self.replicate_all();
-        Ok(transition.answer)
+        Ok(response)
     }
 
     /// Joins with this subscription. Returns the member epoch and assignment.

@@ -78,22 +78,26 @@ impl MultiMember {
         }
     }
 
-    pub(super) fn step(&mut self, input: Input) {
+    pub(super) fn step(&mut self, input: Event) {
         let mut effects = self.host.step(input);
         let up_to = self.host.group.partition().log().end_offset();
-        effects.extend(self.host.step(Input::Replicated { up_to }));
+        effects.extend(self.host.step(Event::Replicated { up_to }));
         self.record_responses(effects);
     }
 
-    pub(super) fn record_responses(&mut self, effects: Vec<Effect>) {
+    pub(super) fn record_responses(&mut self, effects: Vec<Output>) {
         for effect in effects {
-            if let Effect::Reply { request, answer } = effect {
-                self.responses.insert(request, answer);
+            if let Output::Reply {
+                request,
+                response: Response::Classic(response),
+            } = effect
+            {
+                self.responses.insert(request, response);
             }
         }
     }
 
-    pub(super) fn submit(&mut self, input: impl FnOnce(RequestId) -> Input) -> RequestId {
+    pub(super) fn submit(&mut self, input: impl FnOnce(RequestId) -> Event) -> RequestId {
         self.last += 1;
         let request = RequestId(self.last);
         self.step(input(request));
@@ -102,7 +106,7 @@ impl MultiMember {
 
     pub(super) fn pass(&mut self, millis: i64) {
         self.host.now += millis;
-        self.step(Input::Tick);
+        self.step(Event::Tick);
     }
 
     /// A ConsumerGroupHeartbeat, which may also complete requests of other members.
@@ -110,18 +114,15 @@ impl MultiMember {
         &mut self,
         beat: &ConsumerHeartbeat,
     ) -> Result<HeartbeatAnswer, ConsumerGroupError> {
-        let now = Timestamp::from_millis(self.host.now);
-        let transition = self
-            .host
-            .group
-            .consumer_heartbeat(beat, &begins_with, now)?;
-        self.record_responses(transition.effects);
-        self.step(Input::Tick);
-        Ok(transition.answer)
+        let (outputs, response) = self.host.handle_heartbeat(beat);
+        let response = response?;
+        self.record_responses(outputs);
+        self.step(Event::Tick);
+        Ok(response)
     }
 
     pub(super) fn joins(&mut self, member: &Classic, topics: &str) -> RequestId {
-        self.submit(|request| Input::JoinGroup(member.join(topics, request)))
+        self.submit(|request| Event::JoinGroup(member.join(topics, request)))
     }
 
     /// The JoinGroup response, if it has arrived.
@@ -139,7 +140,7 @@ impl MultiMember {
         });
         let assignments = assignments.collect();
         self.submit(|request| {
-            Input::SyncGroup(SyncGroup {
+            Event::SyncGroup(SyncGroup {
                 request,
                 group: GroupId::new(G),
                 member_id: MemberId::new(&member.id),
@@ -162,7 +163,7 @@ impl MultiMember {
 
     pub(super) fn beats(&mut self, member: &Classic) -> Result<(), ErrorCode> {
         let request = self.submit(|request| {
-            Input::Heartbeat(Heartbeat {
+            Event::Heartbeat(Heartbeat {
                 request,
                 group: GroupId::new(G),
                 member_id: MemberId::new(&member.id),
@@ -178,7 +179,7 @@ impl MultiMember {
 
     pub(super) fn leaves(&mut self, member: &str) {
         self.submit(|request| {
-            Input::LeaveGroup(LeaveGroup {
+            Event::LeaveGroup(LeaveGroup {
                 request,
                 group: GroupId::new(G),
                 member_id: MemberId::new(member),

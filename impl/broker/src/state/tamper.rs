@@ -1,4 +1,4 @@
-//! Released items that are defined over the released input and effect types of the state machines.
+//! Bugs that a test injects between the node and its state machines.
 
 use fencepost::partition::Fetched;
 use fencepost::{coordinator, group, partition};
@@ -11,13 +11,13 @@ pub struct Tamper {
     /// Effects of the transaction coordinator.
     pub coordinator_asks: fn(coordinator::Effect) -> coordinator::Effect,
     /// Inputs of a user partition.
-    pub partition_takes: fn(partition::Input) -> partition::Input,
+    pub partition_takes: fn(partition::Event) -> partition::Event,
     /// Effects of a user partition.
     pub partition_asks: fn(partition::Effect) -> partition::Effect,
     /// Inputs of a group coordinator.
-    pub group_takes: fn(group::Input) -> group::Input,
+    pub group_takes: fn(group::Event) -> group::Event,
     /// Effects of a group coordinator.
-    pub group_asks: fn(group::Effect) -> group::Effect,
+    pub group_asks: fn(group::Output) -> group::Output,
     /// The result of a fetch.
     pub gives: fn(Fetched) -> Fetched,
 }

@@ -1,73 +1,23 @@
-//! The extended faults: they change nothing where they are absent, and each defect needs the rule that it is blamed on.
+//! The faults inside a broker: each defect needs the rule that it is blamed on.
 
-use super::search::{broken, search, world};
-use fencepost_search::{Checks, Options, Outcome, run_bfs};
-use fencepost_spec::scenario::EXTENDED;
+use super::search::{search, world};
+use fencepost_search::{Checks, Options, run_bfs};
+use fencepost_spec::scenario::CATALOGUE;
 use fencepost_spec::scenario::RuleSet::{self, Tv1, Tv2};
-use fencepost_spec::scenario::named;
-use fencepost_spec::system::{Action, Fault, NAMES, State, System};
+use fencepost_spec::system::{Action, Fault, State, System};
 use stateright::{Checker, Model};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-pub(crate) fn model(scenario: &str, rules: RuleSet) -> System {
-    System::of(named(scenario).expect("a scenario"), rules)
-}
-
-pub(crate) fn search_extended(model: &System) -> Outcome<State, Action> {
-    run_bfs(model, &checks(), &Options::default())
-}
-
-pub(crate) fn checks() -> Checks<System> {
-    let checks = Checks::new(
-        NAMES.iter().copied(),
-        |model: &System, state| u64::from(model.violated(state)),
-        |model: &System, state| u64::from(model.violated_terminally(state)),
-    );
-    checks
-        .expect("few properties")
-        .stepping(|model, from, action, to| model.take_into(from, &action, to))
-}
-
 fn violated(scenario: &str, rules: RuleSet) -> Vec<String> {
-    let outcome = search_extended(&model(scenario, rules));
+    let outcome = search(&world(scenario, rules));
     outcome.violations.into_iter().map(|hit| hit.name).collect()
-}
-
-#[test]
-fn without_an_extended_fault_it_has_the_states_and_verdicts_of_world() {
-    let names = [
-        "timer",
-        "offsets-election",
-        "failed-append",
-        "offsets-restart",
-        "pipeline",
-        "leaderless",
-        "expired-id",
-        "rotation",
-        "operator",
-    ];
-    for name in names {
-        for (rules, _) in named(name).expect("a scenario").runs {
-            let (plain, extended) = (
-                search(&world(name, *rules)),
-                search_extended(&model(name, *rules)),
-            );
-            assert_eq!(
-                (plain.digest, plain.generated, plain.terminal),
-                (extended.digest, extended.generated, extended.terminal),
-                "{name}"
-            );
-            let names = Vec::from_iter(extended.violations.into_iter().map(|hit| hit.name));
-            assert_eq!(broken(&plain), names, "{name}");
-        }
-    }
 }
 
 #[test]
 fn every_fault_has_a_scenario() {
     for fault in Fault::variations() {
-        let mut models = EXTENDED.iter().map(|entry| System::of(entry, Tv2));
+        let mut models = CATALOGUE.iter().map(|entry| System::of(entry, Tv2));
         assert!(
             models.any(|model| model.scenario.budgets.has(fault)),
             "{fault:?}"
@@ -176,8 +126,8 @@ fn a_single_rule_decides_each_of_these_violations() {
 
 #[test]
 fn stateright_finds_the_same_states_and_every_state_decodes() {
-    let model = model("late-callback", Tv2);
-    let outcome = search_extended(&model);
+    let model = world("late-callback", Tv2);
+    let outcome = search(&model);
     let checker = model.checker().spawn_bfs().join();
     assert_eq!(checker.unique_state_count() as u64, outcome.distinct);
     assert!(checker.discovery("S15").is_some() && checker.discovery("S3").is_none());
@@ -190,7 +140,7 @@ fn stateright_finds_the_same_states_and_every_state_decodes() {
 
 #[test]
 fn several_threads_are_paused_at_once() {
-    let model = model("like: paused-fence;faults: paused-handler 2, timer 1", Tv2);
+    let model = world("like: paused-fence;faults: paused-handler 2, timer 1", Tv2);
     let is_second = |action: &Action| matches!(action, Action::Resume(_, 1));
     let checks = Checks::none().witnesses(["two threads"], move |model: &System, state| {
         u64::from(
@@ -208,7 +158,7 @@ fn several_threads_are_paused_at_once() {
 fn a_spilled_frontier_decodes_over_any_earlier_one() {
     let throws = "like: failed-append;rule: log.completion_stays_pending=off";
     for scenario in ["late-callback", "offsets-fail-over", throws] {
-        let (outcome, mut slots) = (search_extended(&model(scenario, Tv2)), Vec::new());
+        let (outcome, mut slots) = (search(&world(scenario, Tv2)), Vec::new());
         let mut states =
             Vec::from_iter(outcome.violations.iter().flat_map(|hit| &hit.trace.states));
         for _ in 0..2 {
@@ -230,7 +180,7 @@ fn the_orbits_of_states_with_paused_threads_partition_the_state_space() {
         "P: send p0;Q: send p0;faults: paused-handler, timer;answers: at once",
         "P: id 0;Q: id 1;faults: election, id-expiry, late-callback;answers: at once",
     ] {
-        let model = model(scenario, Tv2);
+        let model = world(scenario, Tv2);
         let (symmetries, total) = (model.symmetries(), Arc::new(AtomicU64::new(0)));
         let (shared, counted) = (symmetries.clone(), Arc::clone(&total));
         let checks = Checks::none().symmetry(move |_, state: &State| state.canonical(&shared).0);
@@ -239,7 +189,7 @@ fn the_orbits_of_states_with_paused_threads_partition_the_state_space() {
             0
         });
         let reduced = run_bfs(&model, &checks.expect("one witness"), &Options::default()).distinct;
-        let whole = search_extended(&model).distinct;
+        let whole = search(&model).distinct;
         assert_eq!(total.load(Relaxed), whole, "{scenario}");
         assert!(reduced < whole);
     }
@@ -247,7 +197,7 @@ fn the_orbits_of_states_with_paused_threads_partition_the_state_space() {
 
 #[test]
 fn a_run_states_each_variation_that_it_leaves_out() {
-    let stated = model("offsets-election", RuleSet::Tv2).stated_assumptions();
+    let stated = world("offsets-election", RuleSet::Tv2).stated_assumptions();
     for fault in Fault::variations() {
         let line = format!("`faults: {} 1`", fault.name());
         assert!(stated.iter().any(|it| it.contains(&line)), "{line}");

@@ -1,35 +1,14 @@
-//! Scenarios with a fault that is a [variation](Fault::is_variation).
+//! Scenarios with a fault inside a broker, which [varies](Fault::is_variation) another step.
 
 use super::RuleSet::*;
-use super::{Build, Entry, Profile, RuleSet, clients};
+use super::{Build, Entry, Profile};
 use crate::actors::producer::Workload;
 use crate::protocol::fault::Fault;
 use crate::protocol::property_id::Id::*;
-use crate::protocol::property_id::extended;
 use crate::protocol::types::ProducerIndex;
 use crate::scenario::Scenario;
 
-/// The named scenarios that the released `World` cannot run, and that [`CATALOGUE`](super::CATALOGUE) therefore omits.
-pub const EXTENDED: &[Entry] = &[
-    UNCOMMITTED_LOAD,
-    UNCOMMITTED_ADD,
-    PAUSED_TIMEOUT,
-    PAUSED_FENCE,
-    LOST_FENCE,
-    LATE_CALLBACK,
-    LATE_LOAD,
-    OFFSETS_FAIL_OVER,
-    UNEXPECTED_ERROR,
-    clients::LIBRDKAFKA_LOST_RESPONSE,
-    clients::LIBRDKAFKA_LATE_WRITE,
-    clients::LIBRDKAFKA_EARLY_ABORT,
-    clients::JAVA_ABORT,
-];
-
-pub(super) const THROWS: &[(RuleSet, extended::Id)] =
-    &[(Tv1, extended::Id::S15), (Tv2, extended::Id::S15)];
-
-const UNCOMMITTED_LOAD: Entry = Entry {
+pub(super) const UNCOMMITTED_LOAD: Entry = Entry {
     name: "uncommitted-load",
     says: "A new coordinator loads a decision above the high watermark, and a second election truncates it.",
     profile: Profile::Default,
@@ -43,7 +22,7 @@ const UNCOMMITTED_LOAD: Entry = Entry {
     }),
 };
 
-const UNCOMMITTED_ADD: Entry = Entry {
+pub(super) const UNCOMMITTED_ADD: Entry = Entry {
     name: "uncommitted-add",
     says: "A new coordinator verifies a write with a record that a second election truncates, and another instance takes over.",
     profile: Profile::Default,
@@ -62,74 +41,62 @@ const UNCOMMITTED_ADD: Entry = Entry {
     }),
 };
 
-const PAUSED_TIMEOUT: Entry = Entry {
+pub(super) const PAUSED_TIMEOUT: Entry = Entry {
     name: "paused-timeout",
     says: "The timer pauses while it aborts a transaction, and the producer carries on.",
     profile: Profile::Default,
-    runs: &[(Tv1, &[S7, L1, L2, L4]), (Tv2, &[S7])],
-    build: Build::AlsoViolating(
-        |_| {
-            Scenario::plain(vec![Workload::sending(&[0], 2)], 1)
-                .fault(Fault::Timer, 1)
-                .fault(Fault::PausedHandler, 1)
-                .eager()
-        },
-        THROWS,
-    ),
+    runs: &[(Tv1, &[S7, L1, L2, L4, S15]), (Tv2, &[S7, S15])],
+    build: Build::Coded(|_| {
+        Scenario::plain(vec![Workload::sending(&[0], 2)], 1)
+            .fault(Fault::Timer, 1)
+            .fault(Fault::PausedHandler, 1)
+            .eager()
+    }),
 };
 
-const PAUSED_FENCE: Entry = Entry {
+pub(super) const PAUSED_FENCE: Entry = Entry {
     name: "paused-fence",
     says: "InitProducerId pauses while it fences an older instance, which carries on.",
     profile: Profile::Default,
-    runs: &[(Tv1, &[L1, L2, L4]), (Tv2, &[])],
-    build: Build::AlsoViolating(
-        |_| {
-            Scenario::plain(
-                vec![Workload::sending(&[0], 2), Workload::sending(&[0], 1)],
-                1,
-            )
-            .fault(Fault::PausedHandler, 1)
-            .eager()
-        },
-        THROWS,
-    ),
+    runs: &[(Tv1, &[L1, L2, L4, S15]), (Tv2, &[S15])],
+    build: Build::Coded(|_| {
+        Scenario::plain(
+            vec![Workload::sending(&[0], 2), Workload::sending(&[0], 1)],
+            1,
+        )
+        .fault(Fault::PausedHandler, 1)
+        .eager()
+    }),
 };
 
-const LOST_FENCE: Entry = Entry {
+pub(super) const LOST_FENCE: Entry = Entry {
     name: "lost-fence",
     says: "TV1: a paused timer aborts the next transaction without an epoch bump, and a restart sends its markers.",
     profile: Profile::Default,
-    runs: &[(Tv1, &[S1, S3, S7, L1, L2, L4])],
-    build: Build::AlsoViolating(
-        |_| {
-            Scenario::plain(vec![Workload::sending(&[0, 1], 2)], 2)
-                .fault(Fault::Timer, 1)
-                .fault(Fault::CoordinatorCrash, 1)
-                .fault(Fault::PausedHandler, 1)
-                .eager()
-        },
-        &[(Tv1, extended::Id::S15)],
-    ),
+    runs: &[(Tv1, &[S1, S3, S7, L1, L2, L4, S15])],
+    build: Build::Coded(|_| {
+        Scenario::plain(vec![Workload::sending(&[0, 1], 2)], 2)
+            .fault(Fault::Timer, 1)
+            .fault(Fault::CoordinatorCrash, 1)
+            .fault(Fault::PausedHandler, 1)
+            .eager()
+    }),
 };
 
-const LATE_CALLBACK: Entry = Entry {
+pub(super) const LATE_CALLBACK: Entry = Entry {
     name: "late-callback",
     says: "A callback or load of one coordinator epoch runs in the next.",
     profile: Profile::Default,
-    runs: &[(Tv1, &[S9, L1, L2, L4]), (Tv2, &[S9, L1, L2, L4])],
-    build: Build::AlsoViolating(
-        |_| {
-            Scenario::plain(vec![Workload::sending(&[0], 1)], 1)
-                .fault(Fault::Election, 1)
-                .fault(Fault::IdExpiry, 1)
-                .fault(Fault::LateCallback, 1)
-        },
-        THROWS,
-    ),
+    runs: &[(Tv1, &[S9, L1, L2, L4, S15]), (Tv2, &[S9, L1, L2, L4, S15])],
+    build: Build::Coded(|_| {
+        Scenario::plain(vec![Workload::sending(&[0], 1)], 1)
+            .fault(Fault::Election, 1)
+            .fault(Fault::IdExpiry, 1)
+            .fault(Fault::LateCallback, 1)
+    }),
 };
 
-const LATE_LOAD: Entry = Entry {
+pub(super) const LATE_LOAD: Entry = Entry {
     name: "late-load",
     says: "A load or callback of one coordinator epoch ends after two elections.",
     profile: Profile::Default,
@@ -142,7 +109,7 @@ const LATE_LOAD: Entry = Entry {
     }),
 };
 
-const OFFSETS_FAIL_OVER: Entry = Entry {
+pub(super) const OFFSETS_FAIL_OVER: Entry = Entry {
     name: "offsets-fail-over",
     says: "A member processes two inputs while the group coordinator moves.",
     profile: Profile::Default,
@@ -159,22 +126,19 @@ const OFFSETS_FAIL_OVER: Entry = Entry {
     }),
 };
 
-const UNEXPECTED_ERROR: Entry = Entry {
+pub(super) const UNEXPECTED_ERROR: Entry = Entry {
     name: "unexpected-error",
     says: "An append times out after it was written, or an append, a marker or a load fails with a rare error.",
     profile: Profile::Default,
     runs: &[
-        (Tv1, &[S1, S7, S9, S12, L1, L2, L4]),
-        (Tv2, &[S1, S7, S9, S12, L1, L2, L4]),
+        (Tv1, &[S1, S7, S9, S12, L1, L2, L4, S15]),
+        (Tv2, &[S1, S7, S9, S12, L1, L2, L4, S15]),
     ],
-    build: Build::AlsoViolating(
-        |_| {
-            Scenario::plain(vec![Workload::sending(&[0, 1], 1)], 2)
-                .fault(Fault::Timer, 1)
-                .fault(Fault::CoordinatorCrash, 1)
-                .fault(Fault::UnexpectedError, 1)
-                .eager()
-        },
-        THROWS,
-    ),
+    build: Build::Coded(|_| {
+        Scenario::plain(vec![Workload::sending(&[0, 1], 1)], 2)
+            .fault(Fault::Timer, 1)
+            .fault(Fault::CoordinatorCrash, 1)
+            .fault(Fault::UnexpectedError, 1)
+            .eager()
+    }),
 };
