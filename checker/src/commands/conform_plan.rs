@@ -37,7 +37,7 @@ const SMALL_SHARDS: [&str; 4] = [
 
 /// A scenario under one rule set.
 #[derive(Clone, Copy, Debug)]
-pub struct Comparison {
+pub(crate) struct Comparison {
     /// The scenario.
     pub scenario: Scenario,
     /// The rule set.
@@ -47,7 +47,7 @@ pub struct Comparison {
 
 /// The result of a comparison.
 #[derive(Debug)]
-pub enum Outcome<L = Run> {
+pub(crate) enum Outcome<L = Run> {
     /// The state machines took each step together with the model.
     Lockstep(L),
     /// A node cannot be copied, so new ones replayed the model's paths.
@@ -55,13 +55,8 @@ pub enum Outcome<L = Run> {
 }
 
 impl Comparison {
-    /// Those of plain `fencepost conform`.
-    pub fn defaults() -> Vec<Self> {
-        of_profile(ConformProfile::Default, RulesArg::All).expect("built-in scenarios")
-    }
-
     /// Compares the model with production.
-    pub fn run(self) -> Outcome {
+    pub(crate) fn run(self) -> Outcome {
         let (rules, options) = (self.rules, Options::default());
         match self.scenario.source {
             Source::Protocol(entry) => Outcome::Lockstep(lockstep::run_case(entry, rules, options)),

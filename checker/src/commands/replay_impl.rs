@@ -8,7 +8,7 @@ use fencepost_model::output::bold;
 use fencepost_model::reports::{self, Destination};
 use fencepost_model::traces::{self, Trace};
 use fencepost_spec::mutants;
-use fencepost_spec::trace::{Expect, Line, TraceFile};
+use fencepost_spec::trace::{Line, TraceFile};
 use serde::Serialize;
 use std::path::Path;
 

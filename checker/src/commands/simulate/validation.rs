@@ -17,7 +17,7 @@ const MOST_STATES: usize = 10_000;
 
 /// Statistics of the validation against the model.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct ValidationStats {
+pub(crate) struct ValidationStats {
     /// The number of seeds validated.
     pub seeds: u64,
     /// The number of events from their nodes.
@@ -55,7 +55,7 @@ impl Events for Shown {
 
 /// Validates successive node incarnations as one broker. Events lost in a crash are treated as never having happened.
 #[derive(Debug)]
-pub struct ModelValidation {
+pub(crate) struct ModelValidation {
     validator: Validator,
     rejection: Option<Rejection>,
     shown: Shown,
@@ -76,7 +76,7 @@ pub struct ModelValidation {
 
 impl ModelValidation {
     /// Like `new`, but retains the validated events.
-    pub fn keeping(version: TransactionVersion) -> Self {
+    pub(crate) fn keeping(version: TransactionVersion) -> Self {
         Self {
             kept: Some(Vec::new()),
             ..Self::new(version)
@@ -84,7 +84,7 @@ impl ModelValidation {
     }
 
     /// The validated events, as a recording.
-    pub fn recording(&self) -> String {
+    pub(crate) fn recording(&self) -> String {
         let lines = self.kept.iter().flatten().filter_map(|event| {
             let line = serde_json::to_string(event).ok()?;
             Some(line + "\n")
@@ -115,7 +115,7 @@ impl ModelValidation {
     }
 
     /// The statistics so far.
-    pub fn stats(&self) -> ValidationStats {
+    pub(crate) fn stats(&self) -> ValidationStats {
         let summary = self.validator.summary();
         ValidationStats {
             seeds: 1,
