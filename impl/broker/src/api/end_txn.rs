@@ -2,7 +2,8 @@
 
 use fencepost::connection_fence::RequestKind;
 use fencepost::coordinator::{EndTxn, Request, Response};
-use fencepost::types::TransactionalId;
+use fencepost::types::{TransactionResult, TransactionalId};
+use kafka_protocol::ResponseError;
 use kafka_protocol::messages::{EndTxnRequest, EndTxnResponse};
 
 use super::context::{Handled, RequestContext};
@@ -30,6 +31,12 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
             request.committed,
         )?;
     }
+    // The fence would reject the producer's next write to each partition once, and librdkafka's abort blocks if such a rejection
+    // arrives during it. In a new epoch, the fence has retired nothing.
+    let requests_bump = version < TV2_VERSION
+        && result == TransactionResult::Abort
+        && cx.fence.is_some()
+        && cx.lookup.software.bumps_epoch_on_request();
     cx.submit_to_coordinator(Request::EndTxn(EndTxn {
         version,
         transactional_id,
@@ -39,6 +46,9 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
     }));
     cx.respond_to_one(move |outcome| {
         let mut response = EndTxnResponse::default().with_error_code(outcome.code());
+        if requests_bump && response.error_code == 0 {
+            response.error_code = ResponseError::UnknownProducerId.code();
+        }
         if version >= TV2_VERSION
             && let Outcome::Coordinator(Response::EndTxn(Ok(next))) = outcome
         {

@@ -19,8 +19,11 @@ pub(crate) enum Software {
     #[default]
     PossiblyKafkaJs,
     FranzGo,
-    /// The Java client, or librdkafka under one of its own names.
-    JavaOrLibrdkafka,
+    Java,
+    /// librdkafka under one of its own names, before version 2.
+    Librdkafka1,
+    /// Version 2 or later.
+    Librdkafka2,
     Other,
 }
 
@@ -37,12 +40,43 @@ impl Software {
         if head.version == KAFKAJS_VERSION {
             return Some(Self::PossiblyKafkaJs);
         }
-        match ApiVersionsRequest::decode(&mut body, head.version) {
-            Ok(request) if request.client_software_name.as_str() == FRANZ_GO => Some(Self::FranzGo),
-            Ok(request) if is_java_or_librdkafka(&request.client_software_name) => {
-                Some(Self::JavaOrLibrdkafka)
+        let Ok(request) = ApiVersionsRequest::decode(&mut body, head.version) else {
+            return Some(Self::Other);
+        };
+        Some(Self::named(
+            &request.client_software_name,
+            &request.client_software_version,
+        ))
+    }
+
+    fn named(name: &str, version: &str) -> Self {
+        match name {
+            FRANZ_GO => Self::FranzGo,
+            "apache-kafka-java" => Self::Java,
+            _ if name == "librdkafka" || name.starts_with("confluent-kafka-") => {
+                // A binding may put its own version first, as in `1.3.0-librdkafka-2.10.0`.
+                let own = version
+                    .rsplit_once("rdkafka-")
+                    .map_or(version, |(_, own)| own);
+                match own.split_once('.').map(|(major, _)| major.parse::<u32>()) {
+                    Some(Ok(2..)) => Self::Librdkafka2,
+                    Some(_) | None => Self::Librdkafka1,
+                }
             }
-            Ok(_) | Err(_) => Some(Self::Other),
+            _ => Self::Other,
+        }
+    }
+
+    /// Whether the client takes UNKNOWN_PRODUCER_ID for a successful abort, after which it bumps its epoch. For most others, that
+    /// error is fatal.
+    pub(crate) fn bumps_epoch_on_request(self) -> bool {
+        match self {
+            Self::Librdkafka2 => true,
+            Self::PossiblyKafkaJs
+            | Self::FranzGo
+            | Self::Java
+            | Self::Librdkafka1
+            | Self::Other => false,
         }
     }
 
@@ -50,7 +84,9 @@ impl Software {
     pub(crate) fn retries_end_txn(self) -> bool {
         match self {
             Self::PossiblyKafkaJs => false,
-            Self::FranzGo | Self::JavaOrLibrdkafka | Self::Other => true,
+            Self::FranzGo | Self::Java | Self::Librdkafka1 | Self::Librdkafka2 | Self::Other => {
+                true
+            }
         }
     }
 
@@ -58,7 +94,11 @@ impl Software {
     /// transaction coordinator only once its own has left Metadata.
     pub(crate) fn tolerates_former_leaders(self) -> bool {
         match self {
-            Self::PossiblyKafkaJs | Self::JavaOrLibrdkafka | Self::Other => true,
+            Self::PossiblyKafkaJs
+            | Self::Java
+            | Self::Librdkafka1
+            | Self::Librdkafka2
+            | Self::Other => true,
             Self::FranzGo => false,
         }
     }
@@ -67,14 +107,10 @@ impl Software {
     /// `AddBlock` commits it for every offset.
     pub(crate) fn means_leader_epoch_zero(self) -> bool {
         match self {
-            Self::JavaOrLibrdkafka => true,
+            Self::Java | Self::Librdkafka1 | Self::Librdkafka2 => true,
             Self::PossiblyKafkaJs | Self::FranzGo | Self::Other => false,
         }
     }
-}
-
-fn is_java_or_librdkafka(name: &str) -> bool {
-    matches!(name, "apache-kafka-java" | "librdkafka") || name.starts_with("confluent-kafka-")
 }
 
 #[cfg(test)]
@@ -91,7 +127,7 @@ mod tests {
             (frame(2, &unnamed), Some(Software::PossiblyKafkaJs)),
             (
                 frame(3, &api_versions("librdkafka")),
-                Some(Software::JavaOrLibrdkafka),
+                Some(Software::Librdkafka1),
             ),
             (frame(3, &api_versions("sarama")), Some(Software::Other)),
             (frame(3, &api_versions("kgo")), Some(Software::FranzGo)),
@@ -99,6 +135,33 @@ mod tests {
             (frame(4, &all_metadata()), None),
         ] {
             assert_eq!(Software::of(&request), software, "{request:?}");
+        }
+    }
+
+    #[test]
+    fn the_version_of_librdkafka_is_read_behind_that_of_its_binding() {
+        for (name, version, software) in [
+            ("librdkafka", "1.9.2", Software::Librdkafka1),
+            ("librdkafka", "2.3.0", Software::Librdkafka2),
+            (
+                "confluent-kafka-python",
+                "1.9.2-rdkafka-1.9.2",
+                Software::Librdkafka1,
+            ),
+            (
+                "confluent-kafka-python",
+                "2.16.1-rdkafka-2.16.1",
+                Software::Librdkafka2,
+            ),
+            (
+                "confluent-kafka-javascript",
+                "1.3.0-librdkafka-2.10.0",
+                Software::Librdkafka2,
+            ),
+            ("confluent-kafka-go", "unknown", Software::Librdkafka1),
+            ("sarama", "2.0.0", Software::Other),
+        ] {
+            assert_eq!(Software::named(name, version), software, "{name} {version}");
         }
     }
 

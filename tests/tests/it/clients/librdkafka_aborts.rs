@@ -21,6 +21,7 @@ use crate::trial::{PARTITIONS, installed, read_committed};
 use crate::txn::fixture::Fixture;
 
 const TOPIC: &str = "orders";
+const NO_FENCE: &str = "--set=transaction.connection.fence.enable=false";
 
 /// A producer whose connection can break at one kind of request.
 struct Application {
@@ -158,13 +159,50 @@ fn kafka_loses_the_commit_after_an_abort_that_follows_a_lost_response() {
     }
 }
 
+/// A rejection that arrives during the next abort would block that abort until it times out.
+#[test]
+fn the_producer_bumps_its_epoch_at_each_abort_and_has_no_write_rejected() {
+    let _cores = cpu::reserve(1);
+    let Some(client) = installed(&["confluent-kafka"]).pop() else {
+        return;
+    };
+    let ours = Serve::start(program(), &[]).unwrap();
+    Fixture(ours.address()).topic(TOPIC, 2);
+    let requests = Arc::new(Mutex::new(Vec::new()));
+    let proxy = proxy::start(ours.address(), {
+        let requests = Arc::clone(&requests);
+        move |request| {
+            requests.lock().unwrap().push(request.api);
+            request.forward()
+        }
+    });
+    let mut producer = client.producer(&proxy.to_string(), "shop").unwrap();
+    let ends = ["abort", "abort", "commit", "abort", "commit"];
+    let count = |api| {
+        requests
+            .lock()
+            .unwrap()
+            .iter()
+            .filter(|it| **it == api)
+            .count()
+    };
+    let initializations = count(ApiKey::InitProducerId);
+    for (value, end) in ends.into_iter().enumerate() {
+        for call in ["begin", &format!("send {TOPIC} 0 {value}"), "flush", end] {
+            producer.call(call).unwrap();
+        }
+    }
+    assert_eq!(count(ApiKey::Produce), ends.len());
+    assert!(count(ApiKey::InitProducerId) >= initializations + 3);
+    assert_eq!(committed(ours.address()), [2, 4]);
+}
+
+/// The connection fence is off, because with it the producer would bump its epoch.
 #[test]
 fn our_broker_fails_that_commit_and_the_producer_continues() {
     let _cores = cpu::reserve(1);
-    let Some(ours) = start(Broker::Ours) else {
-        return;
-    };
-    let Some(mut application) = Application::start(ours.address, Lost::Response(ApiKey::Produce))
+    let ours = Serve::start(program(), &[NO_FENCE]).unwrap();
+    let Some(mut application) = Application::start(ours.address(), Lost::Response(ApiKey::Produce))
     else {
         return;
     };
@@ -186,16 +224,15 @@ fn our_broker_fails_that_commit_and_the_producer_continues() {
         application.commit(&[4]).unwrap();
         expected.push(4);
     }
-    assert_eq!(committed(ours.address), expected);
-    assert_eq!(replayed("reused-sequence", ours.address), "did_not_occur");
+    assert_eq!(committed(ours.address()), expected);
+    assert_eq!(replayed("reused-sequence", ours.address()), "did_not_occur");
 }
 
 /// The connection fence is off, because it would stop that batch.
 #[test]
 fn our_broker_does_not_commit_a_delayed_batch_in_place_of_the_next_one() {
     let _cores = cpu::reserve(1);
-    let settings = ["--set=transaction.connection.fence.enable=false"];
-    let ours = Serve::start(program(), &settings).unwrap();
+    let ours = Serve::start(program(), &[NO_FENCE]).unwrap();
     let lost = Lost::Request(ApiKey::Produce);
     let Some(mut application) = Application::start(ours.address(), lost) else {
         return;
