@@ -259,7 +259,7 @@ mod tests {
 
     #[test]
     fn the_default_profile_has_every_default_run_of_check_and_all_those_of_the_protocol_whole() {
-        let runs = Comparison::defaults();
+        let runs = of_profile(ConformProfile::Default, RulesArg::All).unwrap();
         for scenario in SCENARIOS.iter().filter(|it| it.profile == Profile::Default) {
             for rules in scenario.rule_sets() {
                 let find = |name: &str| {
