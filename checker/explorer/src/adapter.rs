@@ -55,7 +55,7 @@ impl fmt::Debug for Facts {
         for id in &run.violated {
             writeln!(f, "    {} = {}", id.name(), id.row().says)?;
         }
-        for facts in run.displayed[0].chunk_by(|a, b| a.actor == b.actor) {
+        for facts in run.states[0].chunk_by(|a, b| a.actor == b.actor) {
             writeln!(f, "{}", facts[0].actor)?;
             for fact in facts {
                 let is_blamed = run.blamed.iter().any(|(_, partition, offset)| {

@@ -79,7 +79,7 @@ pub fn run(args: &Explain, json: bool, progress: bool) -> Result<Exit, Failure> 
         notes: evidence.notes(),
         anomalies: evidence.anomalies,
         open: evidence.open,
-        refused: evidence.refused.iter().map(Rejection::json_text).collect(),
+        refused: evidence.refused.iter().map(Rejection::text).collect(),
         skipped_lines: evidence.skipped,
         ..Explained::default()
     };

@@ -7,7 +7,7 @@ use crate::actors::manager::Manager;
 use crate::actors::transaction_log::tail::TimedOut;
 use crate::actors::{Address, Input, Outbox, Step};
 use crate::system::{Action, Part};
-use crate::trace::{FactList, Wording};
+use crate::trace::FactList;
 use stateright::actor::{Actor, Id, Out, model_timeout};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -217,7 +217,7 @@ impl Actor for Node {
 
 impl fmt::Debug for NodeState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut facts = FactList::new(Wording::Displayed);
+        let mut facts = FactList::default();
         with_actor!(&self.0, actor => actor.describe(&mut facts));
         let mut fields = f.debug_set();
         for fact in facts.facts {

@@ -11,7 +11,7 @@ use crate::protocol::message::Message;
 use crate::protocol::property_id::PROPERTIES;
 use crate::scenario::Granularity;
 use crate::system::{Action, Actors, Admission, State, System};
-use crate::trace::{Wording, changes};
+use crate::trace::changes;
 use itertools::Itertools;
 use stateright::actor::{ActorModel, ActorModelAction, ActorModelState, Envelope, Network};
 use stateright::{Model, Path, Property};
@@ -320,8 +320,7 @@ impl Model for ActorSystem {
     #[inline]
     fn format_step(&self, last: &SystemState, action: SystemAction) -> Option<String> {
         let next = self.step(last, &action)?;
-        let [before, after] =
-            [last, &next].map(|it| snapshot(self.system(), it).facts_in(Wording::Displayed));
+        let [before, after] = [last, &next].map(|it| snapshot(self.system(), it).facts());
         let violated = PROPERTIES
             .iter()
             .filter(|it| it.kind == Kind::Safety && self.violates_any(&next, it.id.bit()));

@@ -67,16 +67,6 @@ impl fmt::Display for Change {
             before,
             after,
         } = self;
-        // Only `Wording::Exported` has this field, and JSON exports have always shown its changes in this form.
-        let batch = field.strip_prefix("waits for the coordinator: ");
-        if let Some((identity, sequence)) = batch.and_then(|it| it.rsplit_once('/')) {
-            let event = match after.as_deref() {
-                None => "verification finished",
-                Some(guard) if guard.contains("gone") => "verification guard cleared",
-                Some(_) => "awaits verification",
-            };
-            return write!(f, "{actor} batch {identity} sequence {sequence}: {event}");
-        }
         match (before, after) {
             (None, Some(_)) if self.is_message() => write!(f, "in flight: {field}"),
             (Some(_), None) if self.is_message() => write!(f, "no longer in flight: {field}"),

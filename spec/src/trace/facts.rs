@@ -9,7 +9,6 @@ use crate::actors::coordinator::{
 use crate::actors::group::Group;
 use crate::actors::partition::{Partition, Record, RecordKind};
 use crate::actors::producer::{Outcome, Producer};
-use crate::properties::Id;
 use crate::protocol::short_list::ShortList;
 use crate::system::Actors;
 use std::fmt::{self, Display};
@@ -17,7 +16,7 @@ use std::fmt::{self, Display};
 /// One field of a state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fact {
-    /// An actor's name as in a trace, `network` for messages in flight, or `property` for a step's violations.
+    /// An actor's name as in a trace, or `network` for messages in flight.
     pub actor: String,
     /// The field's name.
     pub field: String,
@@ -31,33 +30,16 @@ impl Display for Fact {
     }
 }
 
-/// Programs read the names and values of facts from JSON and ITF exports, so those cannot follow the manual's terms.
-#[doc(hidden)]
-#[derive(Clone, Copy, PartialEq)]
-pub enum Wording {
-    Exported,
-    Displayed,
-}
-
-impl Wording {
-    pub(crate) fn choose<T>(self, exported: T, displayed: T) -> T {
-        match self {
-            Self::Exported => exported,
-            Self::Displayed => displayed,
-        }
-    }
-}
-
 /// How the name of a fault's remaining budget begins.
 pub(crate) const FAULTS_LEFT: &str = "faults left";
 
 /// Every fact of `state`, in a fixed order.
 pub fn facts(state: &Actors) -> Vec<Fact> {
-    fact_list(state, Wording::Exported).facts
+    fact_list(state).facts
 }
 
-pub(crate) fn fact_list(state: &Actors, wording: Wording) -> FactList {
-    let mut list = FactList::new(wording);
+pub(crate) fn fact_list(state: &Actors) -> FactList {
+    let mut list = FactList::default();
     for producer in &state.producers {
         list.producer(producer);
     }
@@ -85,31 +67,16 @@ pub(crate) fn fact_list(state: &Actors, wording: Wording) -> FactList {
         list.add("cluster", format!("{FAULTS_LEFT}: {}", fault.name()), left);
     }
     list.network(state);
-    for id in Id::in_mask(state.ghost_broken) {
-        list.violated(id.name());
-    }
     list
 }
 
 /// Collects the facts of actors.
+#[derive(Default)]
 pub(crate) struct FactList {
     pub(crate) facts: Vec<Fact>,
-    wording: Wording,
 }
 
 impl FactList {
-    pub(crate) fn new(wording: Wording) -> Self {
-        let facts = Vec::new();
-        Self { facts, wording }
-    }
-
-    /// A property that a step has violated. Whatever displays a state lists all its violations separately.
-    pub(crate) fn violated(&mut self, property: &str) {
-        if self.wording == Wording::Exported {
-            self.add("property", property, "broken by a step");
-        }
-    }
-
     /// Adds a fact. Facts with the same name are merged, because a step's changes are matched by name.
     pub(crate) fn add(&mut self, actor: impl Display, field: impl Display, value: impl Display) {
         self.merge(&actor, &field, &value);
@@ -142,26 +109,18 @@ impl FactList {
     pub(crate) fn producer(&mut self, p: &Producer) {
         let name = p.index;
         self.add(name, "phase", format!("{:?}", p.phase));
-        self.some(
-            name,
-            self.wording.choose("identity", "ID/epoch"),
-            p.identity,
-        );
+        self.some(name, "ID/epoch", p.identity);
         for (txn, outcome) in p.outcome.into_iter().enumerate() {
             if outcome != Outcome::Open {
                 self.add(
                     name,
                     format!("transaction {name}{txn}"),
-                    outcome_text(outcome, self.wording),
+                    outcome_text(outcome),
                 );
             }
         }
         if p.takeover != Outcome::Open {
-            self.add(
-                name,
-                "transaction taken over",
-                outcome_text(p.takeover, self.wording),
-            );
+            self.add(name, "transaction taken over", outcome_text(p.takeover));
         }
         self.some(name, "waits for", p.request.map(super::request_word));
         for batch in &p.in_flight {
@@ -207,16 +166,17 @@ impl FactList {
 
     fn metadata(&mut self, name: &str, prefix: &str, m: &TransactionMetadata) {
         self.add(name, format!("{prefix} state"), format!("{:?}", m.state));
-        let [current, next] = self.wording.choose(
-            ["identity", "next identity"],
-            [
-                "ProducerId/ProducerEpoch",
-                "NextProducerId/NextProducerEpoch",
-            ],
+        self.add(
+            name,
+            format!("{prefix} ProducerId/ProducerEpoch"),
+            m.identity(),
         );
-        self.add(name, format!("{prefix} {current}"), m.identity());
-        self.some(name, format!("{prefix} {next}"), m.next);
-        // Until the producer ID is rotated, these only repeat the previous value of `identity`.
+        self.some(
+            name,
+            format!("{prefix} NextProducerId/NextProducerEpoch"),
+            m.next,
+        );
+        // Until the producer ID is rotated, these only repeat the previous producer ID and epoch.
         if m.prev_producer_id != m.producer_id {
             let epoch = m
                 .last_producer_epoch
@@ -249,11 +209,7 @@ impl FactList {
     pub(crate) fn partition(&mut self, p: &Partition) {
         let name = format!("p{}", p.index.0);
         for record in &p.log {
-            self.add(
-                &name,
-                format!("offset {}", record.offset.0),
-                text(record, self.wording),
-            );
+            self.add(&name, format!("offset {}", record.offset.0), text(record));
         }
         self.add(&name, "high_watermark", p.high_watermark.0);
         // Without its producer state a leader would treat every transaction as decided, so it serves no requests.
@@ -282,14 +238,18 @@ impl FactList {
                 ),
             );
         }
-        let [waits, valid, cleared] = self.wording.choose(
-            ["waits for the coordinator", "guard stands", "guard is gone"],
-            ["awaiting verification", "guard valid", "guard cleared"],
-        );
         for parked in &p.parked {
             let (identity, sequence) = (parked.request.identity(), parked.request.sequence().0);
-            let guard = if parked.guard_stands { valid } else { cleared };
-            self.add(&name, format!("{waits}: {identity}/{sequence}"), guard);
+            let guard = if parked.guard_stands {
+                "guard valid"
+            } else {
+                "guard cleared"
+            };
+            self.add(
+                &name,
+                format!("awaiting verification: {identity}/{sequence}"),
+                guard,
+            );
         }
         if p.deleted {
             self.add(&name, "topic", "deleted");
@@ -309,15 +269,11 @@ impl FactList {
         self.add("group", "generation", g.generation.0);
         self.add("group", "member", g.member);
         self.add("group", "committed offset", g.committed.0);
-        let [decided, pending] = self.wording.choose(
-            ["decided, staged by", "staged by"],
-            ["decided offset of", "pending offset of"],
-        );
         for staged in g.staged.iter().filter(|it| !it.is_tombstone()) {
-            let kind = if staged.decided { decided } else { pending };
+            let kind = if staged.decided { "decided" } else { "pending" };
             self.add(
                 "group",
-                format!("{kind} {}", staged.identity),
+                format!("{kind} offset of {}", staged.identity),
                 staged.offset.0,
             );
         }
@@ -332,15 +288,11 @@ impl FactList {
 
     pub(crate) fn reader(&mut self, i: usize, r: &Reader) {
         let name = format!("reader/{i}");
-        let [bounded, read] = self.wording.choose(
-            ["has the bound", "has the data below"],
-            ["bounded at offset", "read up to offset"],
-        );
         let stage = match r.stage {
             ReaderStage::Idle => "idle".to_owned(),
-            ReaderStage::Parked => self.wording.choose("parked", "delayed").to_owned(),
-            ReaderStage::Bounded { bound, .. } => format!("{bounded} {}", bound.upper.0),
-            ReaderStage::HasData { upper, .. } => format!("{read} {}", upper.0),
+            ReaderStage::Parked => "delayed".to_owned(),
+            ReaderStage::Bounded { bound, .. } => format!("bounded at offset {}", bound.upper.0),
+            ReaderStage::HasData { upper, .. } => format!("read up to offset {}", upper.0),
         };
         self.add(&name, "fetch", stage);
         self.add(&name, "position", r.position.0);
@@ -351,10 +303,7 @@ impl FactList {
         let mut lines: Vec<String> = state
             .network
             .iter()
-            .map(|message| match self.wording {
-                Wording::Exported => in_flight(message).to_string(),
-                Wording::Displayed => in_flight(message).as_message(),
-            })
+            .map(|message| in_flight(message).as_message())
             .collect();
         lines.sort_short();
         for same in lines.chunk_by(|a, b| a == b) {
@@ -376,8 +325,8 @@ fn pending(pending: &Pending) -> String {
     }
 }
 
-fn outcome_text(outcome: Outcome, wording: Wording) -> String {
-    let displayed = match outcome {
+fn outcome_text(outcome: Outcome) -> &'static str {
+    match outcome {
         Outcome::Open => "open",
         Outcome::CommitAsked => "commit requested",
         Outcome::AbortAsked => "abort requested",
@@ -385,11 +334,10 @@ fn outcome_text(outcome: Outcome, wording: Wording) -> String {
         Outcome::AbortTold => "abort acknowledged",
         Outcome::ErrorTold => "definite error",
         Outcome::Unknown => "outcome unknown",
-    };
-    wording.choose(format!("{outcome:?}"), displayed.to_owned())
+    }
 }
 
-fn text(record: &Record, wording: Wording) -> String {
+fn text(record: &Record) -> String {
     let identity = record.identity;
     let txn = record
         .ghost
@@ -400,8 +348,10 @@ fn text(record: &Record, wording: Wording) -> String {
             format!("data {identity} sequence {}{txn}", record.sequence.0)
         }
         RecordKind::Data => {
-            let kind = wording.choose("plain", "non-transactional");
-            format!("{kind} data {identity} sequence {}", record.sequence.0)
+            format!(
+                "non-transactional data {identity} sequence {}",
+                record.sequence.0
+            )
         }
         RecordKind::Emptied => format!("emptied batch {identity} sequence {}", record.sequence.0),
         RecordKind::Marker(result) => format!("{result} marker {identity}{txn}"),

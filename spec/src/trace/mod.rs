@@ -22,7 +22,7 @@ pub use crate::syntax::{Unreadable, request_word};
 pub use changes::{Change, changes};
 pub use earlier_releases::position_of_line;
 pub use expect::Expect;
-pub use facts::{Fact, Wording, facts};
+pub use facts::{Fact, facts};
 pub(crate) use facts::{FactList, fact_list};
 pub use file::{Parts, TraceFile};
 pub use lasso::NoLasso;

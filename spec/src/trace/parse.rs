@@ -72,7 +72,7 @@ impl Line {
     }
 
     /// The message that this step would deliver.
-    pub(super) fn as_message(&self) -> String {
+    pub fn as_message(&self) -> String {
         let name = self.verb.replace('_', " ");
         format!("→ {}", self.with_values(&name, |_| true))
     }

@@ -186,7 +186,7 @@ fn the_changes_of_a_step_cover_its_actor_and_the_network() {
     assert!(
         changed
             .iter()
-            .any(|c| c.starts_with("in flight: coordinator init_producer_id from=P")),
+            .any(|c| c.starts_with("in flight: → coordinator: init producer id (from P")),
         "{changed:?}"
     );
 }

@@ -1,6 +1,6 @@
 //! Variations and their effects as text. A varied step is the line of its ordinary step with one more field.
 
-use super::facts::{FAULTS_LEFT, Fact, FactList, Wording, fact_list};
+use super::facts::{FAULTS_LEFT, Fact, FactList, fact_list};
 use crate::actors::coordinator::broker::{Thread, Work};
 use crate::actors::coordinator::{Coordinator, Stage};
 use crate::system::{Action, AppendError, LoadError, MarkerError, Pause, State, Variation};
@@ -92,12 +92,7 @@ impl Variation {
 impl State {
     /// Every fact of the state, in a fixed order.
     pub fn facts(&self) -> Vec<Fact> {
-        self.facts_in(Wording::Exported)
-    }
-
-    #[doc(hidden)]
-    pub fn facts_in(&self, wording: Wording) -> Vec<Fact> {
-        let mut facts = fact_list(&self.world, wording);
+        let mut facts = fact_list(&self.world);
         for (fault, left) in self
             .world
             .budgets
@@ -129,9 +124,6 @@ impl State {
                 "deposed coordinator's committed offset",
                 deposed.group.committed.0,
             );
-        }
-        if self.effects.ghost_has_thrown {
-            facts.violated("S15");
         }
         facts.facts
     }

@@ -122,20 +122,14 @@ pub struct Rejection {
 }
 
 impl Rejection {
-    /// Its line in the text report.
+    /// Its line in a report.
     pub fn text(&self) -> String {
-        self.describe("a producer without a transactional ID", "was rejected with")
-    }
-
-    /// Its entry in the JSON field `refused`, whose wording is stable because scripts parse it.
-    pub fn json_text(&self) -> String {
-        self.describe("a producer without an id", "was answered")
-    }
-
-    fn describe(&self, without_id: &str, verb: &str) -> String {
-        let producer = self.id.as_deref().unwrap_or(without_id);
+        let producer = self
+            .id
+            .as_deref()
+            .unwrap_or("a producer without a transactional ID");
         let (request, error, exchange) = (&self.request, self.error, self.exchange);
-        format!("{producer}: {request} {verb} {error} (exchange {exchange})")
+        format!("{producer}: {request} was rejected with {error} (exchange {exchange})")
     }
 }
 

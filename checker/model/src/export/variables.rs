@@ -9,7 +9,7 @@ const NETWORK: &str = "network";
 
 pub(super) fn variables(run: &Execution) -> Markup {
     let mut actors: Vec<(&str, Vec<&str>)> = Vec::new();
-    for fact in run.displayed.iter().flatten() {
+    for fact in run.states.iter().flatten() {
         match actors.iter_mut().find(|(actor, _)| *actor == fact.actor) {
             Some((_, fields)) if fields.contains(&fact.field.as_str()) => {}
             Some((_, fields)) => fields.push(&fact.field),
@@ -17,7 +17,7 @@ pub(super) fn variables(run: &Execution) -> Markup {
         }
     }
     let values = |actor: &str, field: &str| {
-        Vec::from_iter(run.displayed.iter().map(|state| {
+        Vec::from_iter(run.states.iter().map(|state| {
             let fact = state
                 .iter()
                 .find(|it| it.actor == actor && it.field == field);

@@ -14,7 +14,7 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::properties::{Id, Place};
 use fencepost_spec::query::Condition;
 use fencepost_spec::system::Actors;
-use fencepost_spec::trace::{Expect, Fact, Line, Wording};
+use fencepost_spec::trace::{Expect, Fact, Line};
 
 impl Model for AnyModel {
     fn setting(&self) -> Option<String> {
@@ -86,8 +86,8 @@ impl Model for AnyModel {
         dispatch!(AnyState, state, |state, M| M::actors(state))
     }
 
-    fn facts(state: &AnyState, wording: Wording) -> Vec<Fact> {
-        dispatch!(AnyState, state, |state, M| M::facts(state, wording))
+    fn facts(state: &AnyState) -> Vec<Fact> {
+        dispatch!(AnyState, state, |state, M| M::facts(state))
     }
 
     fn faults_left(state: &AnyState) -> u32 {

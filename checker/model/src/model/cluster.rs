@@ -17,7 +17,7 @@ use fencepost_spec::properties::{Id, Place};
 use fencepost_spec::query::Condition;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::Actors;
-use fencepost_spec::trace::{Fact, Line, Wording};
+use fencepost_spec::trace::{Fact, Line};
 
 impl Catalogued for Cluster {
     type Entry = Entry;
@@ -152,8 +152,8 @@ impl Model for Cluster {
         Some(&state.leader.world)
     }
 
-    fn facts(state: &State, wording: Wording) -> Vec<Fact> {
-        state.facts_in(wording)
+    fn facts(state: &State) -> Vec<Fact> {
+        state.facts()
     }
 
     fn faults_left(state: &State) -> u32 {

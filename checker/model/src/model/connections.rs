@@ -12,7 +12,7 @@ use fencepost_spec::models::connections::{
 };
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::trace::{Fact, Line, Wording};
+use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec::types::ProducerIndex;
 
 const PRODUCER: ProducerIndex = ProducerIndex(0);
@@ -173,7 +173,7 @@ impl Model for Connections {
         run.last().symptom(property).map(Harm::new)
     }
 
-    fn facts(state: &State, _: Wording) -> Vec<Fact> {
+    fn facts(state: &State) -> Vec<Fact> {
         state.facts()
     }
 

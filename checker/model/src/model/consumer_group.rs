@@ -11,7 +11,7 @@ use fencepost_spec::models::consumer_group::{
 };
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::trace::{Fact, Line, Wording};
+use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec::types::ProducerIndex;
 
 impl Catalogued for ConsumerGroup {
@@ -168,8 +168,8 @@ impl Model for ConsumerGroup {
         Some(Harm::new(text))
     }
 
-    fn facts(state: &State, wording: Wording) -> Vec<Fact> {
-        state.facts_in(wording)
+    fn facts(state: &State) -> Vec<Fact> {
+        state.facts()
     }
 
     fn faults_left(state: &State) -> u32 {

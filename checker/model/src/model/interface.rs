@@ -11,7 +11,7 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::properties::{Id, NAMES, Place};
 use fencepost_spec::query::{Condition, Observable};
 use fencepost_spec::system::Actors;
-use fencepost_spec::trace::{Expect, Fact, Line, Wording};
+use fencepost_spec::trace::{Expect, Fact, Line};
 use std::fmt::Debug;
 
 /// A model with a catalogue of scenarios and mutants.
@@ -108,7 +108,7 @@ pub trait Model:
         None
     }
 
-    fn facts(state: &Self::State, wording: Wording) -> Vec<Fact>;
+    fn facts(state: &Self::State) -> Vec<Fact>;
 
     /// The total of the remaining fault budgets. A step that lowers it is a fault.
     fn faults_left(state: &Self::State) -> u32;

@@ -12,12 +12,12 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use fencepost_spec::models::journal::catalogue::{CATALOGUE, Entry};
 use fencepost_spec::models::journal::mutants::{self, Expect, MUTANTS};
-use fencepost_spec::models::journal::{Action, Node, Record, State, facts_in};
+use fencepost_spec::models::journal::{Action, Node, Record, State, facts};
 use fencepost_spec::properties::{Id, Place, evidence};
 use fencepost_spec::query::Condition;
 use fencepost_spec::system;
 use fencepost_spec::system::{Actors, System};
-use fencepost_spec::trace::{Fact, Line, Wording};
+use fencepost_spec::trace::{Fact, Line};
 
 impl Catalogued for Node {
     type Entry = Entry;
@@ -180,8 +180,8 @@ impl Model for Node {
         Some(&state.world)
     }
 
-    fn facts(state: &State, wording: Wording) -> Vec<Fact> {
-        facts_in(state, wording)
+    fn facts(state: &State) -> Vec<Fact> {
+        facts(state)
     }
 
     fn faults_left(state: &State) -> u32 {

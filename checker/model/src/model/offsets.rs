@@ -10,7 +10,7 @@ use fencepost_spec::models::offsets::catalogue::{CATALOGUE, Entry};
 use fencepost_spec::models::offsets::mutants::{self, MUTANTS};
 use fencepost_spec::models::offsets::{Action, Group, Phase, State, violated};
 use fencepost_spec::properties::Id;
-use fencepost_spec::trace::{Fact, Line, Wording};
+use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec::types::ProducerIndex;
 
 const MEMBER: Actor = Actor::Producer(ProducerIndex(0));
@@ -207,7 +207,7 @@ impl Model for Group {
         Some(Harm::new(text))
     }
 
-    fn facts(state: &State, _: Wording) -> Vec<Fact> {
+    fn facts(state: &State) -> Vec<Fact> {
         let mut facts = Vec::new();
         let mut add = |actor: &str, field: &str, value: String| {
             let (actor, field) = (actor.to_owned(), field.to_owned());

@@ -14,7 +14,7 @@ use fencepost_spec::properties::{Id, Place, evidence, witness};
 use fencepost_spec::query::Condition;
 use fencepost_spec::scenario::{self, Entry};
 use fencepost_spec::system::{Action, Actors, NAMES, State, System};
-use fencepost_spec::trace::{Expect, Fact, Line, Wording};
+use fencepost_spec::trace::{Expect, Fact, Line};
 
 impl Catalogued for System {
     type Entry = Entry;
@@ -144,8 +144,8 @@ impl Model for System {
         Some(&state.world)
     }
 
-    fn facts(state: &State, wording: Wording) -> Vec<Fact> {
-        state.facts_in(wording)
+    fn facts(state: &State) -> Vec<Fact> {
+        state.facts()
     }
 
     fn faults_left(state: &State) -> u32 {

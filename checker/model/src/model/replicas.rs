@@ -16,7 +16,7 @@ use fencepost_spec::properties::{Id, Place, evidence};
 use fencepost_spec::query::Condition;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::{Actors, System};
-use fencepost_spec::trace::{Fact, Line, Wording};
+use fencepost_spec::trace::{Fact, Line};
 
 impl Catalogued for Replicas {
     type Entry = Entry;
@@ -169,8 +169,8 @@ impl Model for Replicas {
         Some(&state.world)
     }
 
-    fn facts(state: &State, wording: Wording) -> Vec<Fact> {
-        state.facts_in(wording)
+    fn facts(state: &State) -> Vec<Fact> {
+        state.facts()
     }
 
     fn faults_left(state: &State) -> u32 {

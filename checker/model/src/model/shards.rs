@@ -13,7 +13,7 @@ use fencepost_spec::properties::{Id, Place, evidence};
 use fencepost_spec::query::Condition;
 use fencepost_spec::system;
 use fencepost_spec::system::{Actors, System};
-use fencepost_spec::trace::{Fact, Line, Wording};
+use fencepost_spec::trace::{Fact, Line};
 
 impl Catalogued for Shards {
     type Entry = Entry;
@@ -216,8 +216,8 @@ impl Model for Shards {
         Some(&state.world)
     }
 
-    fn facts(state: &State, wording: Wording) -> Vec<Fact> {
-        state.facts_in(wording)
+    fn facts(state: &State) -> Vec<Fact> {
+        state.facts()
     }
 
     fn faults_left(state: &State) -> u32 {

@@ -2,7 +2,6 @@
 
 use super::execution::{Execution, notable_changes};
 use crate::model::Model;
-use fencepost_spec::trace::Wording;
 
 /// Sets each step's `is_overtaken`, by trying its action in the earlier states.
 pub(super) fn mark_overtaken<M: Model>(
@@ -23,7 +22,7 @@ pub(super) fn mark_overtaken<M: Model>(
             Some((
                 model.result(state, action),
                 model.violations(&next) & !model.violations(state),
-                notable_changes(&run.states[from], &M::facts(&next, Wording::Exported)),
+                notable_changes(&run.states[from], &M::facts(&next)),
             ))
         };
         // A request may be disabled for a while, so every state since it was sent is tried.

@@ -3,7 +3,7 @@
 use super::execution::result_text;
 use crate::model::Model;
 use crate::notation::{Event, Row};
-use fencepost_spec::trace::{Wording, changes};
+use fencepost_spec::trace::changes;
 
 /// Enough to show both what a step stores and what it sends.
 const MAX_ROWS: usize = 2;
@@ -47,7 +47,7 @@ pub(super) fn divergence<M: Model>(
 
 /// For a step whose rows are the same either way.
 fn hidden_difference<M: Model>(change: &str, actual: &M::State, correct: &M::State) -> String {
-    let [actual, correct] = [actual, correct].map(|state| M::facts(state, Wording::Displayed));
+    let [actual, correct] = [actual, correct].map(|state| M::facts(state));
     let differences = changes(&actual, &correct);
     let Some(fact) = differences.iter().find(|fact| !fact.is_message()) else {
         return format!("{change} takes effect here");

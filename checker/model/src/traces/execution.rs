@@ -8,7 +8,7 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use fencepost_spec::properties::Id;
 use fencepost_spec::system::Actors;
-use fencepost_spec::trace::{Change, Fact, Line, Wording, changes};
+use fencepost_spec::trace::{Change, Fact, Line, changes};
 
 /// The steps of an ordinary round trip. A message that arrives sooner is not late.
 const ROUND_TRIP: usize = 5;
@@ -17,10 +17,8 @@ pub struct Execution {
     /// [`Model::setting`].
     pub setting: Option<String>,
     pub steps: Vec<Step>,
-    /// The initial state, then the state after each step, as JSON and ITF exports have them.
+    /// The initial state, then the state after each step.
     pub states: Vec<Vec<Fact>>,
-    /// The same states as people read them.
-    pub displayed: Vec<Vec<Fact>>,
     /// The same states of the protocol's actors. Empty if the model has none.
     pub actors: Vec<Actors>,
     /// The properties that the last state violates.
@@ -59,8 +57,7 @@ pub struct Step {
 impl Execution {
     /// `states` is one longer than `actions`.
     pub fn of<M: Model>(model: &M, actions: &[M::Action], states: &[M::State]) -> Self {
-        let [facts, displayed] = [Wording::Exported, Wording::Displayed]
-            .map(|wording| Vec::from_iter(states.iter().map(|state| M::facts(state, wording))));
+        let facts = Vec::from_iter(states.iter().map(M::facts));
         let last = &states[actions.len()];
         let mut masks: Vec<_> = states.iter().map(|it| model.violations(it)).collect();
         masks[actions.len()] = model.final_violations(last);
@@ -96,7 +93,6 @@ impl Execution {
             setting: model.setting(),
             blamed: blamed.collect(),
             states: facts,
-            displayed,
             violated,
         }
     }
@@ -125,8 +121,7 @@ impl Execution {
             step.rejection()
         };
         let mut effects = Vec::from_iter(result.map(result_text));
-        let changes = notable_changes(&self.displayed[at], &self.displayed[at + 1]);
-        effects.extend(changes.iter().map(ToString::to_string));
+        effects.extend(step.changes.iter().map(ToString::to_string));
         effects
     }
 
@@ -163,7 +158,7 @@ impl Execution {
     /// The step that sent the message which step `at` receives.
     pub fn sending_step(&self, at: usize) -> Option<usize> {
         let line = &self.steps[at].line;
-        let text = line.to_string();
+        let text = line.as_message();
         // A request to the coordinator is in flight to no particular broker.
         let role = line.actor.split('/').next().unwrap_or_default();
         let to_role = text.replacen(&line.actor, role, 1);

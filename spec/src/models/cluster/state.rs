@@ -5,7 +5,7 @@ use crate::models::journal;
 use crate::protocol::clone_in_place::clone_in_place;
 use crate::protocol::types::{List, Offset, PartitionIndex};
 use crate::system::encoding;
-use crate::trace::{self, Fact, Wording};
+use crate::trace::{self, Fact};
 use serde::{Deserialize, Serialize};
 
 /// The budgets of the replication faults.
@@ -100,11 +100,6 @@ impl State {
 
     /// The fields of the actors, then those of the Raft group.
     pub fn facts(&self) -> Vec<Fact> {
-        self.facts_in(Wording::Exported)
-    }
-
-    #[doc(hidden)]
-    pub fn facts_in(&self, wording: Wording) -> Vec<Fact> {
         let journal = &self.leader.journal;
         let records: Vec<_> = journal.unflushed.iter().map(ToString::to_string).collect();
         let (committed, uncommitted) = records.split_at(journal.trusted.into());
@@ -136,7 +131,7 @@ impl State {
         ];
         let fields = fields.into_iter().filter(|(_, value)| !value.is_empty());
         let fields = fields.map(|(field, value)| (field.to_owned(), value));
-        let mut facts = trace::fact_list(&self.leader.world, wording).facts;
+        let mut facts = trace::fact_list(&self.leader.world).facts;
         facts.extend(
             fields
                 .chain(journal::held(journal))

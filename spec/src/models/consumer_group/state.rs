@@ -5,7 +5,7 @@ use super::catalogue::Scenario;
 use super::coordinator::{Coordinator, GroupError, Partitions};
 use super::{MEMBERS, PARTITIONS};
 use crate::protocol::property_id::Id;
-use crate::trace::{Fact, FactList, Wording};
+use crate::trace::{Fact, FactList};
 
 /// An open transaction, which has processed one input record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -92,12 +92,7 @@ impl State {
 
     /// The fields of the clients, then those of the group.
     pub fn facts(&self) -> Vec<Fact> {
-        self.facts_in(Wording::Exported)
-    }
-
-    #[doc(hidden)]
-    pub fn facts_in(&self, wording: Wording) -> Vec<Fact> {
-        let mut facts = FactList::new(wording);
+        let mut facts = FactList::default();
         for (id, client) in self.clients.iter().enumerate() {
             if client.epoch > 0 {
                 let owned = list(client.owned.map(|it| it.then(String::new)));
@@ -125,9 +120,6 @@ impl State {
         for (partition, offset) in self.committed.iter().enumerate() {
             let field = format!("committed offset of p{partition}");
             facts.add("group", field, offset);
-        }
-        for id in Id::in_mask(self.ghost_broken) {
-            facts.violated(id.name());
         }
         facts.facts
     }

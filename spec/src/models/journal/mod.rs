@@ -22,8 +22,8 @@ pub use rules::{AnswerRule, FetchRule, Fsync, ProducerIdRule, Rules};
 pub use scenario::Scenario;
 pub use state::State;
 pub(crate) use step::error_of;
+pub use text::facts;
 pub(crate) use text::held;
-pub use text::{facts, facts_in};
 
 use crate::protocol::types::TransactionVersion;
 use crate::system;

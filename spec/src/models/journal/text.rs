@@ -2,7 +2,7 @@
 
 use super::{Action, Journal, Membership, Record, State};
 use crate::system;
-use crate::trace::{self, Fact, Line, Wording};
+use crate::trace::{self, Fact, Line};
 use std::fmt;
 
 /// As a line of a trace.
@@ -67,18 +67,13 @@ impl fmt::Display for Record {
 
 /// The fields of `state`: the actors', then the journal's.
 pub fn facts(state: &State) -> Vec<Fact> {
-    facts_in(state, Wording::Exported)
-}
-
-#[doc(hidden)]
-pub fn facts_in(state: &State, wording: Wording) -> Vec<Fact> {
     let journal = &state.journal;
     let fact = |field: String, value: String| Fact {
         actor: "journal".to_owned(),
         field,
         value,
     };
-    let mut facts = trace::fact_list(&state.world, wording).facts;
+    let mut facts = trace::fact_list(&state.world).facts;
     if !journal.unflushed.is_empty() {
         let records: Vec<_> = journal.unflushed.iter().map(Record::to_string).collect();
         facts.push(fact("not on disk".to_owned(), records.join(", ")));

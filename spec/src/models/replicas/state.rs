@@ -8,7 +8,7 @@ use super::txn_log::TxnLog;
 use crate::actors::partition::Partition;
 use crate::protocol::clone_in_place::clone_in_place;
 use crate::system;
-use crate::trace::{self, Fact, Wording};
+use crate::trace::{self, Fact};
 
 /// A state of the replicas model.
 #[derive(Debug, PartialEq, Eq, Hash)]
@@ -75,12 +75,7 @@ impl State {
 
     /// The fields of the protocol's actors, then those of the replicas.
     pub fn facts(&self) -> Vec<Fact> {
-        self.facts_in(Wording::Exported)
-    }
-
-    #[doc(hidden)]
-    pub fn facts_in(&self, wording: Wording) -> Vec<Fact> {
-        let mut facts = trace::fact_list(&self.world, wording).facts;
+        let mut facts = trace::fact_list(&self.world).facts;
         facts.extend(replica_facts(Topic::Data, &self.data));
         facts.extend(replica_facts(Topic::TransactionState, &self.txn));
         if !self.txn.followers.is_empty() {

@@ -11,7 +11,7 @@ use crate::protocol::message::Message;
 use crate::protocol::short_list::ShortList;
 use crate::system;
 use crate::system::Part;
-use crate::trace::{self, Fact, Line, Wording};
+use crate::trace::{self, Fact, Line};
 use std::sync::Arc;
 
 /// A state of the shards model.
@@ -143,11 +143,6 @@ impl State {
 
     /// The fields of the protocol's actors, then those of the shards.
     pub fn facts(&self) -> Vec<Fact> {
-        self.facts_in(Wording::Exported)
-    }
-
-    #[doc(hidden)]
-    pub fn facts_in(&self, wording: Wording) -> Vec<Fact> {
         let mut world = self.world.clone();
         world.network.extend(
             self.shards
@@ -156,7 +151,7 @@ impl State {
                 .map(|it| it.message),
         );
         world.network.sort_short();
-        let mut facts = trace::fact_list(&world, wording);
+        let mut facts = trace::fact_list(&world);
         facts.add(
             "controller",
             "topic of p0",
