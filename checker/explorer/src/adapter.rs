@@ -53,7 +53,7 @@ impl fmt::Debug for Facts {
             writeln!(f, "violated")?;
         }
         for id in &run.violated {
-            writeln!(f, "    {} = {}", id.name(), id.row().says)?;
+            writeln!(f, "    {} = {}", id.name(), id.row().description)?;
         }
         for facts in run.states[0].chunk_by(|a, b| a.actor == b.actor) {
             writeln!(f, "{}", facts[0].actor)?;

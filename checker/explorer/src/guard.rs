@@ -50,8 +50,8 @@ pub(crate) fn guard(request: &Request, respond: impl FnOnce() -> Response) -> Re
 
 /// Whether this is a cross-site request other than a navigation. Such requests could trigger expensive searches.
 fn is_from_elsewhere(headers: &HeaderMap) -> bool {
-    let says = |name, value| headers.get(name).is_some_and(|given| given == value);
-    says("sec-fetch-site", "cross-site") && !says("sec-fetch-mode", "navigate")
+    let description = |name, value| headers.get(name).is_some_and(|given| given == value);
+    description("sec-fetch-site", "cross-site") && !description("sec-fetch-mode", "navigate")
 }
 
 fn is_loopback(host: &HeaderValue) -> bool {

@@ -165,7 +165,8 @@ fn by_likelihood(runs: impl Iterator<Item = Run>, two_phase: bool) -> [Vec<Run>;
     for (entry, rules) in runs {
         let scenario = entry.scenario(rules);
         let prepares = scenario.workloads.iter().any(|it| it.two_phase);
-        let lacks_evidence = scenario.budgets.left(Fault::Stranger) > 0 || prepares != two_phase;
+        let lacks_evidence =
+            scenario.budgets.left(Fault::ArbitraryClient) > 0 || prepares != two_phase;
         let group = if lacks_evidence {
             2
         } else {

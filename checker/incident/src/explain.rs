@@ -59,7 +59,8 @@ struct Other {
     faults_text: String,
     scenario: &'static str,
     steps: usize,
-    says: &'static str,
+    #[serde(rename = "says")]
+    description: &'static str,
 }
 
 const OVERDUE: &str = "The transaction is past its timeout. A coordinator normally aborts it within seconds: check the \
@@ -226,7 +227,7 @@ fn explanation(
             it.faults_text,
             it.scenario,
             several(it.steps, "step"),
-            it.says
+            it.description
         );
     }
     Explanation {
@@ -259,6 +260,6 @@ fn other(cause: &Cause) -> Other {
         faults_text: faults_text(cause),
         scenario: scenario.name,
         steps: cause.found.actions.len(),
-        says: scenario.says,
+        description: scenario.description,
     }
 }

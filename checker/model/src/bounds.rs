@@ -68,7 +68,7 @@ impl Bounds {
             .map(producer)
             .collect();
         let readers: Vec<_> = scenario
-            .readers
+            .consumers
             .iter()
             .map(|(p, level)| format!("p{} {level:?}", p.0))
             .collect();

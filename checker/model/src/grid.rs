@@ -58,11 +58,12 @@ impl Row {
 /// Each reason once.
 fn why(square: &Square, news: &News) -> Vec<&'static str> {
     let ids = news.breaks.iter();
-    let reasons = ids.filter_map(|id| reasons::cause(news.strike(square.faults), news.rules, *id));
-    let mut says: Vec<_> = reasons.map(|(cause, _)| cause).collect();
+    let reasons =
+        ids.filter_map(|id| reasons::cause(news.combination(square.faults), news.rules, *id));
+    let mut description: Vec<_> = reasons.map(|(cause, _)| cause).collect();
     let mut seen = BTreeSet::new();
-    says.retain(|it| seen.insert(*it));
-    says
+    description.retain(|it| seen.insert(*it));
+    description
 }
 
 /// The grid as human-readable text.
@@ -138,7 +139,7 @@ fn violations(squares: &[Square]) -> String {
                 square.faults,
                 news.rules.name()
             );
-            let reason = |id: &Id| reasons::cause(news.strike(square.faults), news.rules, *id);
+            let reason = |id: &Id| reasons::cause(news.combination(square.faults), news.rules, *id);
             for why in why(square, news) {
                 let ids = news.breaks.iter();
                 let ids = ids.filter(|id| reason(id).is_some_and(|(cause, _)| cause == why));

@@ -23,7 +23,7 @@ pub fn of_scenarios(targets: impl IntoIterator<Item = Target>) -> Vec<String> {
             )
         }));
         untested.extend(changed.filter(|it| it.starts_with("fetch.")));
-        has_reader |= !entry.scenario(rules).readers.is_empty();
+        has_reader |= !entry.scenario(rules).consumers.is_empty();
     }
     if !has_reader {
         warnings.extend(untested.iter().map(|it| {

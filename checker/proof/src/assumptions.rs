@@ -197,7 +197,7 @@ pub fn scenarios(version: Version) -> impl Iterator<Item = &'static Entry> {
 pub(crate) fn excludes(state: &Actors, action: &Action) -> bool {
     let is_tv1 = state.version == TransactionVersion::Tv1;
     match action {
-        Action::OperatorMarker(_) | Action::Stranger { .. } => true,
+        Action::OperatorMarker(_) | Action::ArbitraryRequest { .. } => true,
         // `current-coordinator`.
         Action::Deliver {
             broker: Some(broker),
@@ -208,7 +208,7 @@ pub(crate) fn excludes(state: &Actors, action: &Action) -> bool {
             message: Message::WriteTxnMarkers(marker),
             ..
         }
-        | Action::LoseMarkerAnswer(marker) => {
+        | Action::LoseMarkerResponse(marker) => {
             let logged = state.log.committed[usize::from(marker.transactional_id.0)];
             let mut log = state.partitions[usize::from(marker.partition.0)].log.iter();
             let copy = (marker.ghost, Some(marker.coordinator_epoch));

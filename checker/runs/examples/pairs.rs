@@ -33,7 +33,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             .filter(|word| word.parse::<u64>().is_err())
             .all(has)
     };
-    let of_entry = |entry: &'static Entry| entry.strike().map(|pair| (entry, pair));
+    let of_entry = |entry: &'static Entry| entry.combination().map(|pair| (entry, pair));
     let pairs = pairs::scenarios()
         .filter_map(of_entry)
         .filter(|(_, pair)| wanted(*pair));

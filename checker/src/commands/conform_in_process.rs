@@ -277,8 +277,9 @@ fn walks(args: &Conform) -> Option<Walks> {
         ConformProfile::Nightly => lockstep::sample(runs, 4 * lockstep::SAMPLED_STEPS),
         ConformProfile::Mutation => lockstep::walk_large_scenarios(times, seed, true),
         ConformProfile::Pairs => {
-            let unsearched = pairs::scenarios()
-                .filter(|it| it.has_internal_faults() || !it.strike().is_some_and(of_one_producer));
+            let unsearched = pairs::scenarios().filter(|it| {
+                it.has_internal_faults() || !it.combination().is_some_and(of_one_producer)
+            });
             lockstep::sample_runs(unsearched.flat_map(runs), lockstep::SAMPLED_STEPS)
         }
     };

@@ -186,7 +186,7 @@ fn of_profile(profile: ConformProfile, rules: RulesArg) -> Result<Vec<Comparison
         }
         ConformProfile::Pairs => {
             let pairs = pairs::scenarios().filter(|it| !it.has_internal_faults());
-            let entries = pairs.filter(|entry| entry.strike().is_some_and(of_one_producer));
+            let entries = pairs.filter(|entry| entry.combination().is_some_and(of_one_producer));
             entries.flat_map(runs_of).collect()
         }
     };
@@ -249,7 +249,7 @@ fn names_cases(name: &str) -> bool {
 /// Whether a fault pair is compared exhaustively. The others are sampled: most have too many states.
 pub(super) fn of_one_producer(combination: FaultCombination) -> bool {
     let alone = matches!(combination.cast, ClientSet::Alone | ClientSet::Gone);
-    let left_out = [Fault::Stranger, Fault::TopicDeletion];
+    let left_out = [Fault::ArbitraryClient, Fault::TopicDeletion];
     alone && !left_out.iter().any(|fault| combination.faults.has(*fault))
 }
 

@@ -138,8 +138,8 @@ fn has_same_responses(run: &Execution, observation: &Observation) -> bool {
         };
         let assigned = match response.message {
             _ if classify(response.request, response.error) == ErrorClass::Retriable => continue,
-            Message::OffsetFetchAnswer { .. } => continue,
-            Message::CoordinatorAnswer(sent) => sent.identity,
+            Message::OffsetFetchResponse { .. } => continue,
+            Message::CoordinatorResponse(sent) => sent.identity,
             _ => None,
         };
         let Some(at) = unmatched

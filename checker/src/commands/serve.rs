@@ -199,7 +199,7 @@ fn list(settings: &Settings, json: bool) -> Result<(), Failure> {
                 "key": key.name,
                 "value": (key.get)(settings),
                 "expected": key.expected,
-                "says": key.says,
+                "says": key.description,
             })
         });
         let all: Vec<_> = all.collect();
@@ -211,7 +211,7 @@ fn list(settings: &Settings, json: bool) -> Result<(), Failure> {
     }
     for key in keys {
         let value = (key.get)(settings);
-        let comment = wrap::comment(&format!("{} ({})", key.says, key.expected));
+        let comment = wrap::comment(&format!("{} ({})", key.description, key.expected));
         print_verbatim(&format!("{comment}{}={value}\n", key.name))?;
     }
     for (key, value) in settings.listener_overrides() {

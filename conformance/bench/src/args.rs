@@ -216,12 +216,12 @@ impl Bench {
             ("--large", self.large),
         ];
         let is_broker = self.subject == Subject::Broker;
-        let (wrong, says) = match is_broker {
+        let (wrong, description) = match is_broker {
             true => (&of_others[..], "cannot be used with `broker`"),
             false => (&of_broker[..], "can only be used with `broker`"),
         };
         match wrong.iter().find(|(_, given)| *given) {
-            Some((flag, _)) => Err(Failure::Usage(format!("{flag} {says}"))),
+            Some((flag, _)) => Err(Failure::Usage(format!("{flag} {description}"))),
             None => load.check_shards(),
         }
     }

@@ -162,21 +162,22 @@ fn run(
         conditions.orphan = linger;
         return Ok(None);
     }
-    let (is_extended, barriers) = (session.is_extended(), session.upstream.barriers.clone());
+    let (has_extra_input, barriers) =
+        (session.has_extra_input(), session.upstream.barriers.clone());
     // This ends the session. Another run must not overlap with it, because both may use one database.
     let mut observation = session.into_observation(Outcome::new(Vec::new(), None))?;
-    if is_extended || may_be_ahead(&ending, expected, context) {
+    if has_extra_input || may_be_ahead(&ending, expected, context) {
         let run = || discovery::extended(context, expected, conditions.prelude).map(Box::new);
         match (expected.extended.get_or_init(run), before_extension) {
             (Some(extended), _) => {
                 ending.outcome.remove_later_results(expected, extended);
-                if is_extended {
+                if has_extra_input {
                     ending.outcome.remove_unknown_lines(expected);
                 }
             }
             (None, Some(earlier)) if !is_awaited => ending = earlier,
             // More input changes the results, and no later attempt offers any.
-            (None, _) if is_extended => return Ok(None),
+            (None, _) if has_extra_input => return Ok(None),
             (None, _) => {}
         }
     }
@@ -219,7 +220,7 @@ fn await_effects(
     let is_incomplete = is_wrong(ending) && may_complete(&ending.outcome.difference(expected));
     if !is_incomplete
         || session.upstream.ends.is_empty()
-        || session.is_extended()
+        || session.has_extra_input()
         || !may_extend(expected)
     {
         return Ok(None);
@@ -324,7 +325,7 @@ fn settle(session: &mut Session<'_>, expected: &Outcome, quiet: Duration) -> Res
         let (missing, timeouts) = (difference.lost.len(), session.timeouts);
         session.owes_results |= missing > 0 && session.is_settled(timeouts.idle);
         // The results of more input are no surplus.
-        if !session.is_extended() {
+        if !session.has_extra_input() {
             is_wrong = is_proven_wrong(&difference, session.context);
         }
         let is_done = if missing == 0 {

@@ -287,7 +287,7 @@ impl<'a> Session<'a> {
     pub(crate) fn is_starved(&self) -> bool {
         self.upstream.waves_left() == 0
             && !self.upstream.ends.is_empty()
-            && !self.is_extended()
+            && !self.has_extra_input()
             && self.has_fetched()
             && self.silence() >= self.timeouts.linger.min(self.timeouts.idle * 2)
     }
@@ -301,7 +301,7 @@ impl<'a> Session<'a> {
         Ok(())
     }
 
-    pub(crate) fn is_extended(&self) -> bool {
+    pub(crate) fn has_extra_input(&self) -> bool {
         !self.upstream.extra.is_empty()
     }
 
@@ -316,7 +316,7 @@ impl<'a> Session<'a> {
         let (profile, mut diverted) = (self.context.profile, Vec::new());
         for topic in self.trace.produced.keys() {
             // More input causes more output, and status records depend on the time.
-            let varies = self.is_extended() || profile.plain_topics.contains(topic);
+            let varies = self.has_extra_input() || profile.plain_topics.contains(topic);
             let usual = profile.topics.get(topic);
             if self.trace.has_fetched(topic) || varies && usual.is_some() {
                 continue;

@@ -50,7 +50,7 @@ impl Model {
         model.scenario = Scenario {
             ids: 1,
             budgets: model.scenario.budgets,
-            ..Scenario::plain(Vec::new(), 3).answering()
+            ..Scenario::plain(Vec::new(), 3).sending_retriable_errors()
         };
         Self(model)
     }
@@ -238,7 +238,7 @@ impl Model {
         let mut append = state.appends.remove(index);
         let record = append.record;
         let response = |error| {
-            Message::AppendTxnRecordAnswer(AppendTxnRecordAnswer {
+            Message::AppendTxnRecordResponse(AppendTxnRecordResponse {
                 broker: BROKER,
                 coordinator_epoch: record.coordinator_epoch,
                 transactional_id: ID,
@@ -298,8 +298,8 @@ impl Model {
             _ => finish(&mut append.sender, result, out)?,
         }
         out.messages.retain(|message| match message {
-            Message::CoordinatorAnswer(CoordinatorAnswer { error, .. })
-            | Message::VerifyAnswer { error, .. } => {
+            Message::CoordinatorResponse(CoordinatorResponse { error, .. })
+            | Message::VerifyResponse { error, .. } => {
                 if result == "NONE" && state.coordinator.role == Role::Loading {
                     *error = ErrorCode::CoordinatorLoadInProgress;
                 }
@@ -344,7 +344,7 @@ impl Model {
         let ctx = &self.context(state);
         let coordinator = &mut state.coordinator;
         let response = |error| {
-            Message::WriteTxnMarkersAnswer(MarkerAnswer {
+            Message::WriteTxnMarkersResponse(MarkerResponse {
                 broker: BROKER,
                 coordinator_epoch: marker.coordinator_epoch,
                 transactional_id: ID,
@@ -463,11 +463,11 @@ fn send_markers(state: &mut State) -> Vec<String> {
 /// Notes a message that awaits a result, and returns its text.
 fn send(state: &mut State, message: &Message) -> String {
     match *message {
-        Message::CoordinatorAnswer(response) => match response.identity {
+        Message::CoordinatorResponse(response) => match response.identity {
             Some(producer) => format!("response {} producer={producer}", response.error),
             None => format!("response {}", response.error),
         },
-        Message::VerifyAnswer { error, .. } => format!("response {error}"),
+        Message::VerifyResponse { error, .. } => format!("response {error}"),
         Message::AppendTxnRecord(record) => {
             let mut times = state.times;
             times.updated = state.now;

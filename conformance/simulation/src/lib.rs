@@ -76,10 +76,10 @@ fn run(plan: &Plan, observer: SharedObserver, compacts_topics: bool) -> Outcome 
         world.exercise(&mut workload, compacts_topics);
         world.outcome()
     })
-    .unwrap_or_else(|says| Outcome {
+    .unwrap_or_else(|description| Outcome {
         violations: vec![Violation {
             property: Property::Panic,
-            says,
+            description,
         }],
         ..Outcome::default()
     })

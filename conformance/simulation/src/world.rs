@@ -215,9 +215,9 @@ impl World {
             };
             violations.retain(is_promised);
         }
-        violations.extend(observed.map(|says| Violation {
+        violations.extend(observed.map(|description| Violation {
             property: Property::NotInModel,
-            says,
+            description,
         }));
         counts.add_outcomes(&history, &violations);
         Outcome {
@@ -254,7 +254,7 @@ impl World {
         {
             self.refused = Some(Violation {
                 property: Property::UnseenMessage,
-                says: "a partition cannot be read to its high watermark, or transactional offsets stay pending"
+                description: "a partition cannot be read to its high watermark, or transactional offsets stay pending"
                     .to_owned(),
             });
         }
@@ -433,7 +433,7 @@ impl World {
         }
     }
 
-    fn refuse(&mut self, says: String) {
+    fn refuse(&mut self, description: String) {
         let property = Property::NoStart;
         self.has_stopped = self
             .shared
@@ -442,7 +442,10 @@ impl World {
             .controller()
             .conditions
             .is_corrupt;
-        self.refused = (!self.has_stopped).then_some(Violation { property, says });
+        self.refused = (!self.has_stopped).then_some(Violation {
+            property,
+            description,
+        });
     }
 
     fn interrupted(&mut self) {

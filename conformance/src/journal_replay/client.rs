@@ -78,11 +78,10 @@ impl Response {
             offset,
         } = self;
         let (code, identity, committed) = match *expected {
-            Message::CoordinatorAnswer(m) => (m.error, m.identity, 0),
-            Message::ProduceAnswer { error, .. } | Message::TxnOffsetCommitAnswer { error, .. } => {
-                (error, None, 0)
-            }
-            Message::OffsetFetchAnswer { error, offset, .. } => (error, None, offset.0),
+            Message::CoordinatorResponse(m) => (m.error, m.identity, 0),
+            Message::ProduceResponse { error, .. }
+            | Message::TxnOffsetCommitResponse { error, .. } => (error, None, 0),
+            Message::OffsetFetchResponse { error, offset, .. } => (error, None, offset.0),
             other => return Err(format!("not a response to a client: {other:?}")),
         };
         // The model has one code for a reused sequence and a gap.

@@ -251,7 +251,7 @@ impl<'a> Path<'a> {
     }
 
     fn fetch(&mut self, index: usize, after: &State) -> Result<(), String> {
-        let reader = &after.world.readers[index];
+        let reader = &after.world.consumers[index];
         let expected = after.journal.fetches[index].map_or(reader.position, |(it, _)| it);
         let fetched = compare::fetch(reader.partition, reader.isolation, |versions, request| {
             self.broker.call(versions, request)
@@ -365,7 +365,7 @@ fn new_response(before: &State, after: &State) -> Option<Message> {
         network.filter(|it| **it == message).count()
     };
     let mut network = after.world.network.iter().copied();
-    network.find(|it| it.is_answer_to_producer() && copies(after, *it) > copies(before, *it))
+    network.find(|it| it.is_response_to_producer() && copies(after, *it) > copies(before, *it))
 }
 
 fn released_early(response: &impl std::fmt::Debug) -> String {

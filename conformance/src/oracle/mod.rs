@@ -79,7 +79,7 @@ impl Oracle {
             prune: false,
             ..Scenario::plain(Vec::new(), DATA_PARTITIONS)
         };
-        let world = System::new(scenario.answering().stale_routing(), rules);
+        let world = System::new(scenario.sending_retriable_errors().stale_routing(), rules);
         let states = vec![world.initial()];
         Self {
             world,
@@ -289,9 +289,10 @@ impl Oracle {
             actions.push(Action::CommitRecord);
         }
         for message in &state.network {
-            let own = !matches!(message, Message::WriteTxnMarkersAnswer(m) if m.round == OUR_ROUND);
+            let own =
+                !matches!(message, Message::WriteTxnMarkersResponse(m) if m.round == OUR_ROUND);
             let held = self.held == Held::Markers && matches!(message, Message::WriteTxnMarkers(_));
-            if own && !held && !message.is_answer_to_producer() {
+            if own && !held && !message.is_response_to_producer() {
                 let is_verification = matches!(message, Message::VerifyPartition(_));
                 actions.push(Action::Deliver {
                     message: *message,

@@ -49,7 +49,7 @@ pub(crate) fn repaired(world: &System, state: &State, message: &Message) -> Opti
             sequence,
             ..
         })
-        | Message::VerifyAnswer {
+        | Message::VerifyResponse {
             partition,
             identity,
             sequence,
@@ -64,7 +64,7 @@ pub(crate) fn repaired(world: &System, state: &State, message: &Message) -> Opti
             let has_lost_guard = leader.parked.iter().any(|it| !it.guard_stands);
             has_stale_entry || has_lost_guard || is_reused(state, partition, identity, sequence)
         }
-        Message::AppendTxnRecordAnswer(response) => response.error != ErrorCode::None,
+        Message::AppendTxnRecordResponse(response) => response.error != ErrorCode::None,
         _ => false,
     };
     is_affected.then(|| changed(world, enable_default_fixes))

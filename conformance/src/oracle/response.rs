@@ -38,12 +38,12 @@ pub(crate) fn take_response(state: &mut State, request: &Message) -> Option<Mode
         is_reused_sequence: false,
     };
     match response {
-        Message::CoordinatorAnswer(m) => Some(ModelResponse {
+        Message::CoordinatorResponse(m) => Some(ModelResponse {
             identity: m.identity,
             ongoing: m.ongoing,
             ..plain(m.error)
         }),
-        Message::ProduceAnswer {
+        Message::ProduceResponse {
             identity,
             partition,
             sequence,
@@ -63,10 +63,10 @@ pub(crate) fn take_response(state: &mut State, request: &Message) -> Option<Mode
                 ..plain(error)
             })
         }
-        Message::TxnOffsetCommitAnswer { error, .. } | Message::VerifyAnswer { error, .. } => {
+        Message::TxnOffsetCommitResponse { error, .. } | Message::VerifyResponse { error, .. } => {
             Some(plain(error))
         }
-        Message::WriteTxnMarkersAnswer(m) => Some(plain(m.error)),
+        Message::WriteTxnMarkersResponse(m) => Some(plain(m.error)),
         _ => None,
     }
 }
@@ -80,18 +80,18 @@ fn is_response_to(response: &Message, request: &Message) -> bool {
         Message::Produce(m) => m.correlation,
         Message::TxnOffsetCommit(m) => m.correlation,
         Message::VerifyPartition(m) => {
-            return matches!(response, Message::VerifyAnswer { partition, identity, sequence, .. }
+            return matches!(response, Message::VerifyResponse { partition, identity, sequence, .. }
                 if (*partition, *identity, *sequence) == (m.partition, m.identity, m.sequence));
         }
         Message::WriteTxnMarkers(_) => {
-            return matches!(response, Message::WriteTxnMarkersAnswer(m) if m.round == OUR_ROUND);
+            return matches!(response, Message::WriteTxnMarkersResponse(m) if m.round == OUR_ROUND);
         }
         _ => return false,
     };
     match response {
-        Message::CoordinatorAnswer(m) => m.correlation == expected,
-        Message::ProduceAnswer { correlation, .. }
-        | Message::TxnOffsetCommitAnswer { correlation, .. } => *correlation == expected,
+        Message::CoordinatorResponse(m) => m.correlation == expected,
+        Message::ProduceResponse { correlation, .. }
+        | Message::TxnOffsetCommitResponse { correlation, .. } => *correlation == expected,
         _ => false,
     }
 }

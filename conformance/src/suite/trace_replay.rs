@@ -205,12 +205,12 @@ fn command(action: &Action) -> Result<Option<TraceRequest>, &'static str> {
         | Action::TakeBound(_)
         | Action::TakeData(_)
         | Action::TakeAborted(_) => Ok(None),
-        Action::Stranger { .. } => {
+        Action::ArbitraryRequest { .. } => {
             Err("the model does not record the response to an arbitrary client's request")
         }
         Action::FailAppend(_) => Err("an append to the transaction-state log fails"),
         Action::FailVerification(_) => Err("a response between two brokers is lost"),
-        Action::LoseMarker(_) | Action::LoseMarkerAnswer(_) | Action::ResendMarker(..) => {
+        Action::LoseMarker(_) | Action::LoseMarkerResponse(_) | Action::ResendMarker(..) => {
             Err("a marker is lost or duplicated between brokers")
         }
         Action::FindNoLeader(_) => Err("a partition has no leader"),
@@ -277,13 +277,13 @@ fn request(message: &Message) -> Result<Option<TraceRequest>, &'static str> {
         Message::VerifyPartition(_)
         | Message::WriteTxnMarkers(_)
         | Message::AppendTxnRecord(_)
-        | Message::CoordinatorAnswer(_)
-        | Message::ProduceAnswer { .. }
-        | Message::TxnOffsetCommitAnswer { .. }
-        | Message::OffsetFetchAnswer { .. }
-        | Message::VerifyAnswer { .. }
-        | Message::WriteTxnMarkersAnswer(_)
-        | Message::AppendTxnRecordAnswer(_) => return Ok(None),
+        | Message::CoordinatorResponse(_)
+        | Message::ProduceResponse { .. }
+        | Message::TxnOffsetCommitResponse { .. }
+        | Message::OffsetFetchResponse { .. }
+        | Message::VerifyResponse { .. }
+        | Message::WriteTxnMarkersResponse(_)
+        | Message::AppendTxnRecordResponse(_) => return Ok(None),
     }))
 }
 

@@ -13,13 +13,17 @@ use crate::metadata::PartitionId;
 pub struct Finding {
     at: PartitionId,
     below: Option<Offset>,
-    says: String,
+    description: String,
 }
 
 impl Finding {
-    pub(crate) fn new(at: PartitionId, says: String) -> Self {
+    pub(crate) fn new(at: PartitionId, description: String) -> Self {
         let below = None;
-        Self { at, below, says }
+        Self {
+            at,
+            below,
+            description,
+        }
     }
 
     /// Marks the finding as obsolete once the log start offset reaches `offset`.
@@ -43,7 +47,7 @@ impl Finding {
 
 impl fmt::Display for Finding {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(&self.says)
+        out.write_str(&self.description)
     }
 }
 

@@ -60,7 +60,7 @@ impl Issued {
         if last >= self.durable {
             return Ok(());
         }
-        let says = format!(
+        let description = format!(
             "the journal ends at position {last}, but position {} was fsynced, so its newest file is missing or was \
              overwritten. Restore the data directory from a backup. To start without the lost writes, run \
              `truncate -s {} {}`",
@@ -68,7 +68,7 @@ impl Issued {
             2 * RECORD_LEN,
             disk.display(NAME)
         );
-        let source = io::Error::new(io::ErrorKind::InvalidData, says);
+        let source = io::Error::new(io::ErrorKind::InvalidData, description);
         Err(OpenError::io(disk, NAME, source))
     }
 

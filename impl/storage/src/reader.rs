@@ -117,8 +117,8 @@ impl Reader {
                 .get_or_init(|| format!("a segment in {dir} is corrupt"));
         } else if self.logs.get(at).is_some() {
             let dir = self.logs.disk.display(&segments::dir(at));
-            let says = format!("{dir} cannot be read: {error}. Check the disk");
-            self.logs.findings.add(Finding::new(at, says));
+            let description = format!("{dir} cannot be read: {error}. Check the disk");
+            self.logs.findings.add(Finding::new(at, description));
         }
     }
 

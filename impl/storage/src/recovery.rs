@@ -144,7 +144,7 @@ impl Background {
         let topic = self.metadata.topics.get(&at.topic);
         let name = topic.map_or_else(|| at.topic.to_string(), |it| it.name.clone());
         let name = format!("{name}-{}", at.partition);
-        let says = match segments::is_unusable(error) && !self.is_replica {
+        let description = match segments::is_unusable(error) && !self.is_replica {
             true => format!(
                 "the partition {name} cannot be recovered: {error}. Put its files back, restore the \
                  data directory from a backup, or give up the unreadable records with `fencepost \
@@ -153,7 +153,7 @@ impl Background {
             ),
             false => format!("the partition {name} cannot be opened: {error}"),
         };
-        let source = io::Error::new(error.kind(), says);
+        let source = io::Error::new(error.kind(), description);
         OpenError::Io { path: dir, source }
     }
 }

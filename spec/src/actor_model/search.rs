@@ -160,7 +160,8 @@ fn is_merged(action: Option<Action>, granularity: Granularity) -> bool {
         None => true,
         Some(_) if granularity == Granularity::E0 => false,
         Some(Action::Deliver { message, .. }) => {
-            message.is_answer_to_producer() || matches!(message, Message::WriteTxnMarkersAnswer(_))
+            message.is_response_to_producer()
+                || matches!(message, Message::WriteTxnMarkersResponse(_))
         }
         Some(action) => matches!(action, Action::SendMarker(..)),
     }

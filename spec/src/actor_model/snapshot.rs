@@ -54,13 +54,13 @@ fn world_state(model: &System, system: &ActorModelState<Node, History>) -> Actor
         log: log.expect("every scenario has a transaction log"),
         partitions: List::new(),
         group: None,
-        readers: List::new(),
+        consumers: List::new(),
         manager: Manager::default(),
         network: List::new(),
         version: model.rules.transaction_version,
         budgets: system.history.budgets,
         ghost_newest: system.history.newest_instance,
-        ghost_broken: system.history.violated_by_steps,
+        ghost_violated: system.history.violated_by_steps,
     };
     let mut fetches = Vec::new();
     for actor in actors() {
@@ -73,14 +73,14 @@ fn world_state(model: &System, system: &ActorModelState<Node, History>) -> Actor
                 state.group.clone_from(&it.group);
                 fetches.extend(&it.fetches);
             }
-            Kind::Consumer(it) => state.readers.push(it.reader.clone()),
+            Kind::Consumer(it) => state.consumers.push(it.consumer.clone()),
             Kind::Manager(it) => state.manager = it.0,
             Kind::Controller(it) => state.version = it.version,
             Kind::Log(_) | Kind::ArbitraryClient(_) => {}
         }
     }
     for (consumer, fetch) in fetches {
-        state.readers[usize::from(*consumer)] = fetch.clone();
+        state.consumers[usize::from(*consumer)] = fetch.clone();
     }
     for (envelope, copies) in in_flight(&system.network) {
         // Exactly one of a message's alternative deliveries has this form.

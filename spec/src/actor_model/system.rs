@@ -149,7 +149,7 @@ impl ActorSystem {
         }
         self.monitor(&before.world, action, &mut after.world);
         next.history.newest_instance = after.world.ghost_newest;
-        next.history.violated_by_steps = after.world.ghost_broken;
+        next.history.violated_by_steps = after.world.ghost_violated;
         if model.rules.allow.older_coordinator {
             System::forget_coordinators(&mut after.world);
             copy_known_coordinators(&after.world, &mut next.actor_states);
@@ -196,7 +196,7 @@ impl ActorSystem {
         before: &Actors,
         action: &Action,
     ) -> Option<SystemState> {
-        let (Action::Deliver { message, .. } | Action::Stranger { message, .. }) =
+        let (Action::Deliver { message, .. } | Action::ArbitraryRequest { message, .. }) =
             &action.ordinary()
         else {
             return None;
@@ -242,15 +242,15 @@ impl ActorSystem {
                     world.monitor_delivered_response(before, p, message, after);
                 }
                 (Address::Consumer(i), Input::FetchResponse { from, to, records }) => {
-                    let isolation = after.readers[usize::from(i)].isolation;
+                    let isolation = after.consumers[usize::from(i)].isolation;
                     world.check_delivery(after, usize::from(i), isolation, (*from, *to), records);
                 }
                 (_, _) => {}
             }
         }
-        after.ghost_broken |= match Self::model_action(action) {
-            Some(own) => world.broken_by(before, &own, after),
-            None => world.broken_by_thread(before, after),
+        after.ghost_violated |= match Self::model_action(action) {
+            Some(own) => world.violated_by_step(before, &own, after),
+            None => world.violated_by_thread(before, after),
         };
     }
 }

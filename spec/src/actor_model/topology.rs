@@ -28,7 +28,7 @@ impl Topology {
                 Address::Controller,
                 may(Fault::Election) || may(Fault::Upgrade),
             ),
-            (Address::ArbitraryClient, may(Fault::Stranger)),
+            (Address::ArbitraryClient, may(Fault::ArbitraryClient)),
         ];
         let mut addresses = Vec::new();
         addresses.extend(start.producers.iter().map(|it| Address::Producer(it.index)));
@@ -45,7 +45,7 @@ impl Topology {
                 .iter()
                 .map(|it| Address::Partition(it.index)),
         );
-        addresses.extend((0..start.readers.len() as u8).map(Address::Consumer));
+        addresses.extend((0..start.consumers.len() as u8).map(Address::Consumer));
         addresses.extend(optional.into_iter().filter(|it| it.1).map(|it| it.0));
         Self { model, addresses }
     }
@@ -116,7 +116,7 @@ impl Topology {
     /// request, or a timer that a fault varies.
     pub(super) fn injected_into(&self, action: &Action) -> Option<Address> {
         match action {
-            Action::Stranger { .. } => Some(Address::ArbitraryClient),
+            Action::ArbitraryRequest { .. } => Some(Address::ArbitraryClient),
             Action::Varied(_) if action.carried().is_none() => self.model.recipient(action),
             _ => None,
         }

@@ -64,7 +64,7 @@ pub(crate) enum Input {
     },
     /// Signal to every producer and broker: the new `transaction.version`. In the compact system, they share it.
     FinalizedVersion(TransactionVersion),
-    /// Signal from the arbitrary client: a [`Action::Stranger`].
+    /// Signal from the arbitrary client: a [`Action::ArbitraryRequest`].
     ArbitraryRequest(Action),
     /// Signal to the transaction log: this broker leads it at the next epoch, and has this many unreplicated records.
     ElectWithTail(BrokerId, u8),

@@ -28,7 +28,9 @@ pub fn evidence(world: &System, state: &Actors, id: Id) -> Vec<Place> {
         let owner = record.ghost.ghost_reveal(world.scenario.ghost_key);
         let outcome_of = |(producer, txn)| outcome(world, state, producer, txn);
         match id {
-            Id::S1 => !commits(marker) && owner.map(outcome_of) == Some(Outcome::CommitTold),
+            Id::S1 => {
+                !commits(marker) && owner.map(outcome_of) == Some(Outcome::CommitAcknowledged)
+            }
             Id::S2 => {
                 commits(marker)
                     && owner.is_some_and(|(p, txn)| !commit_requested(world, state, p, txn))

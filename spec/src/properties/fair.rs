@@ -97,8 +97,8 @@ pub fn fair_class(action: &Action) -> Option<usize> {
         Action::FailAppend(_)
         | Action::FailVerification(_)
         | Action::LoseMarker(_)
-        | Action::LoseMarkerAnswer(_)
-        | Action::Stranger { .. }
+        | Action::LoseMarkerResponse(_)
+        | Action::ArbitraryRequest { .. }
         | Action::FindNoLeader(_)
         | Action::SkipTest(_)
         | Action::ResendRequest(_)
@@ -160,14 +160,14 @@ fn delivery_class(message: &Message, broker: Option<BrokerId>) -> usize {
         Message::TxnOffsetCommit(_) => 4,
         Message::OffsetFetch(_) => 40,
         Message::AppendTxnRecord(_) => 5,
-        Message::AppendTxnRecordAnswer(_) => 7,
+        Message::AppendTxnRecordResponse(_) => 7,
         Message::WriteTxnMarkers(_) => 8,
-        Message::WriteTxnMarkersAnswer(_) => 9,
-        Message::CoordinatorAnswer(m) => 10 + second(m.correlation.producer),
-        Message::ProduceAnswer { sequence, .. } => 36 + modulo_4(*sequence),
-        Message::TxnOffsetCommitAnswer { correlation, .. } => 10 + second(correlation.producer),
-        Message::OffsetFetchAnswer { .. } => 41,
-        Message::VerifyAnswer { sequence, .. } => 31 + modulo_4(*sequence),
+        Message::WriteTxnMarkersResponse(_) => 9,
+        Message::CoordinatorResponse(m) => 10 + second(m.correlation.producer),
+        Message::ProduceResponse { sequence, .. } => 36 + modulo_4(*sequence),
+        Message::TxnOffsetCommitResponse { correlation, .. } => 10 + second(correlation.producer),
+        Message::OffsetFetchResponse { .. } => 41,
+        Message::VerifyResponse { sequence, .. } => 31 + modulo_4(*sequence),
     }
 }
 

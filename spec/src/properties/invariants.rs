@@ -30,7 +30,7 @@ impl System {
                 violated &= !Id::S9.bit();
             }
         }
-        violated | world.ghost_broken
+        violated | world.ghost_violated
     }
 
     /// The properties that `state` violates if it is terminal.
@@ -80,12 +80,12 @@ pub struct Witness {
     /// The rule set.
     pub rules: RuleSet,
     /// What happens.
-    pub says: &'static str,
+    pub description: &'static str,
 }
 
 /// The witness of a property whose precondition no predicate on a state describes.
 pub fn witness(id: Id) -> Option<Witness> {
-    let (scenario, rules, says) = match id {
+    let (scenario, rules, description) = match id {
         Id::S15 => (
             "paused-timeout",
             RuleSet::Tv2,
@@ -96,7 +96,7 @@ pub fn witness(id: Id) -> Option<Witness> {
     Some(Witness {
         scenario,
         rules,
-        says,
+        description,
     })
 }
 

@@ -30,15 +30,15 @@ fn outcome_after_takeover(
     // A later instance may commit what an earlier one was fenced from.
     let closest_to_commit = takers.map(|it| it.takeover).max_by_key(|it| match it {
         Outcome::Open => 0,
-        Outcome::AbortAsked => 1,
-        Outcome::AbortTold => 2,
-        Outcome::ErrorTold => 3,
+        Outcome::AbortRequested => 1,
+        Outcome::AbortAcknowledged => 2,
+        Outcome::DefiniteError => 3,
         Outcome::Unknown => 4,
-        Outcome::CommitAsked => 5,
-        Outcome::CommitTold => 6,
+        Outcome::CommitRequested => 5,
+        Outcome::CommitAcknowledged => 6,
     });
     closest_to_commit
-        .filter(|_| own != Outcome::CommitTold)
+        .filter(|_| own != Outcome::CommitAcknowledged)
         .unwrap_or(own)
 }
 
@@ -54,8 +54,11 @@ fn own_outcome(state: &Actors, producer: ProducerIndex, txn: u8) -> Outcome {
 
 fn is_of_commit(outcome: Outcome) -> bool {
     match outcome {
-        Outcome::CommitAsked | Outcome::CommitTold | Outcome::ErrorTold | Outcome::Unknown => true,
-        Outcome::Open | Outcome::AbortAsked | Outcome::AbortTold => false,
+        Outcome::CommitRequested
+        | Outcome::CommitAcknowledged
+        | Outcome::DefiniteError
+        | Outcome::Unknown => true,
+        Outcome::Open | Outcome::AbortRequested | Outcome::AbortAcknowledged => false,
     }
 }
 

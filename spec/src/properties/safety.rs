@@ -45,7 +45,7 @@ fn no_lost_commit(world: &System, state: &Actors, logs: &Logs<'_>) -> bool {
             && acked_is_missing(world, state, producer)
     };
     !logs.records().any(is_hidden)
-        && !any_transaction(world, state, Outcome::CommitTold, is_lost)
+        && !any_transaction(world, state, Outcome::CommitAcknowledged, is_lost)
         && !state
             .producers
             .iter()
@@ -105,7 +105,7 @@ fn exactly_once_and_in_order(world: &System, state: &Actors, logs: &Logs<'_>) ->
 fn accurate_responses(world: &System, state: &Actors, logs: &Logs<'_>) -> bool {
     let has_committed = |transaction| logs.has_committed(transaction);
     let mut producers = state.producers.iter();
-    !any_transaction(world, state, Outcome::ErrorTold, has_committed)
+    !any_transaction(world, state, Outcome::DefiniteError, has_committed)
         && !producers.any(|producer| is_rejected_without_cause(world, state, producer))
 }
 
@@ -291,7 +291,7 @@ fn all_held(producer: &Producer) -> impl Iterator<Item = Held> {
 /// Whether a response that `producer` awaits carries a producer ID and epoch that another instance has held.
 fn receives_foreign_producer_epoch(state: &Actors, producer: &Producer) -> bool {
     let given = state.network.iter().filter_map(|message| match message {
-        Message::CoordinatorAnswer(m) if m.correlation.producer == producer.index => {
+        Message::CoordinatorResponse(m) if m.correlation.producer == producer.index => {
             m.identity.filter(|_| producer.awaits(message))
         }
         _ => None,

@@ -111,7 +111,8 @@ fn may_rest(world: &System, state: &Actors, producer: &Producer) -> bool {
 /// transaction is still open before it.
 fn acknowledged_commit_is_invisible(world: &System, state: &Actors, producer: &Producer) -> bool {
     (0..world.workload(producer.index).transactions).any(|txn| {
-        let is_acknowledged = outcome(world, state, producer.index, txn) == Outcome::CommitTold;
+        let is_acknowledged =
+            outcome(world, state, producer.index, txn) == Outcome::CommitAcknowledged;
         let ghost = Ghost::of(producer.index, txn, world.scenario.ghost_key);
         is_acknowledged
             && world.workload(producer.index).items.iter().any(|item| {

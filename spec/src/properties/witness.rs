@@ -17,7 +17,7 @@ pub struct Witness {
     /// The property.
     pub id: Id,
     /// A description of the state.
-    pub says: &'static str,
+    pub description: &'static str,
     /// The scenario in which the search finds it.
     pub scenario: &'static str,
     /// The rule set to search under.
@@ -26,11 +26,11 @@ pub struct Witness {
 }
 
 macro_rules! witnesses {
-    ($($id:ident $scenario:literal $rules:ident $reached:ident $says:literal),+ $(,)?) => {
+    ($($id:ident $scenario:literal $rules:ident $reached:ident $description:literal),+ $(,)?) => {
         /// The witness of each property, in the order of the properties.
         pub const WITNESSES: &[Witness] = &[$(Witness {
             id: Id::$id,
-            says: $says,
+            description: $description,
             scenario: $scenario,
             rules: RuleSet::$rules,
             reached: $reached,
@@ -104,7 +104,7 @@ fn commit_is_acknowledged_and_read(world: &System, state: &Actors) -> bool {
     state.producers.iter().any(|p| {
         (0..).zip(p.outcome).any(|(txn, outcome)| {
             let ghost = Ghost::of(p.index, txn, world.scenario.ghost_key);
-            outcome == Outcome::CommitTold
+            outcome == Outcome::CommitAcknowledged
                 && state
                     .partitions
                     .iter()
@@ -170,7 +170,7 @@ fn definite_error(_: &System, state: &Actors) -> bool {
     state
         .producers
         .iter()
-        .any(|p| p.phase == Phase::Fatal || p.outcome.contains(&Outcome::ErrorTold))
+        .any(|p| p.phase == Phase::Fatal || p.outcome.contains(&Outcome::DefiniteError))
 }
 
 fn two_instances_have_identities(world: &System, state: &Actors) -> bool {
@@ -193,7 +193,7 @@ fn log_was_replayed(_: &System, state: &Actors) -> bool {
 }
 
 fn reader_has_passed(_: &System, state: &Actors) -> bool {
-    state.readers.iter().any(|r| {
+    state.consumers.iter().any(|r| {
         let partition = &state.partitions[usize::from(r.partition.0)];
         r.position > Offset(0) && r.position == partition.last_stable_offset()
     })
@@ -301,7 +301,13 @@ mod tests {
             };
             let found = checks.map(|checks| run_bfs(&world(witness), &checks, &options));
             let found = found.map(|f| f.violation(witness.id.name()).is_some());
-            assert_eq!(found, Ok(true), "{}: {}", witness.id.name(), witness.says);
+            assert_eq!(
+                found,
+                Ok(true),
+                "{}: {}",
+                witness.id.name(),
+                witness.description
+            );
         }
     }
 

@@ -1,7 +1,7 @@
 //! The steps of the actors.
 
 use crate::protocol::fault::{Budgets, Fault};
-use crate::protocol::message::{AppendTxnRecord, MarkerAnswer, Message, WriteTxnMarkers};
+use crate::protocol::message::{AppendTxnRecord, MarkerResponse, Message, WriteTxnMarkers};
 use crate::protocol::types::*;
 use crate::protocol::variation::Variation;
 
@@ -22,10 +22,10 @@ pub enum Action {
     /// A marker is lost with its connection.
     LoseMarker(WriteTxnMarkers),
     /// A marker is written and its response is lost.
-    LoseMarkerAnswer(WriteTxnMarkers),
+    LoseMarkerResponse(WriteTxnMarkers),
     /// A request from an arbitrary client outside the scenario is handled and its response discarded. This covers
     /// requests that the scenario's own clients never send.
-    Stranger {
+    ArbitraryRequest {
         /// Which request.
         message: Message,
         /// Which broker, for requests to the coordinator role.
@@ -34,7 +34,7 @@ pub enum Action {
     /// A coordinator finds no leader for a partition that needs a marker.
     FindNoLeader(WriteTxnMarkers),
     /// An acknowledgement is counted and the completion test is missed.
-    SkipTest(MarkerAnswer),
+    SkipTest(MarkerResponse),
     /// The oldest appended record of the transaction-state log is replicated.
     CommitRecord,
     /// A producer starts.
@@ -159,10 +159,10 @@ impl Action {
     pub(crate) fn broker(&self) -> Option<BrokerId> {
         match self.ordinary() {
             Self::Deliver {
-                message: Message::AppendTxnRecordAnswer(result),
+                message: Message::AppendTxnRecordResponse(result),
                 ..
             } => Some(result.broker),
-            Self::Deliver { broker, .. } | Self::Stranger { broker, .. } => broker,
+            Self::Deliver { broker, .. } | Self::ArbitraryRequest { broker, .. } => broker,
             Self::Timeout(broker, _) | Self::Load(broker) => Some(broker),
             _ => None,
         }
@@ -175,9 +175,9 @@ impl Action {
             Self::Deliver { message, .. } | Self::FailVerification(message) => Some(message),
             Self::FailAppend(record) => Some(Message::AppendTxnRecord(record)),
             Self::LoseMarker(marker)
-            | Self::LoseMarkerAnswer(marker)
+            | Self::LoseMarkerResponse(marker)
             | Self::FindNoLeader(marker) => Some(Message::WriteTxnMarkers(marker)),
-            Self::SkipTest(response) => Some(Message::WriteTxnMarkersAnswer(response)),
+            Self::SkipTest(response) => Some(Message::WriteTxnMarkersResponse(response)),
             _ => None,
         }
     }
@@ -212,8 +212,8 @@ impl Action {
             Self::FailAppend(..) => Fault::FailedAppend,
             Self::FailVerification(..) => Fault::FailedVerification,
             Self::LoseMarker(..) => Fault::LoseMarker,
-            Self::LoseMarkerAnswer(..) => Fault::LoseMarkerAnswer,
-            Self::Stranger { .. } => Fault::Stranger,
+            Self::LoseMarkerResponse(..) => Fault::LoseMarkerResponse,
+            Self::ArbitraryRequest { .. } => Fault::ArbitraryClient,
             Self::FindNoLeader(..) => Fault::Leaderless,
             Self::SkipTest(..) => Fault::SkippedTest,
             Self::ResendRequest(..) => Fault::ResendRequest,

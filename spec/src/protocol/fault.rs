@@ -44,7 +44,7 @@ faults! {
     /// A marker is lost with its connection.
     LoseMarker "lost-marker" needs "a transaction that ends with a marker",
     /// A marker is written and its response is lost.
-    LoseMarkerAnswer "lost-marker-answer" needs "a transaction with a record",
+    LoseMarkerResponse "lost-marker-answer" needs "a transaction with a record",
     /// A partition has no leader when a marker is to be sent to it.
     Leaderless "leaderless-partition" needs "a transaction that ends with a marker",
     /// An open transaction times out, and the coordinator aborts it.
@@ -92,7 +92,7 @@ faults! {
     /// An operator aborts a transaction on one partition, bypassing the coordinator (KIP-664).
     OperatorMarker "operator-marker" needs "a transaction with a record",
     /// An arbitrary client sends any request with any producer ID and epoch.
-    Stranger "stranger" needs "a transactional ID",
+    ArbitraryClient "stranger" needs "a transactional ID",
     /// The coordinator skips its check whether all markers are written, if a mutant allows that.
     SkippedTest "skipped-test" needs "`rule: markers.test_after_every_ack=off`",
     /// A new coordinator keeps transaction log entries above the high watermark, which a later election may truncate.

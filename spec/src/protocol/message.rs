@@ -164,7 +164,7 @@ pub struct WriteTxnMarkers {
 
 /// A WriteTxnMarkers response, with the fields that match it to its request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct MarkerAnswer {
+pub struct MarkerResponse {
     /// The coordinator that sent the marker.
     pub broker: BrokerId,
     /// The coordinator epoch in the request.
@@ -194,7 +194,7 @@ pub struct AppendTxnRecord {
 
 /// The log's response to [`AppendTxnRecord`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct AppendTxnRecordAnswer {
+pub struct AppendTxnRecordResponse {
     /// The appending broker.
     pub broker: BrokerId,
     /// The leader epoch under which it was appended.
@@ -209,7 +209,7 @@ pub struct AppendTxnRecordAnswer {
 
 /// A coordinator's response to a producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct CoordinatorAnswer {
+pub struct CoordinatorResponse {
     /// Identifies the request.
     pub correlation: Correlation,
     /// The request type.
@@ -265,9 +265,9 @@ pub enum Message {
     /// Coordinator to the transaction-state log.
     AppendTxnRecord(AppendTxnRecord),
     /// Coordinator to producer.
-    CoordinatorAnswer(CoordinatorAnswer),
+    CoordinatorResponse(CoordinatorResponse),
     /// Partition leader to producer.
-    ProduceAnswer {
+    ProduceResponse {
         /// Identifies the request.
         correlation: Correlation,
         /// The batch's producer ID and epoch.
@@ -280,14 +280,14 @@ pub enum Message {
         error: ErrorCode,
     },
     /// Group coordinator to producer.
-    TxnOffsetCommitAnswer {
+    TxnOffsetCommitResponse {
         /// Identifies the request.
         correlation: Correlation,
         /// The error code.
         error: ErrorCode,
     },
     /// Group coordinator to member.
-    OffsetFetchAnswer {
+    OffsetFetchResponse {
         /// Identifies the request.
         correlation: Correlation,
         /// The error code.
@@ -298,7 +298,7 @@ pub enum Message {
         generation: Generation,
     },
     /// Coordinator to partition leader.
-    VerifyAnswer {
+    VerifyResponse {
         /// The partition whose leader sent the request.
         partition: PartitionIndex,
         /// The producer ID and epoch of the batch awaiting verification.
@@ -311,20 +311,20 @@ pub enum Message {
         coordinator_epoch: CoordinatorEpoch,
     },
     /// Partition leader to coordinator.
-    WriteTxnMarkersAnswer(MarkerAnswer),
+    WriteTxnMarkersResponse(MarkerResponse),
     /// Transaction-state log to coordinator.
-    AppendTxnRecordAnswer(AppendTxnRecordAnswer),
+    AppendTxnRecordResponse(AppendTxnRecordResponse),
 }
 
 impl Message {
     /// True for responses that only the waiting client reads. E2 delivers them immediately.
-    pub fn is_answer_to_producer(&self) -> bool {
+    pub fn is_response_to_producer(&self) -> bool {
         matches!(
             self,
-            Self::CoordinatorAnswer(_)
-                | Self::ProduceAnswer { .. }
-                | Self::TxnOffsetCommitAnswer { .. }
-                | Self::OffsetFetchAnswer { .. }
+            Self::CoordinatorResponse(_)
+                | Self::ProduceResponse { .. }
+                | Self::TxnOffsetCommitResponse { .. }
+                | Self::OffsetFetchResponse { .. }
         )
     }
 

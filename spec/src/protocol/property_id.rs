@@ -10,10 +10,10 @@ pub enum Kind {
 }
 
 macro_rules! properties {
-    ($($id:ident $kind:ident $name:literal $says:literal $source:literal),+ $(,)?) => {
+    ($($id:ident $kind:ident $name:literal $description:literal $source:literal),+ $(,)?) => {
         /// A property's id.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        pub enum Id { $(#[doc = $says] $id),+ }
+        pub enum Id { $(#[doc = $description] $id),+ }
 
         impl Id {
             /// The id as it is written.
@@ -27,7 +27,7 @@ macro_rules! properties {
             id: Id::$id,
             kind: Kind::$kind,
             name: $name,
-            says: $says,
+            description: $description,
             source: $source,
         }),+];
 
@@ -44,7 +44,7 @@ macro_rules! properties {
             /// A short name.
             pub name: &'static str,
             /// Its statement.
-            pub says: &'static str,
+            pub description: &'static str,
             /// The source of the statement.
             pub source: &'static str,
         }

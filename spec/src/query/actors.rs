@@ -17,7 +17,7 @@ pub(crate) fn observes(system: &System, fact: Fact) -> bool {
     let all = scenario.partitions + u8::from(scenario.offsets);
     let partition = |p: PartitionIndex| p.0 < all;
     let producer = |p: ProducerIndex| usize::from(p.0) < scenario.workloads.len();
-    let reader = |n: u8| usize::from(n) < scenario.readers.len();
+    let consumer = |n: u8| usize::from(n) < scenario.consumers.len();
     let id = |id: u8| usize::from(id) < scenario.ids;
     let txn = |txn: Txn| match txn {
         Txn::Of(..) => transactions(system).contains(&txn),
@@ -28,20 +28,20 @@ pub(crate) fn observes(system: &System, fact: Fact) -> bool {
         Term::LastStableOffset(p) | Term::HighWatermark(p) | Term::LogEnd(p) => partition(p),
         Term::IdEpoch(n) | Term::Logged(n, _) => id(n),
         Term::ProducerEpoch(p) | Term::ProducerId(p) => producer(p),
-        Term::Position(n) => reader(n),
+        Term::Position(n) => consumer(n),
         Term::CommittedOffset | Term::Generation => scenario.offsets,
     };
     match fact {
         Fact::Compare(left, _, right) => number(left) && number(right),
         Fact::Id(n, _) => id(n),
-        Fact::Believes(broker, n, _) => broker < scenario.brokers && id(n),
-        Fact::Stands(who, _) | Fact::Answered(who, ..) => who.is_none_or(producer),
-        Fact::Told(it, _) => txn(it),
+        Fact::Cached(broker, n, _) => broker < scenario.brokers && id(n),
+        Fact::Producer(who, _) | Fact::Response(who, ..) => who.is_none_or(producer),
+        Fact::Outcome(it, _) => txn(it),
         Fact::Holds(p, _, it) => p.is_none_or(partition) && it.is_none_or(txn),
         Fact::Open(p) => p.is_none_or(partition),
-        Fact::PassedBy(who, it) | Fact::Returned(who, it) => who.is_none_or(reader) && txn(it),
+        Fact::Skipped(who, it) | Fact::Received(who, it) => who.is_none_or(consumer) && txn(it),
         Fact::Happened(word) => !OTHER_FAULTS.contains(&word) && !is_internal(fact),
-        Fact::Broken(_) => !is_internal(fact),
+        Fact::Violated(_) => !is_internal(fact),
     }
 }
 
@@ -55,7 +55,7 @@ pub(crate) fn transactions(system: &System) -> Vec<Txn> {
 
 /// Whether the fact is about a fault or an exception inside a broker, which only the protocol model has.
 pub(super) fn is_internal(fact: Fact) -> bool {
-    fact == Fact::Broken(Id::S15)
+    fact == Fact::Violated(Id::S15)
         || Fault::variations().any(|fault| fact == Fact::Happened(fault.name()))
 }
 
@@ -70,19 +70,19 @@ pub(super) fn is_named(action: &Action, fact: Fact) -> bool {
 
 pub(crate) fn is_event(system: &System, fact: Fact) -> bool {
     match fact {
-        Fact::PassedBy(who, _) | Fact::Returned(who, _) => {
+        Fact::Skipped(who, _) | Fact::Received(who, _) => {
             consumers::named(system, who).next().is_some()
         }
-        _ => matches!(fact, Fact::Answered(..) | Fact::Happened(_)),
+        _ => matches!(fact, Fact::Response(..) | Fact::Happened(_)),
     }
 }
 
 pub(crate) fn happens(system: &System, fact: Fact, from: &State, action: &Action) -> bool {
     match fact {
-        Fact::Answered(who, request, error) => {
+        Fact::Response(who, request, error) => {
             responses::sends(system, from, action, (who, request, error))
         }
-        Fact::PassedBy(..) | Fact::Returned(..) => consumers::in_fetch(system, from, action, fact),
+        Fact::Skipped(..) | Fact::Received(..) => consumers::in_fetch(system, from, action, fact),
         _ => is_named(action, fact),
     }
 }
@@ -104,7 +104,7 @@ pub(crate) fn holds_in(world: &System, fact: Fact, state: &State) -> bool {
             let logged = state.log.committed.get(usize::from(id)).copied().flatten();
             logged.is_some_and(|m| m.state == wanted)
         }
-        Fact::Believes(broker, id, wanted) => {
+        Fact::Cached(broker, id, wanted) => {
             let slots = state
                 .coordinators
                 .get(usize::from(broker))
@@ -113,11 +113,11 @@ pub(crate) fn holds_in(world: &System, fact: Fact, state: &State) -> bool {
             slot.and_then(|slot| slot.metadata)
                 .is_some_and(|m| m.state == wanted)
         }
-        Fact::Stands(who, stage) => state
+        Fact::Producer(who, stage) => state
             .producers
             .iter()
             .any(|p| who.is_none_or(|who| p.index == who) && Stage::of(p.phase) == stage),
-        Fact::Told(Txn::Of(who, txn), wanted) => {
+        Fact::Outcome(Txn::Of(who, txn), wanted) => {
             usize::from(who.0) < state.producers.len()
                 && fate(outcome(world, state, who, txn)) == Some(wanted)
         }
@@ -141,29 +141,29 @@ pub(crate) fn holds_in(world: &System, fact: Fact, state: &State) -> bool {
             let producers = &replayed.as_ref().unwrap_or(p).producers;
             producers.iter().any(|e| e.open.is_some())
         }),
-        Fact::PassedBy(None, _) | Fact::Returned(None, _) => consumers::in_log(world, state, fact),
-        Fact::Broken(id) => {
+        Fact::Skipped(None, _) | Fact::Received(None, _) => consumers::in_log(world, state, fact),
+        Fact::Violated(id) => {
             world.violated_by_actors(state) & id.bit() != 0
                 || world.violated_terminally_by_actors(state) & id.bit() != 0
                     && world.enabled(state).is_empty()
         }
         // `it` has already been substituted, and facts about steps are tracked by watches.
-        Fact::Told(Txn::It, _)
-        | Fact::Answered(..)
+        Fact::Outcome(Txn::It, _)
+        | Fact::Response(..)
         | Fact::Happened(_)
-        | Fact::PassedBy(Some(_), _)
-        | Fact::Returned(Some(_), _) => false,
+        | Fact::Skipped(Some(_), _)
+        | Fact::Received(Some(_), _) => false,
     }
 }
 
 fn fate(outcome: Outcome) -> Option<Fate> {
     match outcome {
         Outcome::Open => None,
-        Outcome::CommitAsked => Some(Fate::CommitAsked),
-        Outcome::AbortAsked => Some(Fate::AbortAsked),
-        Outcome::CommitTold => Some(Fate::Committed),
-        Outcome::AbortTold => Some(Fate::Aborted),
-        Outcome::ErrorTold => Some(Fate::Refused),
+        Outcome::CommitRequested => Some(Fate::CommitRequested),
+        Outcome::AbortRequested => Some(Fate::AbortRequested),
+        Outcome::CommitAcknowledged => Some(Fate::Committed),
+        Outcome::AbortAcknowledged => Some(Fate::Aborted),
+        Outcome::DefiniteError => Some(Fate::Refused),
         Outcome::Unknown => Some(Fate::Unknown),
     }
 }
@@ -199,7 +199,7 @@ pub(crate) fn value_in(term: Term, state: &Actors) -> Option<i32> {
         }
         Term::Logged(id, field) => field.of(state.log.committed.get(usize::from(id))?.as_ref()?),
         Term::Position(n) => state
-            .readers
+            .consumers
             .get(usize::from(n))
             .map(|r| offset(r.position)),
         Term::CommittedOffset => {

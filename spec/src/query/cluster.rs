@@ -29,12 +29,12 @@ impl Observable for Cluster {
 
     fn holds_in(&self, fact: Fact, state: &State) -> bool {
         match fact {
-            Fact::Broken(id) => {
+            Fact::Violated(id) => {
                 self.leader.violated(&state.leader) & id.bit() != 0
                     || self.leader.violated_terminally(&state.leader) & id.bit() != 0
                         && self.next_states(state).is_empty()
             }
-            Fact::PassedBy(..) | Fact::Returned(..) => {
+            Fact::Skipped(..) | Fact::Received(..) => {
                 self.leader.holds_in(fact, &self.loaded_leader(state))
             }
             _ => self.leader.holds_in(fact, &state.leader),

@@ -81,24 +81,24 @@ pub enum Fact {
     /// `id 0 CompleteCommit`: according to the transaction-state log.
     Id(u8, TransactionState),
     /// `coordinator/1 id 0 Ongoing`: according to a broker, which may have been deposed.
-    Believes(u8, u8, TransactionState),
+    Cached(u8, u8, TransactionState),
     /// `P Fatal`
-    Stands(Option<ProducerIndex>, Stage),
+    Producer(Option<ProducerIndex>, Stage),
     /// `P0's commit is acknowledged`
-    Told(Txn, Fate),
+    Outcome(Txn, Fate),
     /// `p0 has a commit marker of P0`
     Holds(Option<PartitionIndex>, Kind, Option<Txn>),
     /// `p0 has an open transaction`
     Open(Option<PartitionIndex>),
     /// `reader/0 skipped P0`: a record of the transaction is below the consumer's position but was not returned.
     /// `a consumer` is one that has read up to the last stable offset.
-    PassedBy(Option<u8>, Txn),
+    Skipped(Option<u8>, Txn),
     /// `reader/0 received P0`
-    Returned(Option<u8>, Txn),
+    Received(Option<u8>, Txn),
     /// `S1 is violated`
-    Broken(Id),
+    Violated(Id),
     /// `P's end_txn returns INVALID_TXN_STATE`: at some time before.
-    Answered(Option<ProducerIndex>, Option<&'static str>, ErrorCode),
+    Response(Option<ProducerIndex>, Option<&'static str>, ErrorCode),
     /// `timeout happened`: at some time before.
     Happened(&'static str),
 }
@@ -144,9 +144,9 @@ pub enum Kind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
     /// Commit was requested.
-    CommitAsked,
+    CommitRequested,
     /// Abort was requested.
-    AbortAsked,
+    AbortRequested,
     /// The commit was acknowledged.
     Committed,
     /// The abort was acknowledged.
@@ -217,8 +217,8 @@ impl Stage {
 impl Fate {
     /// Every outcome, with its keywords.
     pub const ALL: [(&'static str, Self); 6] = [
-        ("asked to commit", Self::CommitAsked),
-        ("asked to abort", Self::AbortAsked),
+        ("asked to commit", Self::CommitRequested),
+        ("asked to abort", Self::AbortRequested),
         ("told committed", Self::Committed),
         ("told aborted", Self::Aborted),
         ("told an error", Self::Refused),
@@ -276,19 +276,19 @@ impl fmt::Display for Fact {
                 write!(f, "{left} {} {right}", word(&Order::ALL, &order))
             }
             Self::Id(id, state) => write!(f, "id {id} {state:?}"),
-            Self::Believes(broker, id, state) => {
+            Self::Cached(broker, id, state) => {
                 write!(f, "coordinator/{broker} id {id} {state:?}")
             }
-            Self::Stands(Some(producer), stage) => write!(f, "{producer} {stage:?}"),
-            Self::Stands(None, stage) => write!(f, "a producer {stage:?}"),
-            Self::Told(txn, fate) => {
+            Self::Producer(Some(producer), stage) => write!(f, "{producer} {stage:?}"),
+            Self::Producer(None, stage) => write!(f, "a producer {stage:?}"),
+            Self::Outcome(txn, fate) => {
                 let whose = match txn {
                     Txn::It => "its".to_owned(),
                     Txn::Of(..) => format!("{txn}'s"),
                 };
                 match fate {
-                    Fate::CommitAsked => write!(f, "{whose} commit is requested"),
-                    Fate::AbortAsked => write!(f, "{whose} abort is requested"),
+                    Fate::CommitRequested => write!(f, "{whose} commit is requested"),
+                    Fate::AbortRequested => write!(f, "{whose} abort is requested"),
                     Fate::Committed => write!(f, "{whose} commit is acknowledged"),
                     Fate::Aborted => write!(f, "{whose} abort is acknowledged"),
                     Fate::Refused => write!(f, "{txn} has a definite error"),
@@ -305,13 +305,13 @@ impl fmt::Display for Fact {
                 txn.iter().try_for_each(|txn| write!(f, " of {txn}"))
             }
             Self::Open(p) => write!(f, "{} has an open transaction", partition(p)),
-            Self::PassedBy(who, txn) => write!(f, "{} skipped {txn}", consumer(who)),
-            Self::Returned(who, txn) => write!(f, "{} received {txn}", consumer(who)),
-            Self::Broken(id) => write!(f, "{} is violated", id.name()),
-            Self::Answered(None, None, error) => write!(f, "a producer receives {error}"),
-            Self::Answered(Some(who), None, error) => write!(f, "{who} receives {error}"),
-            Self::Answered(None, Some(request), error) => write!(f, "{request} returns {error}"),
-            Self::Answered(Some(who), Some(request), error) => {
+            Self::Skipped(who, txn) => write!(f, "{} skipped {txn}", consumer(who)),
+            Self::Received(who, txn) => write!(f, "{} received {txn}", consumer(who)),
+            Self::Violated(id) => write!(f, "{} is violated", id.name()),
+            Self::Response(None, None, error) => write!(f, "a producer receives {error}"),
+            Self::Response(Some(who), None, error) => write!(f, "{who} receives {error}"),
+            Self::Response(None, Some(request), error) => write!(f, "{request} returns {error}"),
+            Self::Response(Some(who), Some(request), error) => {
                 write!(f, "{who}'s {request} returns {error}")
             }
             Self::Happened(verb) => write!(f, "{verb} happened"),

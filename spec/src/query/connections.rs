@@ -18,7 +18,7 @@ impl Observable for Connections {
     fn observes(&self, fact: Fact) -> bool {
         matches!(
             fact,
-            Fact::Broken(Id::S1 | Id::S2 | Id::S6 | Id::S7)
+            Fact::Violated(Id::S1 | Id::S2 | Id::S6 | Id::S7)
                 | Fact::Happened(
                     "resent-request"
                         | "given-up-produce"
@@ -35,7 +35,7 @@ impl Observable for Connections {
     }
 
     fn holds_in(&self, fact: Fact, state: &State) -> bool {
-        matches!(fact, Fact::Broken(id) if state.violated() & id.bit() != 0)
+        matches!(fact, Fact::Violated(id) if state.violated() & id.bit() != 0)
     }
 
     fn happens(&self, fact: Fact, _: &State, action: &Action) -> bool {

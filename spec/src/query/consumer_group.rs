@@ -19,7 +19,7 @@ impl Observable for ConsumerGroup {
     fn observes(&self, fact: Fact) -> bool {
         matches!(
             fact,
-            Fact::Broken(Id::S6 | Id::S7)
+            Fact::Violated(Id::S6 | Id::S7)
                 | Fact::Happened("member-expiry" | "lost-heartbeat")
                 | Fact::Compare(Term::CommittedOffset, _, Term::Literal(_))
         )
@@ -31,7 +31,7 @@ impl Observable for ConsumerGroup {
 
     fn holds_in(&self, fact: Fact, state: &State) -> bool {
         match fact {
-            Fact::Broken(id) => state.violated() & id.bit() != 0,
+            Fact::Violated(id) => state.violated() & id.bit() != 0,
             Fact::Compare(Term::CommittedOffset, order, Term::Literal(n)) => {
                 order.holds(state.committed.iter().sum::<u8>().into(), n)
             }

@@ -9,8 +9,8 @@ use std::ops::Range;
 
 /// The scenario's consumers that a name stands for: `a consumer` is any that is read_committed.
 pub(super) fn named(world: &System, who: Option<u8>) -> impl Iterator<Item = u8> {
-    let readers = (0..).zip(&world.scenario.readers);
-    readers.filter_map(move |(n, (_, level))| {
+    let consumers = (0..).zip(&world.scenario.consumers);
+    consumers.filter_map(move |(n, (_, level))| {
         who.map_or(*level == IsolationLevel::ReadCommitted, |who| who == n)
             .then_some(n)
     })
@@ -18,20 +18,20 @@ pub(super) fn named(world: &System, who: Option<u8>) -> impl Iterator<Item = u8>
 
 /// Whether the step completes a fetch that makes the fact true.
 pub(super) fn in_fetch(world: &System, from: &Actors, action: &Action, fact: Fact) -> bool {
-    let (Fact::PassedBy(who, _) | Fact::Returned(who, _), Action::TakeAborted(n)) = (fact, *action)
+    let (Fact::Skipped(who, _) | Fact::Received(who, _), Action::TakeAborted(n)) = (fact, *action)
     else {
         return false;
     };
-    let mut reader = from.readers[usize::from(n)].clone();
+    let mut consumer = from.consumers[usize::from(n)].clone();
     let (partition, start) = (
-        &from.partitions[usize::from(reader.partition.0)],
-        reader.position,
+        &from.partitions[usize::from(consumer.partition.0)],
+        consumer.position,
     );
-    let delivered = reader
+    let delivered = consumer
         .read_aborted(partition, &world.rules.fetch)
         .unwrap_or_default();
     named(world, who).any(|it| it == n)
-        && holds(world, fact, partition, start..reader.position, &delivered)
+        && holds(world, fact, partition, start..consumer.position, &delivered)
 }
 
 /// Whether the fact is true of a new read_committed consumer that reads every data partition now.
@@ -64,9 +64,15 @@ pub(super) fn in_partition(
 
 /// Whether the fact is true of the log below consumer `n`'s position, for a model that does not expose its fetches.
 pub(super) fn below_position(world: &System, state: &Actors, n: u8, fact: Fact) -> bool {
-    let reader = &state.readers[usize::from(n)];
-    let partition = &state.partitions[usize::from(reader.partition.0)];
-    read(world, fact, partition, reader.position, reader.isolation)
+    let consumer = &state.consumers[usize::from(n)];
+    let partition = &state.partitions[usize::from(consumer.partition.0)];
+    read(
+        world,
+        fact,
+        partition,
+        consumer.position,
+        consumer.isolation,
+    )
 }
 
 fn read(
@@ -92,14 +98,14 @@ fn holds(
     range: Range<Offset>,
     delivered: &[Record],
 ) -> bool {
-    let (Fact::PassedBy(_, txn) | Fact::Returned(_, txn)) = fact else {
+    let (Fact::Skipped(_, txn) | Fact::Received(_, txn)) = fact else {
         return false;
     };
     partition.log.iter().any(|record| {
         record.kind == RecordKind::Data
             && range.contains(&record.offset)
             && is_of(world, txn, record)
-            && delivered.contains(record) == matches!(fact, Fact::Returned(..))
+            && delivered.contains(record) == matches!(fact, Fact::Received(..))
     })
 }
 

@@ -25,7 +25,7 @@ impl Condition {
     /// Whether it asks for a retriable error, which no client receives in a scenario that delays such requests instead.
     pub fn names_retriable_error(&self) -> bool {
         let mut atoms = self.facts().into_iter();
-        atoms.any(|it| matches!(it, Fact::Answered(.., error) if error.is_retriable()))
+        atoms.any(|it| matches!(it, Fact::Response(.., error) if error.is_retriable()))
     }
 
     /// Whether it names a step that `answers: at once` merges with the one before.
@@ -43,7 +43,7 @@ impl Condition {
                     is_of_end(part)
                 }
                 Condition::End(_) => true,
-                Condition::Is(Fact::Broken(id)) => id.row().kind == Kind::Liveness,
+                Condition::Is(Fact::Violated(id)) => id.row().kind == Kind::Liveness,
                 Condition::Is(_) => false,
             }
         }
@@ -85,8 +85,7 @@ impl Condition {
     /// Whether it asks for the violation of a liveness property, or of S1, which has a liveness clause.
     #[doc(hidden)]
     pub fn names_liveness_property(&self) -> bool {
-        let is_liveness =
-            |it| matches!(it, Fact::Broken(id) if id.row().kind == Kind::Liveness || id == Id::S1);
+        let is_liveness = |it| matches!(it, Fact::Violated(id) if id.row().kind == Kind::Liveness || id == Id::S1);
         self.facts().into_iter().any(is_liveness)
     }
 
@@ -94,7 +93,7 @@ impl Condition {
     #[doc(hidden)]
     pub fn names_abortable_error(&self) -> bool {
         let mut atoms = self.facts().into_iter();
-        atoms.any(|it| matches!(it, Fact::Stands(_, Stage::AbortableError)))
+        atoms.any(|it| matches!(it, Fact::Producer(_, Stage::AbortableError)))
     }
 
     /// Whether it names a step of the protocol model other than by the name of a fault.
@@ -120,7 +119,7 @@ impl Condition {
     /// Whether it names one of the properties in this mask.
     #[doc(hidden)]
     pub fn names_property(&self, mask: u32) -> bool {
-        let is_named = |atom| matches!(atom, Fact::Broken(id) if id.bit() & mask != 0);
+        let is_named = |atom| matches!(atom, Fact::Violated(id) if id.bit() & mask != 0);
         self.facts().into_iter().any(is_named)
     }
 
@@ -128,7 +127,7 @@ impl Condition {
     #[doc(hidden)]
     pub fn names_prepare_state(&self) -> bool {
         self.facts().into_iter().any(|atom| {
-            matches!(atom, Fact::Id(_, state) | Fact::Believes(_, _, state) if state.prepared().is_some())
+            matches!(atom, Fact::Id(_, state) | Fact::Cached(_, _, state) if state.prepared().is_some())
         })
     }
 
@@ -197,10 +196,10 @@ fn is_falsified_by_response(condition: &Condition, is_positive: bool, at_end: bo
         Condition::Is(_) if at_end => false,
         // These are final, so an earlier response only makes them true sooner.
         Condition::Is(
-            Fact::Stands(_, Stage::Done | Stage::Fatal)
-            | Fact::Told(_, Fate::Committed | Fate::Aborted),
+            Fact::Producer(_, Stage::Done | Stage::Fatal)
+            | Fact::Outcome(_, Fate::Committed | Fate::Aborted),
         ) => !is_positive,
-        Condition::Is(Fact::Stands(..) | Fact::Told(..)) => true,
+        Condition::Is(Fact::Producer(..) | Fact::Outcome(..)) => true,
         Condition::Is(atom) => comparison(*atom)
             .is_some_and(|(left, _, right)| is_of_producer(left) || is_of_producer(right)),
     }
@@ -256,7 +255,7 @@ fn missing(world: &System, atom: Fact) -> Option<String> {
                 format!("partition p{}", it.0),
             ),
             Subject::Consumer(it) => (
-                usize::from(it) < scenario.readers.len(),
+                usize::from(it) < scenario.consumers.len(),
                 format!("consumer reader/{it}"),
             ),
             Subject::Coordinator(it) => (it < scenario.brokers, format!("coordinator/{it}")),
@@ -271,15 +270,15 @@ fn subjects(atom: Fact) -> [Option<Subject>; 2] {
     match atom {
         Fact::Compare(left, _, right) => [left, right].map(subject_of),
         Fact::Id(id, _) => [Some(Id(id)), None],
-        Fact::Believes(broker, id, _) => [Some(Coordinator(broker)), Some(Id(id))],
-        Fact::Stands(who, _) | Fact::Answered(who, ..) => [who.map(Producer), None],
-        Fact::Told(txn, _) => [Some(Transaction(txn)), None],
+        Fact::Cached(broker, id, _) => [Some(Coordinator(broker)), Some(Id(id))],
+        Fact::Producer(who, _) | Fact::Response(who, ..) => [who.map(Producer), None],
+        Fact::Outcome(txn, _) => [Some(Transaction(txn)), None],
         Fact::Holds(p, _, txn) => [p.map(Partition), txn.map(Transaction)],
         Fact::Open(p) => [p.map(Partition), None],
-        Fact::PassedBy(who, txn) | Fact::Returned(who, txn) => {
+        Fact::Skipped(who, txn) | Fact::Received(who, txn) => {
             [who.map(Consumer), Some(Transaction(txn))]
         }
-        Fact::Broken(_) | Fact::Happened(_) => [None, None],
+        Fact::Violated(_) | Fact::Happened(_) => [None, None],
     }
 }
 

@@ -6,26 +6,34 @@ pub struct Example {
     /// The query.
     pub asks: &'static str,
     /// Its description.
-    pub says: &'static str,
+    pub description: &'static str,
     /// The scenario that it runs in, under `transaction.version` 2.
     pub scenario: &'static str,
     /// Whether a matching trace exists.
     pub found: bool,
 }
 
-const fn yes(condition: &'static str, says: &'static str, scenario: &'static str) -> Example {
+const fn yes(
+    condition: &'static str,
+    description: &'static str,
+    scenario: &'static str,
+) -> Example {
     Example {
         asks: condition,
-        says,
+        description,
         scenario,
         found: true,
     }
 }
 
-const fn never(condition: &'static str, says: &'static str, scenario: &'static str) -> Example {
+const fn never(
+    condition: &'static str,
+    description: &'static str,
+    scenario: &'static str,
+) -> Example {
     Example {
         found: false,
-        ..yes(condition, says, scenario)
+        ..yes(condition, description, scenario)
     }
 }
 

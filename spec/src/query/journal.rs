@@ -21,7 +21,7 @@ impl Observable for Node {
         match fact {
             Fact::Happened("power-cut" | "kill") => true,
             Fact::Happened("send_marker") => false,
-            Fact::Answered(..) => false,
+            Fact::Response(..) => false,
             _ => actors::observes(&self.system, fact),
         }
     }
@@ -32,12 +32,12 @@ impl Observable for Node {
 
     fn holds_in(&self, fact: Fact, state: &State) -> bool {
         match fact {
-            Fact::Broken(id) => {
+            Fact::Violated(id) => {
                 self.violated(state) & id.bit() != 0
                     || self.violated_terminally(state) & id.bit() != 0
                         && self.enabled(state).is_empty()
             }
-            Fact::PassedBy(who, _) | Fact::Returned(who, _) => {
+            Fact::Skipped(who, _) | Fact::Received(who, _) => {
                 let mut named = consumers::named(&self.system, who);
                 named.any(|n| consumers::below_position(&self.system, &state.world, n, fact))
                     || who.is_none() && in_durable_log(&self.system, state, fact)

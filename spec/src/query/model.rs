@@ -123,10 +123,10 @@ impl QueryModel<System> {
     pub fn holds_on_cycle(&self, moment: &QueryState<system::State>) -> bool {
         let in_state = self.atoms(&moment.state);
         let is = |atom| match atom {
-            Fact::Broken(id) if ON_CYCLES.contains(&id) => {
+            Fact::Violated(id) if ON_CYCLES.contains(&id) => {
                 !is_settled(&self.world, &moment.state.world, id)
             }
-            Fact::Broken(Id::S1) => {
+            Fact::Violated(Id::S1) => {
                 in_state(atom) || !is_settled(&self.world, &moment.state.world, Id::S1)
             }
             _ => in_state(atom),
@@ -175,10 +175,10 @@ impl Condition {
 
     fn about(&self, txn: Txn) -> Self {
         self.map(&|fact| match fact {
-            Fact::Told(Txn::It, fate) => Fact::Told(txn, fate),
+            Fact::Outcome(Txn::It, fate) => Fact::Outcome(txn, fate),
             Fact::Holds(p, kind, Some(Txn::It)) => Fact::Holds(p, kind, Some(txn)),
-            Fact::PassedBy(who, Txn::It) => Fact::PassedBy(who, txn),
-            Fact::Returned(who, Txn::It) => Fact::Returned(who, txn),
+            Fact::Skipped(who, Txn::It) => Fact::Skipped(who, txn),
+            Fact::Received(who, Txn::It) => Fact::Received(who, txn),
             other => other,
         })
     }

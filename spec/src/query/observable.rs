@@ -33,7 +33,7 @@ pub trait Observable: Model<State: Clone> + Clone {
 
     /// Whether a step can make `fact` true for the rest of the run. Only such facts are evaluated on steps.
     fn is_event(&self, fact: Fact) -> bool {
-        matches!(fact, Fact::Answered(..) | Fact::Happened(_))
+        matches!(fact, Fact::Response(..) | Fact::Happened(_))
     }
 
     /// Evaluates a fact about a step.

@@ -19,7 +19,7 @@ impl Observable for Group {
     fn observes(&self, fact: Fact) -> bool {
         matches!(
             fact,
-            Fact::Broken(Id::S1 | Id::S6 | Id::S7)
+            Fact::Violated(Id::S1 | Id::S6 | Id::S7)
                 | Fact::Happened("plain-commit" | "refused-partition" | "topic-deletion")
                 | Fact::Compare(Term::CommittedOffset, _, Term::Literal(_))
         )
@@ -31,7 +31,7 @@ impl Observable for Group {
 
     fn holds_in(&self, fact: Fact, state: &State) -> bool {
         match fact {
-            Fact::Broken(id) => violated(self, state) & id.bit() != 0,
+            Fact::Violated(id) => violated(self, state) & id.bit() != 0,
             Fact::Compare(Term::CommittedOffset, order, Term::Literal(n)) => {
                 let committed = state.offsets.committed[0].map_or(0, |it| it.offset);
                 order.holds(committed.into(), n)

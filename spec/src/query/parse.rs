@@ -53,15 +53,15 @@ impl FromStr for Condition {
             });
         }
         let words = words(text);
-        let mut reader = Parser {
+        let mut consumer = Parser {
             words: &words,
             at: 0,
             depth: 0,
             repaired: None,
         };
-        let condition = reader.any()?;
-        match reader.peek() {
-            None => match reader.repaired {
+        let condition = consumer.any()?;
+        match consumer.peek() {
+            None => match consumer.repaired {
                 None => Ok(condition),
                 Some(what) => Err(ParseError {
                     what,
@@ -224,39 +224,39 @@ fn fact(words: &[&str]) -> Option<Fact> {
         ["id", id, state] => Fact::Id(id.parse().ok()?, transaction_state(state)?),
         [broker, "id", id, state] => {
             let broker = broker.strip_prefix("coordinator/")?.parse().ok()?;
-            Fact::Believes(broker, id.parse().ok()?, transaction_state(state)?)
+            Fact::Cached(broker, id.parse().ok()?, transaction_state(state)?)
         }
-        [id, "broken"] => Fact::Broken(Id::parse(id)?),
+        [id, "broken"] => Fact::Violated(Id::parse(id)?),
         // The exception is an event too.
-        [id, "happened"] if Id::parse(id) == Some(Id::S15) => Fact::Broken(Id::S15),
+        [id, "happened"] if Id::parse(id) == Some(Id::S15) => Fact::Violated(Id::S15),
         [what, "happened"] => {
             Fact::Happened(events().find(|event| event.eq_ignore_ascii_case(what))?)
         }
         ["timed_out"] => Fact::Happened(Fault::Timer.name()),
         ["answered", error] | ["producer", "answered" | "returned", error] => {
-            Fact::Answered(None, None, error_code(error)?)
+            Fact::Response(None, None, error_code(error)?)
         }
-        [who, "answered" | "returned", error] if reader(who).is_none() => match producer(who) {
-            Some(who) => Fact::Answered(Some(who), None, error_code(error)?),
-            None => Fact::Answered(None, Some(request(who)?), error_code(error)?),
+        [who, "answered" | "returned", error] if consumer(who).is_none() => match producer(who) {
+            Some(who) => Fact::Response(Some(who), None, error_code(error)?),
+            None => Fact::Response(None, Some(request(who)?), error_code(error)?),
         },
-        [who, what, "answered" | "returned", error] => Fact::Answered(
+        [who, what, "answered" | "returned", error] => Fact::Response(
             Some(producer(who)?),
             Some(request(what)?),
             error_code(error)?,
         ),
-        ["application", outcome] => Fact::Told(Txn::It, fate(outcome)?),
+        ["application", outcome] => Fact::Outcome(Txn::It, fate(outcome)?),
         // `P transaction P0: commit acknowledged`, as in printed traces.
         [who, which, outcome] if producer(who).is_some() && which.starts_with(who) => {
-            Fact::Told(txn(which.trim_end_matches(':'))?, fate(outcome)?)
+            Fact::Outcome(txn(which.trim_end_matches(':'))?, fate(outcome)?)
         }
         [who, "open_transaction"] => Fact::Open(partition(who)?),
-        [who, "passed", which] => Fact::PassedBy(reader(who)?, txn(which)?),
-        [who, "returned", which] => Fact::Returned(reader(who)?, txn(which)?),
+        [who, "passed", which] => Fact::Skipped(consumer(who)?, txn(which)?),
+        [who, "returned", which] => Fact::Received(consumer(who)?, txn(which)?),
         [who, what, which] => Fact::Holds(partition(who)?, kind(what)?, Some(txn(which)?)),
         [who, what] => {
             if let Some(which) = txn(who) {
-                return Some(Fact::Told(which, fate(what)?));
+                return Some(Fact::Outcome(which, fate(what)?));
             }
             if let Some(partition) = partition(who) {
                 return Some(Fact::Holds(partition, kind(what)?, None));
@@ -267,7 +267,7 @@ fn fact(words: &[&str]) -> Option<Fact> {
                 Some(producer(who)?)
             };
             let is_it = |stage: &Stage| format!("{stage:?}").eq_ignore_ascii_case(what);
-            Fact::Stands(who, Stage::ALL.into_iter().find(is_it)?)
+            Fact::Producer(who, Stage::ALL.into_iter().find(is_it)?)
         }
         _ => return None,
     })
@@ -301,7 +301,7 @@ fn term(words: &[&str], left: Option<Term>) -> Option<Term> {
         [who, name] if field(name) == Some(MetadataField::ProducerId) => {
             producer(who).map(Term::ProducerId)
         }
-        [who, "position"] => reader(who)?.map(Term::Position),
+        [who, "position"] => consumer(who)?.map(Term::Position),
         [who, what] => of(partition(who)??, what),
         _ => None,
     }
@@ -353,7 +353,7 @@ fn partition(word: &str) -> Option<Option<PartitionIndex>> {
 }
 
 /// `reader/0`, or any one.
-fn reader(word: &str) -> Option<Option<u8>> {
+fn consumer(word: &str) -> Option<Option<u8>> {
     if word.eq_ignore_ascii_case("reader") {
         return Some(None);
     }
@@ -377,7 +377,7 @@ fn unknown(words: &[&str]) -> ParseError {
             || order(word).is_some()
             || txn(word).is_some()
             || partition(word).is_some()
-            || reader(word).is_some()
+            || consumer(word).is_some()
             || word.starts_with("coordinator/")
             || request(word).is_some()
             || field(word).is_some()

@@ -28,7 +28,7 @@ impl Observable for System {
 
     fn holds_in(&self, fact: Fact, state: &State) -> bool {
         match fact {
-            Fact::Broken(id) => self.violates(state, id.bit()),
+            Fact::Violated(id) => self.violates(state, id.bit()),
             _ => actors::holds_in(self, fact, state),
         }
     }

@@ -21,7 +21,7 @@ impl Observable for Replicas {
         match fact {
             Fact::Happened("absent-replica" | "unclean-election") => true,
             // Its scenarios delay a request instead of sending a retriable error, and deliver responses at once.
-            Fact::Answered(.., error) if error.is_retriable() => false,
+            Fact::Response(.., error) if error.is_retriable() => false,
             Fact::Happened(verb) if MERGED.contains(&verb) => false,
             _ => actors::observes(&self.system, fact),
         }
@@ -33,7 +33,7 @@ impl Observable for Replicas {
 
     fn holds_in(&self, fact: Fact, state: &State) -> bool {
         match fact {
-            Fact::Broken(id) => {
+            Fact::Violated(id) => {
                 self.violated(state) & id.bit() != 0
                     || self.violated_terminally(state) & id.bit() != 0
                         && self.next_states(state).is_empty()

@@ -15,7 +15,7 @@ type Pattern<'a> = (Option<ProducerIndex>, Option<&'a str>, ErrorCode);
 pub(super) fn sends(world: &System, from: &State, action: &Action, pattern: Pattern<'_>) -> bool {
     // Repeating the step costs as much as taking it, and producers never respond.
     let is_of_producer =
-        matches!(action, Action::Deliver { message, .. } if message.is_answer_to_producer());
+        matches!(action, Action::Deliver { message, .. } if message.is_response_to_producer());
     !is_of_producer
         && world
             .output(from, action)
@@ -36,22 +36,22 @@ pub(super) fn matches(
             && request.is_none_or(|word| word == kind.map_or("produce", request_word))
     };
     match *message {
-        Message::CoordinatorAnswer(it) => {
+        Message::CoordinatorResponse(it) => {
             to_producer(Some(it.request), it.correlation.producer, it.error)
         }
-        Message::ProduceAnswer {
+        Message::ProduceResponse {
             correlation, error, ..
         } => to_producer(None, correlation.producer, error),
-        Message::TxnOffsetCommitAnswer { correlation, error } => to_producer(
+        Message::TxnOffsetCommitResponse { correlation, error } => to_producer(
             Some(RequestKind::TxnOffsetCommit),
             correlation.producer,
             error,
         ),
-        Message::OffsetFetchAnswer {
+        Message::OffsetFetchResponse {
             correlation, error, ..
         } => to_producer(Some(RequestKind::OffsetFetch), correlation.producer, error),
         // A producer's verification is that of its waiting write.
-        Message::VerifyAnswer {
+        Message::VerifyResponse {
             partition,
             identity,
             sequence,
@@ -72,7 +72,7 @@ pub(super) fn matches(
                 && who.is_none_or(|who| writers.any(|it| it == who))
         }
         // A producer's markers are those of its transactional ID.
-        Message::WriteTxnMarkersAnswer(it) => {
+        Message::WriteTxnMarkersResponse(it) => {
             (request, it.error) == (Some("write_txn_markers"), wanted)
                 && who.is_none_or(|who| {
                     world.workload(who).transactional_id == Some(it.transactional_id)
@@ -88,6 +88,6 @@ pub(super) fn matches(
         | Message::VerifyPartition(_)
         | Message::WriteTxnMarkers(_)
         | Message::AppendTxnRecord(_)
-        | Message::AppendTxnRecordAnswer(_) => false,
+        | Message::AppendTxnRecordResponse(_) => false,
     }
 }

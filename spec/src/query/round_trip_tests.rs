@@ -38,7 +38,7 @@ fn facts() -> impl Strategy<Value = Fact> {
         ]
     };
     let state = || select(TransactionState::ALL.to_vec());
-    let reader = || proptest::option::of(0..3u8);
+    let consumer = || proptest::option::of(0..3u8);
     let kind = select(vec![Kind::Data, Kind::CommitMarker, Kind::AbortMarker]);
     let requested = (
         proptest::option::of(who()),
@@ -48,18 +48,18 @@ fn facts() -> impl Strategy<Value = Fact> {
         (numbers(), select(Order::ALL.to_vec()), numbers())
             .prop_map(|(left, (_, order), right)| Fact::Compare(left, order, right)),
         (0..3u8, state()).prop_map(|(id, state)| Fact::Id(id, state)),
-        (0..3u8, 0..3u8, state()).prop_map(|(b, id, state)| Fact::Believes(b, id, state)),
+        (0..3u8, 0..3u8, state()).prop_map(|(b, id, state)| Fact::Cached(b, id, state)),
         (proptest::option::of(who()), select(Stage::ALL.to_vec()))
-            .prop_map(|(who, it)| Fact::Stands(who, it)),
-        (txn(), select(Fate::ALL.to_vec())).prop_map(|(txn, (_, fate))| Fact::Told(txn, fate)),
+            .prop_map(|(who, it)| Fact::Producer(who, it)),
+        (txn(), select(Fate::ALL.to_vec())).prop_map(|(txn, (_, fate))| Fact::Outcome(txn, fate)),
         (p(), kind, proptest::option::of(txn()))
             .prop_map(|(p, kind, txn)| Fact::Holds(p, kind, txn)),
         p().prop_map(Fact::Open),
-        (reader(), txn()).prop_map(|(reader, txn)| Fact::PassedBy(reader, txn)),
-        (reader(), txn()).prop_map(|(reader, txn)| Fact::Returned(reader, txn)),
-        select(PROPERTIES.to_vec()).prop_map(|row| Fact::Broken(row.id)),
+        (consumer(), txn()).prop_map(|(consumer, txn)| Fact::Skipped(consumer, txn)),
+        (consumer(), txn()).prop_map(|(consumer, txn)| Fact::Received(consumer, txn)),
+        select(PROPERTIES.to_vec()).prop_map(|row| Fact::Violated(row.id)),
         (requested, select(ErrorCode::ALL.to_vec()))
-            .prop_map(|((who, what), error)| Fact::Answered(who, what, error)),
+            .prop_map(|((who, what), error)| Fact::Response(who, what, error)),
         select(VERBS.to_vec()).prop_map(|verb| Fact::Happened(verb.word)),
     ]
 }

@@ -25,7 +25,7 @@ impl Observable for Shards {
     fn observes(&self, fact: Fact) -> bool {
         match fact {
             // A request waits instead of getting a retriable error, and a commit delivers its responses at once.
-            Fact::Answered(.., error) if error.is_retriable() => false,
+            Fact::Response(.., error) if error.is_retriable() => false,
             Fact::Happened(verb) if MERGED.contains(&verb) => false,
             Fact::Happened("lost-message" | "early-timeout") => true,
             _ => actors::observes(&self.system, fact),
@@ -38,12 +38,12 @@ impl Observable for Shards {
 
     fn holds_in(&self, fact: Fact, state: &State) -> bool {
         match fact {
-            Fact::Broken(id) => {
+            Fact::Violated(id) => {
                 self.violated(state) & id.bit() != 0
                     || self.violated_terminally(state) & id.bit() != 0
                         && self.next_states(state).is_empty()
             }
-            Fact::PassedBy(None, _) | Fact::Returned(None, _) => self
+            Fact::Skipped(None, _) | Fact::Received(None, _) => self
                 .committed_data(state)
                 .any(|it| consumers::in_partition(&self.system, it, it.log_end, fact)),
             _ => actors::holds_in(&self.system, fact, &state.world),
@@ -67,10 +67,10 @@ impl Observable for Shards {
         let next = self.take(from, action, &mut |before, step, _| {
             happens |= match (fact, step) {
                 // A response counts when it is delivered: an election discards one that still waits for a commit.
-                (Fact::Answered(who, request, error), system::Action::Deliver { message, .. }) => {
+                (Fact::Response(who, request, error), system::Action::Deliver { message, .. }) => {
                     responses::matches(&self.system, before, message, (who, request, error))
                 }
-                (Fact::Answered(..), _) => false,
+                (Fact::Response(..), _) => false,
                 _ => actors::happens(&self.system, fact, before, step),
             }
         });

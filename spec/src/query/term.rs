@@ -77,7 +77,7 @@ impl fmt::Display for Term {
             Self::LogEnd(p) => write!(f, "p{} log end", p.0),
             Self::IdEpoch(id) => write!(f, "id {id} epoch"),
             Self::ProducerEpoch(p) => write!(f, "{p} epoch"),
-            Self::Position(reader) => write!(f, "reader/{reader} position"),
+            Self::Position(consumer) => write!(f, "reader/{consumer} position"),
             Self::CommittedOffset => f.write_str("group committed offset"),
             Self::Generation => f.write_str("group generation"),
             Self::ProducerId(producer) => write!(f, "{producer} ProducerId"),

@@ -267,11 +267,11 @@ fn property_name(words: &[&str]) -> Option<(Id, usize)> {
     })
 }
 
-/// Parses a transaction outcome, also as JSON traces spell it: `CommitTold`.
+/// Parses a transaction outcome, also as JSON traces spell it: `CommitAcknowledged`.
 pub(super) fn fate(word: &str) -> Option<Fate> {
     Some(match word.to_ascii_lowercase().as_str() {
-        "commitasked" => Fate::CommitAsked,
-        "abortasked" => Fate::AbortAsked,
+        "commitasked" => Fate::CommitRequested,
+        "abortasked" => Fate::AbortRequested,
         "committold" => Fate::Committed,
         "aborttold" => Fate::Aborted,
         "errortold" => Fate::Refused,

@@ -20,7 +20,7 @@ impl Rule {
     }
 
     /// A description of the behaviour when the rule is on.
-    pub fn says(&self) -> &'static str {
+    pub fn description(&self) -> &'static str {
         self.description.trim_start()
     }
 
@@ -180,7 +180,7 @@ mod tests {
         assert_eq!(listed.len(), unique.len());
         assert!(Rule::all().is_sorted_by_key(|rule| !rule.is_in_kafka()));
         for rule in Rule::all() {
-            assert!(rule.says().ends_with('.'), "{}", rule.key);
+            assert!(rule.description().ends_with('.'), "{}", rule.key);
             let kafkas = rule.source.starts_with("KIP-") || rule.source.starts_with("KAFKA-");
             assert!(kafkas && !rule.choices().is_empty(), "{}", rule.key);
         }

@@ -103,13 +103,13 @@ impl Scenario {
             .any(|w| w.items.contains(&Item::CommitOffset));
         Self {
             name: "",
-            says: "",
+            description: "",
             workloads,
             ids,
             brokers: 1,
             partitions,
             offsets,
-            readers: Vec::new(),
+            consumers: Vec::new(),
             budgets: Budgets::default(),
             resend_only: None,
             granularity: Granularity::E0,
@@ -147,7 +147,7 @@ impl Scenario {
     }
 
     /// The same with retriable errors actually sent.
-    pub fn answering(self) -> Self {
+    pub fn sending_retriable_errors(self) -> Self {
         Self {
             blocking: false,
             ..self
@@ -163,8 +163,8 @@ impl Scenario {
     }
 
     /// The same with a stepwise consumer of partition 0.
-    pub fn reader(mut self, level: IsolationLevel) -> Self {
-        self.readers.push((PartitionIndex(0), level));
+    pub fn consumer(mut self, level: IsolationLevel) -> Self {
+        self.consumers.push((PartitionIndex(0), level));
         self
     }
 

@@ -27,7 +27,7 @@ pub struct Entry {
     /// Its name.
     pub name: &'static str,
     /// Its description.
-    pub says: &'static str,
+    pub description: &'static str,
     /// The profile that searches it.
     pub profile: Profile,
     /// Its rule sets, each with exactly the properties that it violates.
@@ -108,7 +108,7 @@ impl Entry {
     pub fn scenario(&self, rules: RuleSet) -> Scenario {
         let scenario = Scenario {
             name: self.name,
-            says: self.says,
+            description: self.description,
             ..match self.build {
                 Build::Coded(build) | Build::With(build, _) => build(rules),
                 Build::Seeded(original, seed) => original.scenario(RuleSet::Tv2).from(seed),
@@ -216,7 +216,7 @@ impl Entry {
     }
 
     /// The fault combination that generated it, if any.
-    pub fn strike(&self) -> Option<FaultCombination> {
+    pub fn combination(&self) -> Option<FaultCombination> {
         match self.build {
             Build::Coded(_) | Build::With(..) | Build::Seeded(..) => None,
             Build::Defined(it) => it.combination,
@@ -243,6 +243,6 @@ impl Entry {
 
     /// Whether it is an unmodified catalogue entry or fault combination.
     pub fn is_built_in(&self) -> bool {
-        !matches!(self.build, Build::Defined(_)) || self.strike().is_some()
+        !matches!(self.build, Build::Defined(_)) || self.combination().is_some()
     }
 }

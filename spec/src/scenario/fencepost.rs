@@ -94,7 +94,7 @@ pub const KEEP_PREPARED: Difference = Difference {
     scope: StateMachines(|scenario, rules| {
         let may_keep =
             rules.two_phase || scenario.workloads.iter().any(|it| it.takes_over.is_some());
-        scenario.budgets.has(Fault::Stranger) || rules.transaction_version != Tv2 && may_keep
+        scenario.budgets.has(Fault::ArbitraryClient) || rules.transaction_version != Tv2 && may_keep
     }),
     findings: &[],
 };
@@ -178,7 +178,7 @@ pub const DIFFERENCES: &[Difference] = &[
         rule: "repair.retry_needs_tv2=on",
         reason: "Kafka can return the epoch of a TV1 successor to a fenced instance's EndTxn v5, and Fencepost rejects the request",
         scope: StateMachines(|scenario, rules| {
-            rules.upgrade || scenario.budgets.has(Fault::Stranger)
+            rules.upgrade || scenario.budgets.has(Fault::ArbitraryClient)
         }),
         findings: &["zombie_abort"],
     },

@@ -112,7 +112,7 @@ const WAIVERS: [(Fault, &[Id], &str); 3] = [
         "committed offsets expire after offsets.retention.minutes, and the input is processed again",
     ),
     (
-        Fault::Stranger,
+        Fault::ArbitraryClient,
         &[S1, S2, S3, S4, S5, S6, S7, L1, L2, L3, L4],
         "another authorized client sends requests or markers with the producer's ID and epoch",
     ),

@@ -19,7 +19,7 @@ impl Definition {
         let runs = definition.runs.iter().map(|(set, ids)| (*set, &ids[..]));
         let entry = Box::leak(Box::new(Entry {
             name: &definition.name,
-            says: &definition.description,
+            description: &definition.description,
             profile: Profile::Named,
             runs: Vec::from_iter(runs).leak(),
             build: Build::Defined(definition),

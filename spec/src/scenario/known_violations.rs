@@ -11,37 +11,41 @@ use crate::protocol::property_id::Id::{self, *};
 
 /// The explanation of a scenario's expected violations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct KnownBreak {
+pub struct KnownViolation {
     /// The scenario's name.
     pub scenario: &'static str,
     /// The rule set, if the explanation differs between rule sets.
     pub rules: Option<RuleSet>,
     /// What goes wrong.
-    pub says: &'static str,
+    pub description: &'static str,
     /// The upstream issue or proposal, as in `KAFKA-17754`.
     pub reported: Option<&'static str>,
 }
 
-const fn found(scenario: &'static str, says: &'static str) -> KnownBreak {
-    KnownBreak {
+const fn found(scenario: &'static str, description: &'static str) -> KnownViolation {
+    KnownViolation {
         scenario,
         rules: None,
-        says,
+        description,
         reported: None,
     }
 }
 
-const fn reported(scenario: &'static str, says: &'static str, issue: &'static str) -> KnownBreak {
-    KnownBreak {
+const fn reported(
+    scenario: &'static str,
+    description: &'static str,
+    issue: &'static str,
+) -> KnownViolation {
+    KnownViolation {
         scenario,
         rules: None,
-        says,
+        description,
         reported: Some(issue),
     }
 }
 
 /// Every scenario with a violation under the unmutated rules, most severe first.
-pub const KNOWN_BREAKS: &[KnownBreak] = &[
+pub const KNOWN_VIOLATIONS: &[KnownViolation] = &[
     reported(
         "leaderless",
         "a marker is dropped while its partition has no leader",
@@ -64,14 +68,14 @@ pub const KNOWN_BREAKS: &[KnownBreak] = &[
         "two-phase",
         "the marker of a taken-over transaction clears the next batch's verification guard (KIP-939, beyond Kafka 4.4.0)",
     ),
-    KnownBreak {
+    KnownViolation {
         rules: Some(RuleSet::Tv2),
         ..found(
             "bump-retry",
             "a deposed coordinator fences the next transaction's EndTxn",
         )
     },
-    KnownBreak {
+    KnownViolation {
         rules: Some(RuleSet::Tv1),
         ..reported(
             "bump-retry",
@@ -164,13 +168,13 @@ pub const KNOWN_BREAKS: &[KnownBreak] = &[
     ),
 ];
 
-impl KnownBreak {
+impl KnownViolation {
     /// The explanation for this scenario and rule set.
     pub fn of(scenario: &str, rules: RuleSet) -> Option<&'static Self> {
         let is_it = |known: &&Self| {
             known.scenario == scenario && known.rules.is_none_or(|only| only == rules)
         };
-        KNOWN_BREAKS.iter().find(is_it)
+        KNOWN_VIOLATIONS.iter().find(is_it)
     }
 }
 
@@ -179,7 +183,7 @@ impl KnownBreak {
 #[non_exhaustive]
 pub struct Cause {
     /// What goes wrong.
-    pub says: &'static str,
+    pub description: &'static str,
     /// The upstream issue or proposal.
     pub reported: Option<&'static str>,
     /// Scenario lines that remove this cause. A violation that survives them has another one.
@@ -190,7 +194,7 @@ const LATE_REQUEST: &str = "rule: assume.no_late_coordinator_request=on";
 const LAST_EPOCH: &str = "rule: log.log_last_epoch=on";
 const FAILED_COMPLETION: &str = "rule: log.refused_completion_clears_pending=off";
 
-/// The remedy of a row of [`KNOWN_BREAKS`], unless it follows from the scenario's faults.
+/// The remedy of a row of [`KNOWN_VIOLATIONS`], unless it follows from the scenario's faults.
 fn remedy(scenario: &str, rules: RuleSet) -> Option<&'static str> {
     Some(match scenario {
         "leaderless" => "rule: markers.drop_leaderless=off",
@@ -219,7 +223,7 @@ fn remedy(scenario: &str, rules: RuleSet) -> Option<&'static str> {
 
 /// The cause in a scenario with a fault inside a broker or a named client, or where `trunk` has another one than TV2. `rules` is a value of `--rules`.
 fn cause_with_remedy(scenario: &str, rules: &str) -> Option<Cause> {
-    let (says, reported, remedy) = match (scenario, rules) {
+    let (description, reported, remedy) = match (scenario, rules) {
         ("uncommitted-load" | "uncommitted-add", _) => (
             "a new coordinator acts on records above the high watermark",
             Some("KAFKA-21349"),
@@ -289,7 +293,7 @@ fn cause_with_remedy(scenario: &str, rules: &str) -> Option<Cause> {
     };
     let remedy = Some(remedy);
     Some(Cause {
-        says,
+        description,
         reported,
         remedy,
     })
@@ -299,12 +303,12 @@ fn cause_with_remedy(scenario: &str, rules: &str) -> Option<Cause> {
 fn overflow_cause(scenario: &str, rules: RuleSet) -> Option<Cause> {
     match (scenario, rules) {
         ("eviction-overflow" | "offsets-only-overflow", RuleSet::Tv2) => Some(Cause {
-            says: "a deposed coordinator rejects NextProducerId",
+            description: "a deposed coordinator rejects NextProducerId",
             reported: None,
             remedy: Some(FAILED_COMPLETION),
         }),
         ("upgrade-retry-overflow", RuleSet::Upgrade) => Some(Cause {
-            says: "after a failover, NextProducerId is rejected or a retried epoch bump is fenced",
+            description: "after a failover, NextProducerId is rejected or a retried epoch bump is fenced",
             reported: Some("KAFKA-20357"),
             remedy: Some(
                 "rule: log.log_last_epoch=on;rule: log.refused_completion_clears_pending=off",
@@ -340,15 +344,15 @@ impl Entry {
         }
         let name = overflow::original(name);
         let mut cause = cause_with_remedy(name, self.rules_name(rules)).or_else(|| {
-            let known = KnownBreak::of(name, rules)?;
+            let known = KnownViolation::of(name, rules)?;
             Some(Cause {
-                says: known.says,
+                description: known.description,
                 reported: known.reported,
                 remedy: remedy(name, rules),
             })
         })?;
         if self.is_on_fencepost() {
-            cause.says = fencepost::cause(name).unwrap_or(cause.says);
+            cause.description = fencepost::cause(name).unwrap_or(cause.description);
         }
         Some(cause)
     }
@@ -418,18 +422,18 @@ mod tests {
 
     #[test]
     fn every_run_with_a_known_violation_has_exactly_one_explanation() {
-        let is_of = |known: &KnownBreak, name: &str, rules: RuleSet| {
+        let is_of = |known: &KnownViolation, name: &str, rules: RuleSet| {
             known.scenario == name && known.rules.is_none_or(|only| only == rules)
         };
-        let mut used = vec![false; KNOWN_BREAKS.len()];
+        let mut used = vec![false; KNOWN_VIOLATIONS.len()];
         for entry in CATALOGUE
             .iter()
             .filter(|it| cause_with_remedy(it.name, "tv1").is_none())
         {
             let broken = entry.runs.iter().filter(|(_, broken)| !broken.is_empty());
             for (rules, _) in broken {
-                let of_it: Vec<_> = (0..KNOWN_BREAKS.len())
-                    .filter(|row| is_of(&KNOWN_BREAKS[*row], entry.name, *rules))
+                let of_it: Vec<_> = (0..KNOWN_VIOLATIONS.len())
+                    .filter(|row| is_of(&KNOWN_VIOLATIONS[*row], entry.name, *rules))
                     .collect();
                 assert_eq!(of_it.len(), 1, "{} {}", entry.name, rules.name());
                 used[of_it[0]] = true;

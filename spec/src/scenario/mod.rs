@@ -24,7 +24,7 @@ pub use file_format::{KEYS, named};
 pub use fixes::{TRUNK, TRUNK_NOTE, TV2_FIXED};
 #[doc(hidden)]
 pub use known_violations::Cause;
-pub use known_violations::{KNOWN_BREAKS, KnownBreak};
+pub use known_violations::{KNOWN_VIOLATIONS, KnownViolation};
 pub use lookup::find;
 
 /// The scenarios that are too large to search, and are only walked at random.
@@ -54,7 +54,7 @@ pub struct Scenario {
     /// Its name on the command line.
     pub name: &'static str,
     /// A one-sentence description.
-    pub says: &'static str,
+    pub description: &'static str,
     /// The producers' workloads.
     pub workloads: Vec<Workload>,
     /// How many transactional ids.
@@ -66,7 +66,7 @@ pub struct Scenario {
     /// Whether there is an offsets partition with a group.
     pub offsets: bool,
     /// Stepwise consumers.
-    pub readers: Vec<(PartitionIndex, IsolationLevel)>,
+    pub consumers: Vec<(PartitionIndex, IsolationLevel)>,
     /// The budget of each fault.
     pub budgets: Budgets,
     /// Which requests may be sent again; `None` for all.
@@ -96,7 +96,7 @@ impl Scenario {
     pub(crate) fn uses_two_phase_commit(&self) -> bool {
         self.workloads.iter().any(|it| it.two_phase)
             || matches!(self.seed, Seed::TakenOver { .. })
-            || self.budgets.left(Fault::Stranger) > 0
+            || self.budgets.left(Fault::ArbitraryClient) > 0
     }
 
     /// What the fault needs and this scenario lacks.

@@ -79,7 +79,7 @@ fn variant(original: &'static Entry) -> Entry {
     });
     Entry {
         name: format!("{}{SUFFIX}", original.name).leak(),
-        says: format!("{} It starts at the last {counter}.", original.says).leak(),
+        description: format!("{} It starts at the last {counter}.", original.description).leak(),
         profile: Profile::Default,
         runs: Vec::from_iter(runs).leak(),
         build: Build::Seeded(original, seed),

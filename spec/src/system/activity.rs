@@ -106,7 +106,7 @@ impl Activity {
             }
         }
         for consumer in
-            (0..scenario.readers.len() as u8).filter(|it| !self.contains(Event::Fetched(*it)))
+            (0..scenario.consumers.len() as u8).filter(|it| !self.contains(Event::Fetched(*it)))
         {
             note(
                 "consumer",
@@ -130,7 +130,10 @@ impl Activity {
                 .iter()
                 .any(|it| it.sends_to(partition) > 0);
             // Every scenario has one partition, even if it only commits offsets.
-            if !is_used && scenario.partitions > 1 && scenario.budgets.left(Fault::Stranger) == 0 {
+            if !is_used
+                && scenario.partitions > 1
+                && scenario.budgets.left(Fault::ArbitraryClient) == 0
+            {
                 note(
                     "partition",
                     format!("p{}", partition.0),

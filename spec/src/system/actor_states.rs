@@ -1,7 +1,7 @@
 //! The states of all actors, and the messages between them.
 
 use super::part::Part;
-use crate::actors::consumer::Reader;
+use crate::actors::consumer::Consumer;
 use crate::actors::coordinator::{
     Coordinator, Role, TransactionLog, TransactionMetadata, TransactionState,
 };
@@ -32,7 +32,7 @@ pub struct Actors {
     /// The group, where there is an offsets partition.
     pub group: Option<Part<Group>>,
     /// Stepwise consumers.
-    pub readers: List<Reader, 2>,
+    pub consumers: List<Consumer, 2>,
     /// The external transaction manager.
     pub manager: Manager,
     /// Messages in flight: a multiset, sorted.
@@ -44,14 +44,14 @@ pub struct Actors {
     /// For each transactional ID, the latest instance to receive its first producer ID and epoch.
     pub ghost_newest: [Option<ProducerIndex>; 2],
     /// The properties that a step has violated, as a bit mask.
-    pub ghost_broken: u32,
+    pub ghost_violated: u32,
 }
 
 clone_in_place!(Actors {
-    values: [manager, version, budgets, ghost_newest, ghost_broken],
+    values: [manager, version, budgets, ghost_newest, ghost_violated],
     lists: [network],
     // Each part skips what is equal.
-    lists_of_others: [producers, coordinators, partitions, readers],
+    lists_of_others: [producers, coordinators, partitions, consumers],
     others: [log],
     options: [group],
 });
@@ -73,17 +73,17 @@ impl Actors {
                 .map(|p| Partition::new(PartitionIndex(p), scenario.pace).into())
                 .collect(),
             group: scenario.offsets.then(|| Group::default().into()),
-            readers: scenario
-                .readers
+            consumers: scenario
+                .consumers
                 .iter()
-                .map(|(p, level)| Reader::new(*p, *level))
+                .map(|(p, level)| Consumer::new(*p, *level))
                 .collect(),
             manager: Manager::default(),
             network: List::new(),
             version,
             budgets: scenario.budgets,
             ghost_newest: [None; 2],
-            ghost_broken: 0,
+            ghost_violated: 0,
         };
         if scenario.follower {
             for partition in &mut state.partitions {

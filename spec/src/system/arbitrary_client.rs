@@ -41,10 +41,14 @@ impl System {
             }
             messages.sort_short();
             messages.dedup();
-            actions.extend(messages.into_iter().map(|message| Action::Stranger {
-                message,
-                broker: Some(coordinator.broker),
-            }));
+            actions.extend(
+                messages
+                    .into_iter()
+                    .map(|message| Action::ArbitraryRequest {
+                        message,
+                        broker: Some(coordinator.broker),
+                    }),
+            );
         }
         for partition in &state.partitions {
             for (id, logged) in (0..).map(TransactionalId).zip(&state.log.committed) {
@@ -59,10 +63,14 @@ impl System {
                 identities.extend(client.filter(|it| !identities.contains(it)));
                 for identity in identities {
                     let requests = self.partition_requests(partition.index, id, identity);
-                    actions.extend(requests.into_iter().map(|message| Action::Stranger {
-                        message,
-                        broker: None,
-                    }));
+                    actions.extend(
+                        requests
+                            .into_iter()
+                            .map(|message| Action::ArbitraryRequest {
+                                message,
+                                broker: None,
+                            }),
+                    );
                 }
             }
         }

@@ -24,7 +24,7 @@ impl System {
                 ref message,
                 broker,
             }
-            | Stranger {
+            | ArbitraryRequest {
                 ref message,
                 broker,
             } => match (message, broker) {
@@ -131,13 +131,13 @@ impl System {
         let offsets = PartitionIndex(self.scenario.partitions);
         let (producer, partition) = match *message {
             Message::Produce(m) => (m.correlation.producer, m.partition),
-            Message::ProduceAnswer {
+            Message::ProduceResponse {
                 correlation,
                 partition,
                 ..
             } => (correlation.producer, partition),
             Message::TxnOffsetCommit(m) => (m.correlation.producer, offsets),
-            Message::TxnOffsetCommitAnswer { correlation, .. } => (correlation.producer, offsets),
+            Message::TxnOffsetCommitResponse { correlation, .. } => (correlation.producer, offsets),
             _ => return,
         };
         let Some(producer) = state.producers.get_mut(usize::from(producer.0)) else {
@@ -250,7 +250,7 @@ fn known_coordinator(state: &Actors, message: &Message) -> CoordinatorEpoch {
 /// while the earlier batch is still unacknowledged, and the client retries. An error with another cause then recurs.
 #[inline]
 pub(super) fn overtakes_sequence_error(state: &Actors, response: &Message) -> bool {
-    let Message::ProduceAnswer {
+    let Message::ProduceResponse {
         correlation,
         identity,
         partition,
@@ -273,7 +273,7 @@ pub(super) fn overtakes_sequence_error(state: &Actors, response: &Message) -> bo
         // Such a batch is rejected at every retry, which would hold the acknowledgement back for ever.
         .filter(|later| !has_lost_its_sequence(state, later))
         .any(|later| {
-            state.network.contains(&Message::ProduceAnswer {
+            state.network.contains(&Message::ProduceResponse {
                 correlation: Correlation {
                     attempt: later.attempt,
                     ..correlation

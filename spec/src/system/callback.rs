@@ -2,7 +2,7 @@
 
 use super::State;
 use crate::actors::coordinator::broker::Work;
-use crate::protocol::message::AppendTxnRecordAnswer;
+use crate::protocol::message::AppendTxnRecordResponse;
 use crate::protocol::types::{CoordinatorEpoch, TransactionalId};
 
 /// A callback that `late-callback` has delayed.
@@ -11,7 +11,7 @@ pub enum Callback {
     /// It queues the markers of a transaction that was prepared at this epoch.
     QueueMarkers(TransactionalId, CoordinatorEpoch),
     /// It removes an expired ID after the append of its tombstone.
-    Remove(AppendTxnRecordAnswer),
+    Remove(AppendTxnRecordResponse),
     /// It installs the cache that was loaded at this epoch.
     Install(CoordinatorEpoch),
 }

@@ -72,7 +72,7 @@ impl System {
                 &mut *offer,
             );
         }
-        for consumer in 0..world.readers.len() as u8 {
+        for consumer in 0..world.consumers.len() as u8 {
             offer(Action::TakeBound(consumer));
             offer(Action::TakeData(consumer));
             offer(Action::TakeAborted(consumer));
@@ -80,7 +80,7 @@ impl System {
         if budgets.has(Fault::Upgrade) {
             offer(Action::Upgrade);
         }
-        if budgets.has(Fault::Stranger) {
+        if budgets.has(Fault::ArbitraryClient) {
             let mut requests = Vec::new();
             self.arbitrary_requests(world, &mut requests);
             requests.into_iter().for_each(&mut *offer);
@@ -125,7 +125,7 @@ impl System {
             Message::AppendTxnRecord(record) if budgets.has(Fault::FailedAppend) => {
                 offer(Action::FailAppend(*record));
             }
-            Message::VerifyAnswer { .. } if budgets.has(Fault::FailedVerification) => {
+            Message::VerifyResponse { .. } if budgets.has(Fault::FailedVerification) => {
                 offer(Action::FailVerification(*message));
             }
             Message::WriteTxnMarkers(marker) => {
@@ -135,18 +135,18 @@ impl System {
                 if budgets.has(Fault::Leaderless) {
                     offer(Action::FindNoLeader(*marker));
                 }
-                if budgets.has(Fault::LoseMarkerAnswer) {
-                    offer(Action::LoseMarkerAnswer(*marker));
+                if budgets.has(Fault::LoseMarkerResponse) {
+                    offer(Action::LoseMarkerResponse(*marker));
                 }
             }
-            Message::WriteTxnMarkersAnswer(response)
+            Message::WriteTxnMarkersResponse(response)
                 if !self.rules.markers.test_after_every_ack && budgets.has(Fault::SkippedTest) =>
             {
                 offer(Action::SkipTest(*response));
             }
             Message::AppendTxnRecord(_)
-            | Message::VerifyAnswer { .. }
-            | Message::WriteTxnMarkersAnswer(_)
+            | Message::VerifyResponse { .. }
+            | Message::WriteTxnMarkersResponse(_)
             | Message::InitProducerId(_)
             | Message::AddPartitionsToTxn(_)
             | Message::AddOffsetsToTxn(_)
@@ -155,11 +155,11 @@ impl System {
             | Message::TxnOffsetCommit(_)
             | Message::OffsetFetch(_)
             | Message::VerifyPartition(_)
-            | Message::CoordinatorAnswer(_)
-            | Message::ProduceAnswer { .. }
-            | Message::TxnOffsetCommitAnswer { .. }
-            | Message::OffsetFetchAnswer { .. }
-            | Message::AppendTxnRecordAnswer(_) => {}
+            | Message::CoordinatorResponse(_)
+            | Message::ProduceResponse { .. }
+            | Message::TxnOffsetCommitResponse { .. }
+            | Message::OffsetFetchResponse { .. }
+            | Message::AppendTxnRecordResponse(_) => {}
         }
     }
 
@@ -269,7 +269,7 @@ pub(crate) fn delivery_variations(
     };
     match message {
         Message::InitProducerId(_) => offer(pause(Pause::AfterFence)),
-        Message::AppendTxnRecordAnswer(_) => {
+        Message::AppendTxnRecordResponse(_) => {
             for point in [
                 Pause::AfterPrepare,
                 Pause::BeforeMarkers,

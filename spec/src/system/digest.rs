@@ -14,15 +14,15 @@ impl Hash for Actors {
             log,
             partitions,
             group,
-            readers,
+            consumers,
             manager,
             network,
             version,
             budgets,
             ghost_newest,
-            ghost_broken,
+            ghost_violated,
         } = self;
-        (producers, coordinators, log, partitions, group, readers).hash(hasher);
+        (producers, coordinators, log, partitions, group, consumers).hash(hasher);
         // `State` adds the budgets of the variations.
         let (budgets, _) = budgets.split();
         (
@@ -31,7 +31,7 @@ impl Hash for Actors {
             version,
             budgets,
             ghost_newest,
-            ghost_broken,
+            ghost_violated,
         )
             .hash(hasher);
     }
@@ -70,9 +70,9 @@ impl Actors {
     /// injected.
     pub fn digest_without_budgets(&self) -> Fingerprint {
         let actors = (&self.producers, &self.coordinators, &self.log);
-        let logs = (&self.partitions, &self.group, &self.readers);
+        let logs = (&self.partitions, &self.group, &self.consumers);
         let rest = (&self.manager, &self.network, &self.version);
-        let ghosts = (&self.ghost_newest, &self.ghost_broken);
+        let ghosts = (&self.ghost_newest, &self.ghost_violated);
         Fingerprint::of(&(actors, logs, rest, ghosts))
     }
 }

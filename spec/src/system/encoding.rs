@@ -1,7 +1,7 @@
 //! State serialization, for a search frontier stored on disk.
 
 use super::{Actors, FaultEffects, Part, State};
-use crate::actors::consumer::Reader;
+use crate::actors::consumer::Consumer;
 use crate::actors::manager::Manager;
 use crate::protocol::fault::Budgets;
 use crate::protocol::types::{List, ProducerIndex, TransactionVersion};
@@ -16,7 +16,7 @@ type Rest = (
     u32,
     TransactionVersion,
     Manager,
-    List<Reader, 2>,
+    List<Consumer, 2>,
 );
 
 impl State {
@@ -88,13 +88,13 @@ impl Actors {
                 log: _,
                 partitions: _,
                 group: _,
-                readers,
+                consumers,
                 manager,
                 network,
                 version,
                 budgets,
                 ghost_newest,
-                ghost_broken,
+                ghost_violated,
             } = state;
             put_index(network.len(), bytes);
             for message in network {
@@ -103,10 +103,10 @@ impl Actors {
             let rest = (
                 budgets,
                 ghost_newest,
-                ghost_broken,
+                ghost_violated,
                 version,
                 manager,
-                readers,
+                consumers,
             );
             put_shared(rest, &mut rests, PartialEq::eq, bytes);
         }
@@ -140,11 +140,11 @@ impl Actors {
             for _ in 0..take_index(bytes)? {
                 it.network.push(*take_shared(&mut messages, bytes)?);
             }
-            let (budgets, newest, broken, version, manager, readers) =
+            let (budgets, newest, broken, version, manager, consumers) =
                 take_shared(&mut rests, bytes)?;
-            (it.budgets, it.ghost_newest, it.ghost_broken) = (*budgets, *newest, *broken);
+            (it.budgets, it.ghost_newest, it.ghost_violated) = (*budgets, *newest, *broken);
             (it.version, it.manager) = (*version, *manager);
-            it.readers.clone_from(readers);
+            it.consumers.clone_from(consumers);
         }
         bytes.is_empty().then_some(count)
     }

@@ -118,7 +118,7 @@ impl System {
                 broker: Some(broker),
                 ..
             }
-            | Stranger {
+            | ArbitraryRequest {
                 broker: Some(broker),
                 ..
             } if self.rules.repair.coordinator_confirms_leadership && is_deposed(world, broker) => {
@@ -144,7 +144,7 @@ impl System {
                 world.budgets.loses_only_unsent_markers()
                     && world.budgets.left(fault) < self.scenario.budgets.left(fault)
             }
-            LoseMarkerAnswer(marker) => self.is_lost(world, &Message::WriteTxnMarkers(marker)),
+            LoseMarkerResponse(marker) => self.is_lost(world, &Message::WriteTxnMarkers(marker)),
             _ => false,
         }
     }

@@ -42,7 +42,7 @@ pub(crate) fn can_go_on(world: &System, state: &Actors, producer: &Producer) -> 
 fn is_late(world: &System, state: &Actors, producer: &Producer) -> bool {
     let outcome = producer.outcome.get(usize::from(producer.txn));
     let aborts =
-        producer.version == TransactionVersion::Tv2 && outcome == Some(&Outcome::AbortAsked);
+        producer.version == TransactionVersion::Tv2 && outcome == Some(&Outcome::AbortRequested);
     !aborts && timed_out(world, state, producer.index, producer.txn)
 }
 

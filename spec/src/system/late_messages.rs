@@ -103,7 +103,7 @@ impl System {
             Message::Produce(request) => (Late::Write, is_late_batch(request.ghost)),
             Message::TxnOffsetCommit(request) => (Late::Write, is_ending(request.ghost)),
             // The write that waits for this response would be appended now.
-            Message::VerifyAnswer { .. } => {
+            Message::VerifyResponse { .. } => {
                 let is_late = match awaiting_write(state, message)? {
                     ParkedRequest::Produce(request) => is_late_batch(request.ghost),
                     ParkedRequest::TxnOffsetCommit(request) => is_ending(request.ghost),
@@ -138,7 +138,7 @@ fn is_aborted(partition: &Partition, identity: Identity, ghost: Ghost) -> bool {
 
 /// The write that waits for this message, if that is a verification response.
 fn awaiting_write(state: &Actors, message: &Message) -> Option<ParkedRequest> {
-    let Message::VerifyAnswer {
+    let Message::VerifyResponse {
         partition,
         identity,
         sequence,

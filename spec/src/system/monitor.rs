@@ -14,10 +14,10 @@ use crate::protocol::types::*;
 
 impl System {
     /// The properties that the step from `before` to `after` violates, as a bit mask.
-    pub fn broken_by(&self, before: &Actors, action: &Action, after: &Actors) -> u32 {
-        let mut broken = self.broken_between(before, after);
+    pub fn violated_by_step(&self, before: &Actors, action: &Action, after: &Actors) -> u32 {
+        let mut broken = self.violated_between(before, after);
         match &action.ordinary() {
-            Action::Resume(..) => return self.broken_by_thread(before, after),
+            Action::Resume(..) => return self.violated_by_thread(before, after),
             Action::Timeout(b, id) => {
                 let slot = &before.coordinators[usize::from(b.0)].slots[usize::from(id.0)];
                 if slot.metadata.is_some_and(|m| m.two_phase) {
@@ -32,7 +32,7 @@ impl System {
     }
 
     /// The same for a step that completes an earlier action, and may find another transaction than that did.
-    pub(crate) fn broken_by_thread(&self, before: &Actors, after: &Actors) -> u32 {
+    pub(crate) fn violated_by_thread(&self, before: &Actors, after: &Actors) -> u32 {
         let mut slots = after
             .coordinators
             .iter()
@@ -42,7 +42,7 @@ impl System {
                 .is_some_and(|pending| pending.stage == Stage::Appending(Then::Timeout))
                 && slot.metadata.is_some_and(|metadata| metadata.two_phase)
         });
-        self.broken_between(before, after)
+        self.violated_between(before, after)
             | if times_out_two_phase {
                 Id::S13.bit()
             } else {
@@ -50,9 +50,9 @@ impl System {
             }
     }
 
-    /// The part of [`System::broken_by`] that does not depend on the action.
+    /// The part of [`System::violated_by_step`] that does not depend on the action.
     #[inline]
-    pub(crate) fn broken_between(&self, before: &Actors, after: &Actors) -> u32 {
+    pub(crate) fn violated_between(&self, before: &Actors, after: &Actors) -> u32 {
         let mut broken = 0;
         for (old, new) in before.partitions.iter().zip(&after.partitions) {
             if !new.may_differ(old) {
@@ -65,14 +65,14 @@ impl System {
                 broken |= Id::S10.bit();
             }
         }
-        for reader in &after.readers {
-            let partition = &after.partitions[usize::from(reader.partition.0)];
-            if reader.position > partition.log_end && !partition.deleted {
+        for consumer in &after.consumers {
+            let partition = &after.partitions[usize::from(consumer.partition.0)];
+            if consumer.position > partition.log_end && !partition.deleted {
                 broken |= Id::S10.bit();
             }
         }
         if after.log.may_differ(&before.log) {
-            broken |= self.record_broken(before, after);
+            broken |= self.violated_by_record(before, after);
         }
         broken
     }
@@ -88,7 +88,7 @@ impl System {
         rejection: Option<Rejection>,
     ) {
         if rejection.is_some_and(|it| it.has_wrong_error(self, state)) {
-            state.ghost_broken |= Id::S7.bit();
+            state.ghost_violated |= Id::S7.bit();
         }
         let after = state.producers[usize::from(producer.0)].first_identity;
         if before.is_none()
@@ -156,7 +156,7 @@ impl System {
     }
 
     /// S12: every record of an id follows from the one before, and a decision is written once.
-    fn record_broken(&self, before: &Actors, after: &Actors) -> u32 {
+    fn violated_by_record(&self, before: &Actors, after: &Actors) -> u32 {
         let pairs = before.log.committed.iter().zip(&after.log.committed);
         let mut broken = 0;
         for (old, new) in pairs {
@@ -243,12 +243,12 @@ impl System {
     pub(crate) fn check_delivery(
         &self,
         state: &mut Actors,
-        reader: usize,
+        consumer: usize,
         isolation: IsolationLevel,
         (from, upper): (Offset, Offset),
         delivered: &[Record],
     ) {
-        let partition = &state.partitions[usize::from(state.readers[reader].partition.0)];
+        let partition = &state.partitions[usize::from(state.consumers[consumer].partition.0)];
         let mut broken = 0;
         if upper > partition.high_watermark && !partition.deleted {
             broken |= Id::S11.bit();
@@ -272,7 +272,7 @@ impl System {
                 }
             };
         }
-        state.ghost_broken |= broken;
+        state.ghost_violated |= broken;
     }
 }
 

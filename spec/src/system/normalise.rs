@@ -94,19 +94,19 @@ fn first_queued(coordinator: &Coordinator) -> Option<Action> {
 }
 
 fn is_immediate(message: &Message) -> bool {
-    message.is_answer_to_producer() || matches!(message, Message::WriteTxnMarkersAnswer(_))
+    message.is_response_to_producer() || matches!(message, Message::WriteTxnMarkersResponse(_))
 }
 
 /// Whether a message can still change anything.
 fn is_alive(state: &Actors, message: &Message) -> bool {
     match message {
-        Message::CoordinatorAnswer(m) => awaited(state, m.correlation.producer, message),
-        Message::ProduceAnswer { correlation, .. }
-        | Message::TxnOffsetCommitAnswer { correlation, .. }
-        | Message::OffsetFetchAnswer { correlation, .. } => {
+        Message::CoordinatorResponse(m) => awaited(state, m.correlation.producer, message),
+        Message::ProduceResponse { correlation, .. }
+        | Message::TxnOffsetCommitResponse { correlation, .. }
+        | Message::OffsetFetchResponse { correlation, .. } => {
             awaited(state, correlation.producer, message)
         }
-        Message::VerifyAnswer {
+        Message::VerifyResponse {
             partition,
             identity,
             sequence,
@@ -115,7 +115,7 @@ fn is_alive(state: &Actors, message: &Message) -> bool {
             .parked
             .iter()
             .any(|p| p.request.identity() == *identity && p.request.sequence() == *sequence),
-        Message::WriteTxnMarkersAnswer(m) => {
+        Message::WriteTxnMarkersResponse(m) => {
             let c = &state.coordinators[usize::from(m.broker.0)];
             let slot = &c.slots[usize::from(m.transactional_id.0)];
             // A fencing error abandons the whole completion, whichever partitions are still outstanding.
@@ -130,7 +130,7 @@ fn is_alive(state: &Actors, message: &Message) -> bool {
             );
             c.leads_at(m.coordinator_epoch) && slot.round == m.round && writing
         }
-        Message::AppendTxnRecordAnswer(m) => {
+        Message::AppendTxnRecordResponse(m) => {
             state.coordinators[usize::from(m.broker.0)].leads_at(m.coordinator_epoch)
         }
         Message::InitProducerId(_)

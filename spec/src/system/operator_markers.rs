@@ -28,7 +28,7 @@ impl System {
                     )
                 })
             }
-            Action::Stranger {
+            Action::ArbitraryRequest {
                 message: Message::WriteTxnMarkers(marker),
                 ..
             } => {

@@ -14,13 +14,13 @@ use crate::rules::precedence::Precedence;
 impl System {
     /// S7, as a bit mask: the step returns a fatal error to a live producer, where Kafka's order returns a recoverable one.
     #[inline]
-    pub(super) fn broken_by_precedence(&self, state: &Actors, action: &Action, out: &Out) -> u32 {
+    pub(super) fn violated_by_precedence(&self, state: &Actors, action: &Action, out: &Out) -> u32 {
         let order = &self.rules.precedence;
         // Only a response can be needlessly fatal, and this test is cheaper than comparing the orders.
-        if out.messages.iter().any(Message::is_answer_to_producer)
+        if out.messages.iter().any(Message::is_response_to_producer)
             && *order != Precedence::KAFKA
-            && let Some(kafkas) = self.first_refusal(state, action, &Precedence::KAFKA)
-            && self.first_refusal(state, action, order) != Some(kafkas)
+            && let Some(kafkas) = self.first_rejection(state, action, &Precedence::KAFKA)
+            && self.first_rejection(state, action, order) != Some(kafkas)
             && out
                 .messages
                 .iter()
@@ -34,11 +34,11 @@ impl System {
     /// Whether `response` is fatal to a producer that could have continued after the `other` error.
     fn is_needlessly_fatal(&self, state: &Actors, response: &Message, other: ErrorCode) -> bool {
         let (correlation, request, error) = match response {
-            Message::CoordinatorAnswer(m) => (m.correlation, Some(m.request), m.error),
-            Message::ProduceAnswer {
+            Message::CoordinatorResponse(m) => (m.correlation, Some(m.request), m.error),
+            Message::ProduceResponse {
                 correlation, error, ..
             } => (*correlation, None, *error),
-            Message::TxnOffsetCommitAnswer { correlation, error } => {
+            Message::TxnOffsetCommitResponse { correlation, error } => {
                 (*correlation, Some(RequestKind::TxnOffsetCommit), *error)
             }
             _ => return false,
@@ -52,7 +52,7 @@ impl System {
 
     /// Predicts the error of the first failing guard for the request that `action` delivers, without taking the step.
     /// Every order rejects the same requests.
-    pub fn first_refusal(
+    pub fn first_rejection(
         &self,
         state: &Actors,
         action: &Action,
@@ -65,7 +65,7 @@ impl System {
         let ctx = self.context(state.version);
         if let Some(broker) = *broker {
             let coordinator = state.coordinators.get(usize::from(broker.0))?;
-            return coordinator.first_refusal(&ctx, message, order);
+            return coordinator.first_rejection(&ctx, message, order);
         }
         let partition = &state.partitions[leader(state, message)?];
         let (request, guard_stands) = at_append(&ctx, partition, message)?;
@@ -85,7 +85,7 @@ impl System {
 fn leader(state: &Actors, message: &Message) -> Option<usize> {
     match message {
         Message::Produce(m) => Some(usize::from(m.partition.0)),
-        Message::VerifyAnswer { partition, .. } => Some(usize::from(partition.0)),
+        Message::VerifyResponse { partition, .. } => Some(usize::from(partition.0)),
         Message::TxnOffsetCommit(_) => Some(state.partitions.len() - 1),
         _ => None,
     }
@@ -113,7 +113,7 @@ fn at_append(
     match message {
         Message::Produce(m) => direct(ParkedRequest::Produce(*m)),
         Message::TxnOffsetCommit(m) => direct(ParkedRequest::TxnOffsetCommit(*m)),
-        Message::VerifyAnswer {
+        Message::VerifyResponse {
             identity,
             sequence,
             error: ErrorCode::None,
@@ -171,7 +171,7 @@ mod tests {
         let mut actions = Vec::new();
         world.candidates(state, &mut actions);
         actions.iter().any(|action| {
-            let first = |order| world.first_refusal(state, action, order);
+            let first = |order| world.first_rejection(state, action, order);
             let kafkas = first(&Precedence::KAFKA);
             let others = SWAPS.iter().filter_map(|it| first(&it.precedence));
             others.filter(|it| kafkas != Some(*it)).any(|other| {
@@ -183,16 +183,20 @@ mod tests {
         })
     }
 
-    /// Whether a handler returns another error than `first_refusal` predicts, in any order.
+    /// Whether a handler returns another error than `first_rejection` predicts, in any order.
     fn has_wrong_prediction(world: &System, state: &State) -> bool {
         let mut actions = Vec::new();
         world.candidates(state, &mut actions);
-        actions.retain(|it| world.first_refusal(state, it, &Precedence::KAFKA).is_some());
+        actions.retain(|it| {
+            world
+                .first_rejection(state, it, &Precedence::KAFKA)
+                .is_some()
+        });
         itertools::iproduct!(&actions, &*SWAPS).any(|(action, swap)| {
             let mut swapped = world.clone();
             swapped.rules.precedence = swap.precedence;
             let cell = swapped.output(state, action).cell;
-            let predicted = world.first_refusal(state, action, &swap.precedence);
+            let predicted = world.first_rejection(state, action, &swap.precedence);
             cell.is_some_and(|it| predicted != Some(it.answer))
         })
     }

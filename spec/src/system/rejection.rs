@@ -27,11 +27,11 @@ pub(super) struct Rejection {
 impl Rejection {
     pub(super) fn of(producer: &Producer, response: &Message) -> Option<Self> {
         let (request, error) = match *response {
-            Message::CoordinatorAnswer(it) => (Some(it.request), it.error),
-            Message::TxnOffsetCommitAnswer { error, .. } => {
+            Message::CoordinatorResponse(it) => (Some(it.request), it.error),
+            Message::TxnOffsetCommitResponse { error, .. } => {
                 (Some(RequestKind::TxnOffsetCommit), error)
             }
-            Message::ProduceAnswer { error, .. } => (None, error),
+            Message::ProduceResponse { error, .. } => (None, error),
             _ => return None,
         };
         (error != ErrorCode::None && producer.awaits(response)).then(|| Self {

@@ -15,7 +15,7 @@ impl System {
                 ref message,
                 broker,
             }
-            | Stranger {
+            | ArbitraryRequest {
                 ref message,
                 broker,
             } => {
@@ -57,7 +57,7 @@ impl System {
             | Promote(partition)
             | DeleteTopic(partition)
             | OperatorMarker(partition) => Address::Partition(partition),
-            LoseMarkerAnswer(marker) => Address::Partition(marker.partition),
+            LoseMarkerResponse(marker) => Address::Partition(marker.partition),
 
             Materialise
             | PrepareRebalance
@@ -90,19 +90,19 @@ impl System {
             | Message::AddOffsetsToTxn(_)
             | Message::EndTxn(_)
             | Message::VerifyPartition(_) => Address::Coordinator(broker?),
-            Message::WriteTxnMarkersAnswer(response) => Address::Coordinator(response.broker),
-            Message::AppendTxnRecordAnswer(response) => Address::Coordinator(response.broker),
+            Message::WriteTxnMarkersResponse(response) => Address::Coordinator(response.broker),
+            Message::AppendTxnRecordResponse(response) => Address::Coordinator(response.broker),
             Message::AppendTxnRecord(_) => Address::Log,
             Message::Produce(request) => Address::Partition(request.partition),
             Message::WriteTxnMarkers(request) => Address::Partition(request.partition),
-            Message::VerifyAnswer { partition, .. } => Address::Partition(partition),
+            Message::VerifyResponse { partition, .. } => Address::Partition(partition),
             Message::TxnOffsetCommit(_) | Message::OffsetFetch(_) => {
                 Address::Partition(self.offsets_index())
             }
-            Message::CoordinatorAnswer(response) => client(response.correlation.producer),
-            Message::ProduceAnswer { correlation, .. }
-            | Message::TxnOffsetCommitAnswer { correlation, .. }
-            | Message::OffsetFetchAnswer { correlation, .. } => client(correlation.producer),
+            Message::CoordinatorResponse(response) => client(response.correlation.producer),
+            Message::ProduceResponse { correlation, .. }
+            | Message::TxnOffsetCommitResponse { correlation, .. }
+            | Message::OffsetFetchResponse { correlation, .. } => client(correlation.producer),
         })
     }
 }

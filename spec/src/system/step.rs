@@ -102,10 +102,10 @@ impl System {
         if step == Step::NotEnabled || self.wastes_producer_id(before, world) {
             return false;
         }
-        world.ghost_broken |= self.broken_by_precedence(before, action, &outbox.out);
+        world.ghost_violated |= self.violated_by_precedence(before, action, &outbox.out);
         world.send(&outbox.out.messages);
         self.settle(world, effects);
-        world.ghost_broken |= self.broken_by(before, action, world);
+        world.ghost_violated |= self.violated_by_step(before, action, world);
         if self.rules.allow.older_coordinator {
             Self::forget_coordinators(world);
         }
@@ -168,10 +168,10 @@ impl System {
             return Step::NotEnabled;
         };
         let mut input = match *action {
-            Action::Stranger { .. } => Input::ArbitraryRequest(*action),
+            Action::ArbitraryRequest { .. } => Input::ArbitraryRequest(*action),
             _ => Input::Action(*action),
         };
-        if let Action::Deliver { message, .. } | Action::Stranger { message, .. } = action {
+        if let Action::Deliver { message, .. } | Action::ArbitraryRequest { message, .. } = action {
             self.share_routing(world, message);
         }
         loop {
@@ -300,7 +300,7 @@ impl System {
         world: &mut Actors,
         outbox: &mut Outbox,
     ) -> Step {
-        let Some(fetch) = world.readers.get_mut(index) else {
+        let Some(fetch) = world.consumers.get_mut(index) else {
             return Step::NotEnabled;
         };
         if let Input::FetchResponse { from, to, records } = input {

@@ -2,7 +2,7 @@
 //! between two shows what a step changed.
 
 use super::line::in_flight;
-use crate::actors::consumer::{Reader, ReaderStage};
+use crate::actors::consumer::{Consumer, FetchStage};
 use crate::actors::coordinator::{
     Coordinator, Pending, Slot, Stage, TransactionLog, TransactionMetadata,
 };
@@ -53,8 +53,8 @@ pub(crate) fn fact_list(state: &Actors) -> FactList {
     if let Some(group) = &state.group {
         list.group(group);
     }
-    for (i, reader) in state.readers.iter().enumerate() {
-        list.reader(i, reader);
+    for (i, consumer) in state.consumers.iter().enumerate() {
+        list.consumer(i, consumer);
     }
     list.some("manager", "prepared", state.manager.prepared);
     list.some("manager", "decision", state.manager.decision);
@@ -286,13 +286,13 @@ impl FactList {
         }
     }
 
-    pub(crate) fn reader(&mut self, i: usize, r: &Reader) {
+    pub(crate) fn consumer(&mut self, i: usize, r: &Consumer) {
         let name = format!("reader/{i}");
         let stage = match r.stage {
-            ReaderStage::Idle => "idle".to_owned(),
-            ReaderStage::Parked => "delayed".to_owned(),
-            ReaderStage::Bounded { bound, .. } => format!("bounded at offset {}", bound.upper.0),
-            ReaderStage::HasData { upper, .. } => format!("read up to offset {}", upper.0),
+            FetchStage::Idle => "idle".to_owned(),
+            FetchStage::Parked => "delayed".to_owned(),
+            FetchStage::Bounded { bound, .. } => format!("bounded at offset {}", bound.upper.0),
+            FetchStage::HasData { upper, .. } => format!("read up to offset {}", upper.0),
         };
         self.add(&name, "fetch", stage);
         self.add(&name, "position", r.position.0);
@@ -328,11 +328,11 @@ fn pending(pending: &Pending) -> String {
 fn outcome_text(outcome: Outcome) -> &'static str {
     match outcome {
         Outcome::Open => "open",
-        Outcome::CommitAsked => "commit requested",
-        Outcome::AbortAsked => "abort requested",
-        Outcome::CommitTold => "commit acknowledged",
-        Outcome::AbortTold => "abort acknowledged",
-        Outcome::ErrorTold => "definite error",
+        Outcome::CommitRequested => "commit requested",
+        Outcome::AbortRequested => "abort requested",
+        Outcome::CommitAcknowledged => "commit acknowledged",
+        Outcome::AbortAcknowledged => "abort acknowledged",
+        Outcome::DefiniteError => "definite error",
         Outcome::Unknown => "outcome unknown",
     }
 }

@@ -101,7 +101,7 @@ impl TraceFile {
         }
         let scenario = self.scenario.scenario(self.rules);
         match self.expect {
-            Expect::Lasso(..) => System::new(scenario.answering(), rules),
+            Expect::Lasso(..) => System::new(scenario.sending_retriable_errors(), rules),
             Expect::Holds | Expect::Violates(_) | Expect::Witness(_) => {
                 System::new(scenario, rules)
             }

@@ -101,13 +101,13 @@ fn named_id(message: &Message) -> Option<TransactionalId> {
         Message::OffsetFetch(_)
         | Message::WriteTxnMarkers(_)
         | Message::AppendTxnRecord(_)
-        | Message::CoordinatorAnswer(_)
-        | Message::ProduceAnswer { .. }
-        | Message::TxnOffsetCommitAnswer { .. }
-        | Message::OffsetFetchAnswer { .. }
-        | Message::VerifyAnswer { .. }
-        | Message::WriteTxnMarkersAnswer(_)
-        | Message::AppendTxnRecordAnswer(_) => None,
+        | Message::CoordinatorResponse(_)
+        | Message::ProduceResponse { .. }
+        | Message::TxnOffsetCommitResponse { .. }
+        | Message::OffsetFetchResponse { .. }
+        | Message::VerifyResponse { .. }
+        | Message::WriteTxnMarkersResponse(_)
+        | Message::AppendTxnRecordResponse(_) => None,
     }
 }
 
@@ -128,7 +128,7 @@ impl From<&Action> for Line {
     fn from(action: &Action) -> Self {
         match action {
             Action::Deliver { message, broker } => deliver(message, *broker),
-            Action::Stranger { message, broker } => {
+            Action::ArbitraryRequest { message, broker } => {
                 let id = named_id(message).filter(|id| *id != TransactionalId(0));
                 deliver(message, *broker)
                     .flag("stranger", true)
@@ -138,7 +138,7 @@ impl From<&Action> for Line {
             Action::FailVerification(m) => verdict_line(m, "fail_verification"),
             Action::LoseMarker(m) => marker_line(m, "network", "lose_marker"),
             Action::FindNoLeader(m) => marker_line(m, "network", "find_no_leader"),
-            Action::LoseMarkerAnswer(m) => marker_line(m, "network", "lose_marker_answer"),
+            Action::LoseMarkerResponse(m) => marker_line(m, "network", "lose_marker_answer"),
             Action::SkipTest(m) => marker_response_line(m, "skip_completion_test"),
             Action::CommitRecord => Self::new("log", "commit_record"),
             Action::Start(p) => Self::new(p, "start"),
@@ -262,14 +262,14 @@ fn deliver(message: &Message, broker: Option<BrokerId>) -> Line {
             marker_line(m, &to, "write_txn_markers")
         }
         Message::AppendTxnRecord(m) => append_line(m, "append_txn_record"),
-        Message::CoordinatorAnswer(m) => Line::new(m.correlation.producer, "coordinator_answer")
+        Message::CoordinatorResponse(m) => Line::new(m.correlation.producer, "coordinator_answer")
             .correlated(&m.correlation)
             .with("request", request_word(m.request))
             .with("error", m.error)
             .with_some("identity", m.identity)
             .with_some("ongoing", m.ongoing)
             .with("epoch", m.coordinator_epoch.0),
-        Message::ProduceAnswer {
+        Message::ProduceResponse {
             correlation,
             identity,
             partition: p,
@@ -281,12 +281,12 @@ fn deliver(message: &Message, broker: Option<BrokerId>) -> Line {
             .with("identity", identity)
             .with("sequence", sequence.0)
             .with("error", error),
-        Message::TxnOffsetCommitAnswer { correlation, error } => {
+        Message::TxnOffsetCommitResponse { correlation, error } => {
             Line::new(correlation.producer, "txn_offset_commit_answer")
                 .correlated(correlation)
                 .with("error", error)
         }
-        Message::OffsetFetchAnswer {
+        Message::OffsetFetchResponse {
             correlation,
             error,
             offset,
@@ -296,9 +296,9 @@ fn deliver(message: &Message, broker: Option<BrokerId>) -> Line {
             .with("error", error)
             .with("offset", offset.0)
             .with("generation", generation.0),
-        Message::VerifyAnswer { .. } => verdict_line(message, "verify_answer"),
-        Message::WriteTxnMarkersAnswer(m) => marker_response_line(m, "write_txn_markers_answer"),
-        Message::AppendTxnRecordAnswer(m) => {
+        Message::VerifyResponse { .. } => verdict_line(message, "verify_answer"),
+        Message::WriteTxnMarkersResponse(m) => marker_response_line(m, "write_txn_markers_answer"),
+        Message::AppendTxnRecordResponse(m) => {
             Line::new(coordinator(m.broker), "append_txn_record_answer")
                 .with("epoch", m.coordinator_epoch.0)
                 .with("id", m.transactional_id.0)
@@ -351,7 +351,7 @@ fn marker_line(m: &WriteTxnMarkers, actor: &str, verb: &str) -> Line {
         .with_some("txn", ghost(m.ghost))
 }
 
-fn marker_response_line(m: &MarkerAnswer, verb: &str) -> Line {
+fn marker_response_line(m: &MarkerResponse, verb: &str) -> Line {
     Line::new(coordinator(m.broker), verb)
         .with("epoch", m.coordinator_epoch.0)
         .with("id", m.transactional_id.0)
@@ -362,7 +362,7 @@ fn marker_response_line(m: &MarkerAnswer, verb: &str) -> Line {
 
 fn verdict_line(message: &Message, verb: &str) -> Line {
     match message {
-        Message::VerifyAnswer {
+        Message::VerifyResponse {
             partition: p,
             identity,
             sequence,

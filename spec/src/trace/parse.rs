@@ -79,7 +79,10 @@ impl Line {
 
     fn describe_with(&self, includes: impl Fn(&str) -> bool) -> String {
         let verb = ActorKind::of(&self.actor).and_then(|kind| find_verb(kind, &self.verb));
-        self.with_values(verb.map_or(self.verb.as_str(), |verb| verb.says), includes)
+        self.with_values(
+            verb.map_or(self.verb.as_str(), |verb| verb.description),
+            includes,
+        )
     }
 
     fn with_values(&self, text: &str, includes: impl Fn(&str) -> bool) -> String {
@@ -145,8 +148,8 @@ pub fn actors(scenario: &Scenario) -> Vec<(String, ActorKind)> {
     if scenario.offsets {
         actors.push(("group".to_owned(), ActorKind::Group));
     }
-    for i in 0..scenario.readers.len() {
-        actors.push((format!("reader/{i}"), ActorKind::Reader));
+    for i in 0..scenario.consumers.len() {
+        actors.push((format!("reader/{i}"), ActorKind::Consumer));
     }
     if scenario.workloads.iter().any(|w| w.two_phase) {
         actors.push(("manager".to_owned(), ActorKind::Manager));

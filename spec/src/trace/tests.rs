@@ -8,7 +8,7 @@ fn verbs_are_unique_per_actor() {
     for verb in VERBS {
         assert_eq!(find_verb(verb.actor, verb.word), Some(verb));
         assert!(verb.keys.iter().filter(|k| k.name == "error").count() <= 1);
-        assert!(!verb.says.ends_with('.'), "{}", verb.says);
+        assert!(!verb.description.ends_with('.'), "{}", verb.description);
     }
 }
 

@@ -36,11 +36,13 @@ impl Action {
     /// The position of its verb in [`VERBS`].
     pub fn verb_number(&self) -> usize {
         match self {
-            Self::Deliver { message, .. } | Self::Stranger { message, .. } => delivered(message),
+            Self::Deliver { message, .. } | Self::ArbitraryRequest { message, .. } => {
+                delivered(message)
+            }
             Self::FailAppend(_) => const { at(Log, "fail_append") },
             Self::FailVerification(_) => const { at(Partition, "fail_verification") },
             Self::LoseMarker(_) => const { at(Network, "lose_marker") },
-            Self::LoseMarkerAnswer(_) => const { at(Network, "lose_marker_answer") },
+            Self::LoseMarkerResponse(_) => const { at(Network, "lose_marker_answer") },
             Self::FindNoLeader(_) => const { at(Network, "find_no_leader") },
             Self::SkipTest(_) => const { at(Coordinator, "skip_completion_test") },
             Self::CommitRecord => const { at(Log, "commit_record") },
@@ -80,9 +82,9 @@ impl Action {
             Self::ExpireMember => const { at(Group, "expire_member") },
             Self::ReplaceStaticMember(_) => const { at(Group, "replace_static_member") },
             Self::ExpireOffsets => const { at(Group, "expire_offsets") },
-            Self::TakeBound(_) => const { at(Reader, "take_bound") },
-            Self::TakeData(_) => const { at(Reader, "take_data") },
-            Self::TakeAborted(_) => const { at(Reader, "take_aborted") },
+            Self::TakeBound(_) => const { at(Consumer, "take_bound") },
+            Self::TakeData(_) => const { at(Consumer, "take_data") },
+            Self::TakeAborted(_) => const { at(Consumer, "take_aborted") },
             Self::Upgrade => const { at(Cluster, "upgrade") },
             Self::OperatorMarker(_) => const { at(Partition, "operator_marker") },
             Self::Varied(_) => self.ordinary().verb_number(),
@@ -106,13 +108,19 @@ fn delivered(message: &Message) -> usize {
         Message::VerifyPartition(_) => const { at(Coordinator, "add_partition_by_broker") },
         Message::WriteTxnMarkers(_) => const { at(Partition, "write_txn_markers") },
         Message::AppendTxnRecord(_) => const { at(Log, "append_txn_record") },
-        Message::CoordinatorAnswer(_) => const { at(Producer, "coordinator_answer") },
-        Message::ProduceAnswer { .. } => const { at(Producer, "produce_answer") },
-        Message::TxnOffsetCommitAnswer { .. } => const { at(Producer, "txn_offset_commit_answer") },
-        Message::OffsetFetchAnswer { .. } => const { at(Producer, "offset_fetch_answer") },
-        Message::VerifyAnswer { .. } => const { at(Partition, "verify_answer") },
-        Message::WriteTxnMarkersAnswer(_) => const { at(Coordinator, "write_txn_markers_answer") },
-        Message::AppendTxnRecordAnswer(_) => const { at(Coordinator, "append_txn_record_answer") },
+        Message::CoordinatorResponse(_) => const { at(Producer, "coordinator_answer") },
+        Message::ProduceResponse { .. } => const { at(Producer, "produce_answer") },
+        Message::TxnOffsetCommitResponse { .. } => {
+            const { at(Producer, "txn_offset_commit_answer") }
+        }
+        Message::OffsetFetchResponse { .. } => const { at(Producer, "offset_fetch_answer") },
+        Message::VerifyResponse { .. } => const { at(Partition, "verify_answer") },
+        Message::WriteTxnMarkersResponse(_) => {
+            const { at(Coordinator, "write_txn_markers_answer") }
+        }
+        Message::AppendTxnRecordResponse(_) => {
+            const { at(Coordinator, "append_txn_record_answer") }
+        }
     }
 }
 
@@ -130,7 +138,7 @@ pub fn verb_of_fault(fault: Fault) -> Option<usize> {
         Fault::ResendBatch => const { at(Producer, "resend_batch") },
         Fault::ResendMarker => const { at(Coordinator, "resend_marker") },
         Fault::LoseMarker => const { at(Network, "lose_marker") },
-        Fault::LoseMarkerAnswer => const { at(Network, "lose_marker_answer") },
+        Fault::LoseMarkerResponse => const { at(Network, "lose_marker_answer") },
         Fault::Leaderless => const { at(Network, "find_no_leader") },
         Fault::Timer => const { at(Coordinator, "timeout") },
         Fault::GiveUp => const { at(Producer, "give_up") },

@@ -23,7 +23,7 @@ pub enum ActorKind {
     /// `group`: the group coordinator.
     Group,
     /// `reader/N`: a stepwise consumer.
-    Reader,
+    Consumer,
     /// `manager`: the external transaction manager (KIP-939).
     Manager,
     /// `cluster`: the controller.
@@ -42,20 +42,20 @@ pub struct Verb {
     /// The values, in their fixed order.
     pub keys: &'static [Key],
     /// What happens, as a sentence whose subject is the actor.
-    pub says: &'static str,
+    pub description: &'static str,
 }
 
 const fn verb(
     actor: ActorKind,
     word: &'static str,
-    says: &'static str,
+    description: &'static str,
     keys: &'static [Key],
 ) -> Verb {
     Verb {
         word,
         actor,
         keys,
-        says,
+        description,
     }
 }
 
@@ -339,10 +339,10 @@ pub const VERBS: &[Verb] = &[
         &[must("member", ProducerName)],
     ),
     verb(Group, "expire_offsets", "expires the group's offsets", &[]),
-    verb(Reader, "take_bound", "Fetch reads its upper bound", &[]),
-    verb(Reader, "take_data", "Fetch reads the records", &[]),
+    verb(Consumer, "take_bound", "Fetch reads its upper bound", &[]),
+    verb(Consumer, "take_data", "Fetch reads the records", &[]),
     verb(
-        Reader,
+        Consumer,
         "take_aborted",
         "receives the Fetch response with the aborted transactions",
         &[],
@@ -390,7 +390,7 @@ impl ActorKind {
             Log => "log",
             Partition => "partition",
             Group => "group",
-            Reader => "reader",
+            Consumer => "reader",
             Manager => "manager",
             Cluster => "cluster",
             Network => "network",
@@ -408,7 +408,7 @@ impl ActorKind {
             ("coordinator", Some(_)) => Some(Coordinator),
             ("log", None) => Some(Log),
             ("group", None) => Some(Group),
-            ("reader", Some(_)) => Some(Reader),
+            ("reader", Some(_)) => Some(Consumer),
             ("manager", None) => Some(Manager),
             ("cluster", None) => Some(Cluster),
             ("network", None) => Some(Network),

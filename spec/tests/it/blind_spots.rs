@@ -34,9 +34,9 @@ fn with_error(scenario: &str, rules: RuleSet, right: ErrorCode, wrong: ErrorCode
         if let Action::Deliver { message, .. } = &mut action {
             for message in from.network.iter_mut().chain([message]) {
                 let error = match message {
-                    Message::CoordinatorAnswer(response) => &mut response.error,
-                    Message::ProduceAnswer { error, .. }
-                    | Message::TxnOffsetCommitAnswer { error, .. } => error,
+                    Message::CoordinatorResponse(response) => &mut response.error,
+                    Message::ProduceResponse { error, .. }
+                    | Message::TxnOffsetCommitResponse { error, .. } => error,
                     _ => continue,
                 };
                 if *error == right {

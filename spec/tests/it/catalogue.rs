@@ -11,7 +11,7 @@ use std::fmt::Write;
 fn scenarios_have_unique_names_and_descriptions() {
     let names: BTreeSet<_> = CATALOGUE.iter().map(|e| e.name).collect();
     assert_eq!(names.len(), CATALOGUE.len());
-    assert!(CATALOGUE.iter().all(|e| e.says.ends_with('.')));
+    assert!(CATALOGUE.iter().all(|e| e.description.ends_with('.')));
 }
 
 #[test]

@@ -222,7 +222,7 @@ fn a_counterexample_is_written_read_and_replayed() {
     let found = search(&entry.model(RuleSet::Tv2, Some(mutant)));
     let hit = found.violation("S10").expect("the mutant violates S10");
     let file = TraceFile {
-        story: mutant.says.to_owned(),
+        story: mutant.description.to_owned(),
         scenario: entry,
         rules: RuleSet::Tv2,
         mutant: Some(mutant),

@@ -40,7 +40,7 @@ pub(crate) fn world(name: &str, set: RuleSet, mutant: Option<&str>) -> System {
         let mutant = mutants::find(id).expect("a mutant of the catalogue");
         mutant.apply(&mut rules);
     }
-    System::new(entry.scenario(set).answering(), rules)
+    System::new(entry.scenario(set).sending_retriable_errors(), rules)
 }
 
 pub(crate) fn check_world(world: &System) -> LivenessOutcome<State, Action> {

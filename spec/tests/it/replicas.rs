@@ -34,7 +34,7 @@ fn counts_and_verdicts_are_pinned() {
                     before.producers != after.producers || before.partitions != after.partitions,
                     "{run}: S7 is violated by a step that no client can observe"
                 );
-                let is_exempt = |it: &Message| matches!(it, Message::VerifyAnswer { error, .. } if *error == ErrorCode::InvalidProducerIdMapping);
+                let is_exempt = |it: &Message| matches!(it, Message::VerifyResponse { error, .. } if *error == ErrorCode::InvalidProducerIdMapping);
                 assert!(
                     entry.name != "replicas-tombstone" || !before.network.iter().any(is_exempt),
                     "{run}: S7 is violated by the error that an expired ID must get"

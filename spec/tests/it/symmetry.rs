@@ -41,7 +41,7 @@ impl Observer<System> for Equivariant {
                 after(state).map(|next| next.renamed(renaming)).collect(),
                 after(&renamed).collect(),
             );
-            assert!(next == other, "{} from {state:?}", renaming.says());
+            assert!(next == other, "{} from {state:?}", renaming.description());
             assert_eq!(world.violated(&renamed), world.violated(state));
             let terminal = |state| world.violated_terminally(state);
             assert_eq!(terminal(&renamed), terminal(state));

@@ -174,14 +174,14 @@ fn levels_are_probed_and_chosen() {
         .find(|it| it["level"] == "admin")
         .expect("admin");
     assert_eq!(admin["passed"], row["cases"]);
-    for (arguments, says) in [
+    for (arguments, description) in [
         (&["--level", "corer"][..], "core, full"),
         (&["no-such-area"][..], "no case matches"),
         (&["edn/21"][..], "did you mean `end/21` or"),
     ] {
         let output = conform(&broker, arguments);
         assert_eq!(code(&output), 2);
-        assert!(stderr(&output).contains(says), "{}", stderr(&output));
+        assert!(stderr(&output).contains(description), "{}", stderr(&output));
     }
 }
 

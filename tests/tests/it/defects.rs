@@ -111,8 +111,9 @@ fn cause(defect: &Defect) -> &'static str {
     let of_scenario = || {
         let entry = named(defect.scenario).ok()?;
         let rules = RuleSet::parse(defect.rules)?;
-        let of_pair = || reasons::cause(entry.strike()?, rules, defect.property).map(|it| it.0);
-        entry.cause(rules).map(|it| it.says).or_else(of_pair)
+        let of_pair =
+            || reasons::cause(entry.combination()?, rules, defect.property).map(|it| it.0);
+        entry.cause(rules).map(|it| it.description).or_else(of_pair)
     };
     let of_other_model = || {
         model::scenario(defect.scenario)

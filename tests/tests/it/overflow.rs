@@ -118,7 +118,7 @@ fn rows_compared_at_overflow(
         let mut actions = Vec::new();
         lockstep.model.actions(&state, &mut actions);
         for action in actions {
-            let is_probe = matches!(action, Action::Stranger { broker, .. } if broker.is_some() || follow == Follow::None);
+            let is_probe = matches!(action, Action::ArbitraryRequest { broker, .. } if broker.is_some() || follow == Follow::None);
             if is_probe && !is_at_overflow(&state) {
                 continue;
             }

@@ -93,13 +93,13 @@ fn a_recording_without_a_checked_event_is_inconclusive() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join("run.jsonl");
     let lost = r#"{"event":"lost","exchange":7}"#;
-    for (text, says) in [("", "no events"), ("\n", "no events"), (lost, "1 events")] {
+    for (text, description) in [("", "no events"), ("\n", "no events"), (lost, "1 events")] {
         fs::write(&path, text).expect("the file is writable");
         let output = validate(&path);
         let message = stderr(&output);
         assert_eq!(code(&output), 2, "{text:?}: {message}");
         assert!(
-            message.contains("inconclusive") && message.contains(says),
+            message.contains("inconclusive") && message.contains(description),
             "{message}"
         );
         assert!(!stdout(&output).contains("conform"), "{}", stdout(&output));

@@ -112,10 +112,17 @@ fn txn_hanging_finds_and_aborts_only_the_hanging_transaction() {
 
     let hanging = ["txn", "hanging", "--bootstrap", &bootstrap];
     let found = fencepost(&hanging);
-    let says = String::from_utf8_lossy(&found.stdout).into_owned();
-    assert!(says.starts_with("orders-0 from offset 0: "), "{says}");
-    assert!(says.contains("ghost is Empty"), "{says}");
-    assert_eq!((says.lines().count(), code(&found)), (2, 1), "{says}");
+    let description = String::from_utf8_lossy(&found.stdout).into_owned();
+    assert!(
+        description.starts_with("orders-0 from offset 0: "),
+        "{description}"
+    );
+    assert!(description.contains("ghost is Empty"), "{description}");
+    assert_eq!(
+        (description.lines().count(), code(&found)),
+        (2, 1),
+        "{description}"
+    );
 
     let aborted = json(&[&hanging[..], &["--abort", "--json"]].concat());
     assert_eq!(aborted["hanging"][0]["transactional_id"], "ghost");
@@ -156,10 +163,14 @@ fn txn_audit_finds_a_transaction_without_a_marker() {
     assert_eq!(ended.expect("a response").error, ErrorCode::NONE);
 
     let found = fencepost(&audit);
-    let says = String::from_utf8_lossy(&found.stdout).into_owned();
+    let description = String::from_utf8_lossy(&found.stdout).into_owned();
     let first = "orders-0, offset 0: a transaction without a marker; the next marker, at offset 2, is COMMIT";
-    assert!(says.starts_with(first), "{says}");
-    assert_eq!((says.lines().count(), code(&found)), (3, 1), "{says}");
+    assert!(description.starts_with(first), "{description}");
+    assert_eq!(
+        (description.lines().count(), code(&found)),
+        (3, 1),
+        "{description}"
+    );
     // These records have timestamp 0, and only their marker is recent.
     for last in ["1h", "1000000h"] {
         let since = fencepost(&[&audit[..], &["--last", last]].concat());

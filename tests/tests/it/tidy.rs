@@ -169,8 +169,8 @@ fn built(arguments: &[&str]) -> BTreeSet<String> {
         .args(arguments)
         .output()
         .expect("cargo runs");
-    let says = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{says}");
+    let description = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{description}");
     let lines = String::from_utf8_lossy(&output.stdout).into_owned();
     lines.lines().map(str::to_owned).collect()
 }

@@ -72,7 +72,7 @@ fn values(rule: &Rule) -> Markup {
     let values = rule.choices();
     html! {
         @if values.len() <= MAX_LISTED_VALUES {
-            @for value in values { option title=(rule.says()) { (rule.key) "=" (value) } }
+            @for value in values { option title=(rule.description()) { (rule.key) "=" (value) } }
         }
     }
 }
@@ -84,6 +84,6 @@ fn condition(form: &Form) -> Markup {
             input name="condition" list="conditions" value=(form.condition) spellcheck="false"
                 placeholder="P gets PRODUCER_FENCED";
         }
-        datalist #conditions { @for it in EXAMPLES { option value=(it.asks) { (it.says) } } }
+        datalist #conditions { @for it in EXAMPLES { option value=(it.asks) { (it.description) } } }
     }
 }

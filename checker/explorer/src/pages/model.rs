@@ -136,7 +136,7 @@ fn guide(number: usize) -> Markup {
     };
     html! {
         p.about.guide {
-            b { (number) ". " (stop.title) } " " (stop.says)
+            b { (number) ". " (stop.title) } " " (stop.description)
             " " span.stops {
                 @if number > 1 { a rel="prev" href={ "/tour/" (number - 1) } { "← Stop " (number - 1) } }
                 @if number < STOPS.len() { a rel="next" href={ "/tour/" (number + 1) } { "Stop " (number + 1) " →" } }

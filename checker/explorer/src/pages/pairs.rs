@@ -97,10 +97,10 @@ fn news_row(faults: Faults, news: &News) -> Markup {
     let why = news
         .breaks
         .iter()
-        .find_map(|id| reasons::cause(news.strike(faults), news.rules, *id));
+        .find_map(|id| reasons::cause(news.combination(faults), news.rules, *id));
     html! {
         tr {
-            th scope="row" { (news.strike(faults).to_string()) }
+            th scope="row" { (news.combination(faults).to_string()) }
             td { (rules(news.rules)) }
             td.links { @if let Some(model) = model(faults, (news.cast, news.rules)) {
                 @for id in &news.breaks { (property(model, *id)) }

@@ -10,21 +10,21 @@ use std::fmt::Display;
 /// An error with its HTTP status.
 pub(crate) struct Problem {
     status: StatusCode,
-    says: String,
+    description: String,
 }
 
 impl Problem {
     /// An error page with this status and message.
-    pub(crate) fn new(status: StatusCode, says: impl Into<String>) -> Self {
+    pub(crate) fn new(status: StatusCode, description: impl Into<String>) -> Self {
         Self {
             status,
-            says: says.into(),
+            description: description.into(),
         }
     }
 
     /// A "not found" error page.
-    pub(crate) fn nothing(says: impl Into<String>) -> Self {
-        Self::new(StatusCode::NOT_FOUND, says)
+    pub(crate) fn nothing(description: impl Into<String>) -> Self {
+        Self::new(StatusCode::NOT_FOUND, description)
     }
 
     /// The error page for a URL that cannot be decoded.
@@ -46,7 +46,7 @@ impl Problem {
             body.problem {
                 main {
                     h1 { (title) }
-                    p { (self.says) }
+                    p { (self.description) }
                     p { a href="/" { "Start page" } }
                 }
             }

@@ -60,7 +60,7 @@ fn tour() -> Markup {
         nav.tour aria-label="The tour" {
             b { "New here? A tour in " (STOPS.len()) " stops:" }
             ol { @for (number, stop) in (1..).zip(&STOPS) {
-                li { a href={ "/tour/" (number) } title=(stop.says) { (stop.title) } }
+                li { a href={ "/tour/" (number) } title=(stop.description) { (stop.title) } }
             } }
         }
     }
@@ -210,7 +210,7 @@ fn property_row(row: &Row) -> Markup {
     html! {
         tr {
             th scope="row" { (label(row.id)) }
-            td { (row.says) }
+            td { (row.description) }
             td { @for (entry, set, _) in broken {
                 @let model = Target::new(*entry, set);
                 a.run href=(address::counterexample(model, row.id)) { (entry.name) " " (rules(set)) } " "
@@ -313,11 +313,11 @@ fn shows(expect: &Expect) -> Markup {
         @match expect {
             Expect::Holds => span.dim { "holds" },
             Expect::Violates(ids) => @for id in ids {
-                span.broken title=(id.row().says) { (label(*id)) }
+                span.broken title=(id.row().description) { (label(*id)) }
             },
             Expect::Witness(id) => span.dim { "witness of " (label(*id)) },
             Expect::Lasso(id, _) => {
-                span.broken title=(id.row().says) { (label(*id)) }
+                span.broken title=(id.row().description) { (label(*id)) }
                 span.dim { " forever" }
             }
         }

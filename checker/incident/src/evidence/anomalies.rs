@@ -29,7 +29,8 @@ pub struct Anomalies {
 struct Anomaly {
     partition: String,
     kind: &'static str,
-    says: String,
+    #[serde(rename = "says")]
+    description: String,
     first_offset: i64,
     last_offset: i64,
     producer_id: i64,
@@ -78,7 +79,7 @@ impl Anomalies {
         self.findings.push(Anomaly {
             partition: log.partition.clone(),
             kind: finding.flaw.name(),
-            says: description,
+            description: description,
             first_offset: written.first_offset.get(),
             last_offset: written.last_offset.get(),
             producer_id: written.producer_id.get(),
@@ -108,7 +109,7 @@ impl Anomalies {
                 "{}, from offset {}: {} (producer {} at epoch {})",
                 printable(&it.partition),
                 it.first_offset,
-                it.says,
+                it.description,
                 it.producer_id,
                 it.producer_epoch
             )

@@ -26,7 +26,8 @@ pub struct Open {
     pub open_for_ms: Option<i64>,
     pub times_out_ms: Option<i64>,
     /// A human-readable description.
-    pub says: String,
+    #[serde(rename = "says")]
+    pub description: String,
     /// An explanation of the commands.
     pub advice: &'static str,
     /// Suggested commands, the best first.
@@ -75,7 +76,7 @@ pub(super) fn format_evidence(open: &[Open], rejections: &[Rejection]) -> String
     let mut text = String::new();
     for it in open.iter().take(SHOWN) {
         // Writing to a string does not fail.
-        let _ = writeln!(text, "{} {}", it.says, it.advice);
+        let _ = writeln!(text, "{} {}", it.description, it.advice);
         for command in &it.commands {
             let _ = writeln!(text, "    {command}");
         }
@@ -107,24 +108,24 @@ fn held(held: &OpenTransaction, fate: ExpectedOutcome<'_>) -> Open {
     let name = of.map(|it| printable(&it.id));
     let who = producer(held.producer, name.clone(), held.epoch);
     let partition = printable(&held.partition);
-    let mut says = match held.source {
+    let mut description = match held.source {
         Source::BeforeGap => {
             format!("A gap in the dump of {partition} may hide the marker of {who} for its records")
         }
         _ => format!("{partition} is held open by {who}"),
     };
     if let Some(offset) = held.from {
-        let _ = write!(says, " from offset {offset}");
+        let _ = write!(description, " from offset {offset}");
     }
     if let Some(time) = held.open_for_ms {
-        let _ = write!(says, ", for {}", span(time));
+        let _ = write!(description, ", for {}", span(time));
     }
     if let Some(time) = held.written_ms.and_then(utc) {
-        let _ = write!(says, ", last written {time}");
+        let _ = write!(description, ", last written {time}");
     }
-    says.push('.');
+    description.push('.');
     if hangs {
-        says += "\n  No coordinator will end it";
+        description += "\n  No coordinator will end it";
     }
     if let (Some(name), Some(it)) = (name, of) {
         let but = if it.is_open() {
@@ -132,16 +133,16 @@ fn held(held: &OpenTransaction, fate: ExpectedOutcome<'_>) -> Open {
         } else {
             ""
         };
-        let _ = write!(says, ": {name} is {}{but}", it.state);
+        let _ = write!(description, ": {name} is {}{but}", it.state);
     }
     let (advice, commands) = match hangs {
         true => {
-            says += ", and read_committed consumers stop there.";
+            description += ", and read_committed consumers stop there.";
             // A coordinator remembers only the last outcome, so nothing but an unused epoch rules out a commit.
             if !of.is_some_and(|it| {
                 it.state == "Empty" && it.epoch.is_some() && it.epoch == held.epoch
             }) {
-                says += " If it was committed and its marker lost (KAFKA-20734), an abort discards committed records.";
+                description += " If it was committed and its marker lost (KAFKA-20734), an abort discards committed records.";
             }
             (
                 "To abort it (the first command checks the live cluster before it does):",
@@ -149,9 +150,9 @@ fn held(held: &OpenTransaction, fate: ExpectedOutcome<'_>) -> Open {
             )
         }
         false => {
-            says += "\n  The file does not show whether its coordinator will end it.";
+            description += "\n  The file does not show whether its coordinator will end it.";
             if held.source == Source::Segment {
-                says += " Its marker may also be in a part of the log that was not dumped.";
+                description += " Its marker may also be in a part of the log that was not dumped.";
             }
             ("To check the live cluster:", vec![FIND_HANGING.to_owned()])
         }
@@ -170,7 +171,7 @@ fn held(held: &OpenTransaction, fate: ExpectedOutcome<'_>) -> Open {
         last_written_ms: held.written_ms,
         open_for_ms: held.open_for_ms,
         times_out_ms: None,
-        says,
+        description,
         advice,
         commands,
     }
@@ -193,29 +194,33 @@ fn transaction(it: &Transaction, held: &[&OpenTransaction]) -> Open {
         places.extend(held.iter().map(|it| place(&it.partition)));
     }
     let who = producer(it.producer, None, it.epoch);
-    let mut says = format!("{} is {}", printable(&it.id), it.state);
+    let mut description = format!("{} is {}", printable(&it.id), it.state);
     let (began, lasts) = match it.state.as_str() {
         "Ongoing" => (" since", ", for"),
         // No tool reports when the transaction was prepared.
         _ => (", begun", ", open for"),
     };
     if let Some(time) = it.started_ms.and_then(utc) {
-        let _ = write!(says, "{began} {time}");
+        let _ = write!(description, "{began} {time}");
     }
     if let Some(time) = it.open_for_ms {
-        let _ = write!(says, "{lasts} {}", span(time));
+        let _ = write!(description, "{lasts} {}", span(time));
     }
-    let _ = write!(says, ": {who}");
+    let _ = write!(description, ": {who}");
     let place = |it: &Place| {
         let offset = it.start_offset.map(|it| format!(" from offset {it}"));
         printable(&it.partition) + &offset.unwrap_or_default()
     };
     let few: Vec<_> = places.iter().take(SHOWN).map(place).collect();
     if !few.is_empty() {
-        let _ = write!(says, " holds {} open", few.join(", "));
+        let _ = write!(description, " holds {} open", few.join(", "));
     }
     if places.len() > SHOWN {
-        let _ = write!(says, ", {} in all", several(places.len(), "partition"));
+        let _ = write!(
+            description,
+            ", {} in all",
+            several(places.len(), "partition")
+        );
     }
     let commands = commands(it);
     Open {
@@ -229,7 +234,7 @@ fn transaction(it: &Transaction, held: &[&OpenTransaction]) -> Open {
         last_written_ms: held.iter().filter_map(|it| it.written_ms).max(),
         open_for_ms: it.open_for_ms,
         times_out_ms: end(it),
-        says: format!("{says}.\n  {}", times_out(it)),
+        description: format!("{description}.\n  {}", times_out(it)),
         advice: match commands.len() {
             1 => "To see its current state:",
             _ => "To inspect it, or to abort it now:",

@@ -244,7 +244,8 @@ struct Listed {
 #[derive(Serialize)]
 struct Example {
     condition: &'static str,
-    says: &'static str,
+    #[serde(rename = "says")]
+    description: &'static str,
     scenario: &'static str,
     found: bool,
 }
@@ -254,7 +255,7 @@ fn list(json: bool) -> Result<Exit, Failure> {
     if json {
         let to_example = |it: &fencepost_spec::query::Example| Example {
             condition: it.asks,
-            says: it.says,
+            description: it.description,
             scenario: it.scenario,
             found: it.found,
         };
@@ -268,7 +269,7 @@ fn list(json: bool) -> Result<Exit, Failure> {
         let _ = writeln!(
             text,
             "  {}\n      {}: {verdict} {}",
-            it.asks, it.says, it.scenario
+            it.asks, it.description, it.scenario
         );
     }
     text += FORMS;

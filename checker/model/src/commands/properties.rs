@@ -28,7 +28,8 @@ struct Report {
 struct Property {
     id: &'static str,
     name: &'static str,
-    says: &'static str,
+    #[serde(rename = "says")]
+    description: &'static str,
     source: &'static str,
     kind: &'static str,
     witness: Option<Reached>,
@@ -39,7 +40,8 @@ struct Property {
 struct Reached {
     scenario: &'static str,
     rules: &'static str,
-    says: &'static str,
+    #[serde(rename = "says")]
+    description: &'static str,
     /// The length of the shortest witness trace; `None` if the search found none.
     steps: Option<usize>,
     /// Where its trace was saved.
@@ -77,7 +79,7 @@ pub(super) fn run(args: &Properties, json: bool) -> Result<Exit, Failure> {
 fn closest(word: &str) -> Result<Vec<Id>, Failure> {
     let id = select::property(word);
     let has = |row: &&Row| {
-        let texts = [row.name, row.says, row.source];
+        let texts = [row.name, row.description, row.source];
         let word = word.to_lowercase();
         texts.iter().any(|text| text.to_lowercase().contains(&word))
     };
@@ -96,7 +98,7 @@ fn property(row: &Row, save: Option<&Path>) -> Result<Property, Failure> {
     Ok(Property {
         id: row.id.name(),
         name: row.name,
-        says: row.says,
+        description: row.description,
         source: row.source,
         kind: match row.kind {
             Kind::Safety => "safety",
@@ -129,7 +131,7 @@ fn reached(witness: &Witness, save: Option<&Path>) -> Result<Reached, Failure> {
         Some(hit) => {
             let claim = Expect::Witness(witness.id);
             let mut trace = Trace::new::<System>(run.into(), claim, &hit.trace.actions);
-            witness.says.clone_into(&mut trace.description);
+            witness.description.clone_into(&mut trace.description);
             trace.save(save)?
         }
         None => None,
@@ -137,7 +139,7 @@ fn reached(witness: &Witness, save: Option<&Path>) -> Result<Reached, Failure> {
     Ok(Reached {
         scenario: witness.scenario,
         rules: witness.rules.name(),
-        says: witness.says,
+        description: witness.description,
         steps: hit.map(|hit| hit.trace.len()),
         saved,
     })
@@ -154,7 +156,7 @@ fn violated_by_kafka(id: Id, save: Option<&Path>) -> Result<Option<Reached>, Fai
     Ok(Some(Reached {
         scenario: witness.scenario,
         rules: witness.rules.name(),
-        says: witness.says,
+        description: witness.description,
         steps: trace.map(|trace| trace.lines.len()),
         saved: trace.map(|trace| trace.save(save)).transpose()?.flatten(),
     }))
@@ -180,12 +182,12 @@ fn text(property: &Property) -> String {
         Some(Reached {
             scenario,
             rules,
-            says,
+            description,
             steps,
             ..
         }) => match steps {
-            Some(steps) => format!("{says} ({scenario} under {rules}, {steps} steps)"),
-            None => format!("NOT REACHED in {scenario} under {rules}: {says}"),
+            Some(steps) => format!("{description} ({scenario} under {rules}, {steps} steps)"),
+            None => format!("NOT REACHED in {scenario} under {rules}: {description}"),
         },
     };
     let mutants = match property.mutants.as_slice() {
@@ -196,7 +198,7 @@ fn text(property: &Property) -> String {
         "{}: {}\n  {}\n  Source: {}\n  Witness: {witness}\n  Mutants: {mutants}\n\n",
         bold(&crate::output::property_names([property.id])),
         property.kind,
-        property.says,
+        property.description,
         property.source
     )
 }

@@ -242,7 +242,7 @@ fn lines(report: &Report, mutant: Option<&Mutant>) -> Vec<String> {
     let mut lines = vec![bold(
         "Kafka transactions under transaction versions 1 and 2 (TV1, TV2), for any number of instances, transactions, records, partitions, retries and failovers",
     )];
-    lines.extend(mutant.map(|it| format!("Mutant {}: {}", it.id, it.says)));
+    lines.extend(mutant.map(|it| format!("Mutant {}: {}", it.id, it.description)));
     if report.verdict == Verdict::Proved {
         lines.push("\nTheorems:".to_owned());
         let theorems = report.tv2.theorems.iter();

@@ -19,7 +19,8 @@ struct Report {
 #[derive(Serialize)]
 struct Scenario {
     name: &'static str,
-    says: &'static str,
+    #[serde(rename = "says")]
+    description: &'static str,
     profile: &'static str,
     runs: Vec<Run>,
 }
@@ -136,7 +137,7 @@ fn listed(scenario: model::Scenario) -> Scenario {
     });
     Scenario {
         name: scenario.name,
-        says: scenario.description,
+        description: scenario.description,
         profile: word(scenario.profile),
         runs: runs.collect(),
     }
@@ -155,7 +156,7 @@ fn text(scenario: &Scenario) -> String {
         "{} ({})\n  {}\n",
         bold(scenario.name),
         scenario.profile,
-        scenario.says
+        scenario.description
     );
     for run in &scenario.runs {
         let broken = match run.expected_violations.as_slice() {

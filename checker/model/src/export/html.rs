@@ -40,7 +40,7 @@ fn explanation(trace: &Trace, replay: &Replay) -> Option<Explanation> {
     let details = html! {
         @if let Some(mechanism) = cause.as_ref().and_then(|cause| cause.mechanism) { p { b { "Why: " } (mechanism) } }
         @if let Some(setting) = &run.setting { p { b { "Setting: " } (setting) } }
-        p { b { "Property: " } (id.row().says) }
+        p { b { "Property: " } (id.row().description) }
     };
     Some(Explanation { summary, details })
 }

@@ -83,7 +83,7 @@ pub(super) fn retracted_records(run: &Evidence<'_>) -> Option<Harm> {
         recovered.recover_state(rules);
         for consumer in run
             .after
-            .readers
+            .consumers
             .iter()
             .filter(|consumer| consumer.partition == new.index)
         {
@@ -141,7 +141,7 @@ pub(super) fn premature_stable_offset(run: &Evidence<'_>) -> Option<Harm> {
     let partition = run.after.partitions.iter().find(|partition| {
         let consumers = run
             .after
-            .readers
+            .consumers
             .iter()
             .filter(|consumer| consumer.partition == partition.index);
         let mut ends = consumers

@@ -22,7 +22,7 @@ pub(super) fn lost_commit(run: &Evidence<'_>) -> Option<Harm> {
         // Latest first, because compaction may remove a record that a later transaction has overwritten.
         for number in (0..workload.transactions).rev() {
             let ghost = run.ghost(producer.index, number);
-            if run.outcome(ghost) == Some(Outcome::CommitTold)
+            if run.outcome(ghost) == Some(Outcome::CommitAcknowledged)
                 && let Some(loss) = loss(run, ghost)
             {
                 return Some(acknowledged(run, ghost, &loss));
@@ -217,7 +217,8 @@ fn hidden_record(run: &Evidence<'_>) -> Option<Harm> {
 
 fn missing_marker(run: &Evidence<'_>) -> Option<Harm> {
     let write = run.writes().find(|write| {
-        write.result.is_none() && run.outcome(write.record.ghost) == Some(Outcome::CommitTold)
+        write.result.is_none()
+            && run.outcome(write.record.ghost) == Some(Outcome::CommitAcknowledged)
     })?;
     let loss = format!(
         "no marker follows its {}. A read_committed consumer receives neither that record nor any \
@@ -264,7 +265,7 @@ pub(super) fn aborted_read(run: &Evidence<'_>) -> Option<Harm> {
             let (producer, number) = run.owner(ghost)?;
             match run.outcome(ghost)? {
                 _ if commit_requested(run.world, run.last, producer, number) => return None,
-                Outcome::AbortAsked | Outcome::AbortTold => {
+                Outcome::AbortRequested | Outcome::AbortAcknowledged => {
                     format!("although the application has aborted {transaction}")
                 }
                 _ => format!("although the application never asked to commit {transaction}"),

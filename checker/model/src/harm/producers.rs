@@ -53,7 +53,7 @@ pub(super) fn request_name(request: Option<RequestKind>) -> String {
 pub(super) fn wrong_error(run: &Evidence<'_>) -> Option<Harm> {
     let mut writes = run.writes();
     if let Some(write) = writes.find(|write| {
-        write.is_committed() && run.outcome(write.record.ghost) == Some(Outcome::ErrorTold)
+        write.is_committed() && run.outcome(write.record.ghost) == Some(Outcome::DefiniteError)
     }) {
         let ghost = write.record.ghost;
         return Some(Harm::to(
@@ -121,7 +121,7 @@ fn epochs(run: &Evidence<'_>, producer: &Producer) -> Vec<Held> {
     let mut epochs = producer.ghost_former.to_vec();
     epochs.extend(producer.ghost_held());
     for message in &run.last.network {
-        if let Message::CoordinatorAnswer(response) = message
+        if let Message::CoordinatorResponse(response) = message
             && response.correlation.producer == producer.index
             && producer.awaits(message)
             && let Some(Identity {

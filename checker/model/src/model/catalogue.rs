@@ -68,9 +68,15 @@ const HOLDS: &[(RuleSet, &[properties::Id])] = &[(RuleSet::Tv1, &[]), (RuleSet::
 impl From<Source> for Scenario {
     fn from(source: Source) -> Self {
         let (kind, name, description, profile, runs) = match source {
-            Source::Protocol(it) => (Kind::Protocol, it.name, it.says, it.profile, it.runs),
-            Source::Journal(it) => (Kind::Journal, it.name, it.says, it.profile, it.runs),
-            Source::Offsets(it) => (Kind::Offsets, it.name, it.says, Profile::Default, it.runs),
+            Source::Protocol(it) => (Kind::Protocol, it.name, it.description, it.profile, it.runs),
+            Source::Journal(it) => (Kind::Journal, it.name, it.description, it.profile, it.runs),
+            Source::Offsets(it) => (
+                Kind::Offsets,
+                it.name,
+                it.description,
+                Profile::Default,
+                it.runs,
+            ),
             Source::Cluster(it) => (Kind::Cluster, it.name, it.description, it.profile, it.runs),
             Source::Replicas(it) => (Kind::Replicas, it.name, it.description, it.profile, it.runs),
             Source::ConsumerGroup(it) => (

@@ -43,7 +43,12 @@ impl Catalogued for Node {
             },
         };
         let describe = |it: &mutants::Mutant| {
-            Mutant::new(Kind::Journal, it.id, it.says, it.plans.iter().map(plan))
+            Mutant::new(
+                Kind::Journal,
+                it.id,
+                it.description,
+                it.plans.iter().map(plan),
+            )
         };
         MUTANTS.iter().map(describe).collect()
     }
@@ -236,7 +241,7 @@ pub(super) fn journal_event(
         .world
         .network
         .iter()
-        .filter(|message| message.is_answer_to_producer())
+        .filter(|message| message.is_response_to_producer())
     {
         if is_on_its_way(after, message) && !is_on_its_way(before, message) {
             let response = notation::delivery(world, *message);

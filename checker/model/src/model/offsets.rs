@@ -25,7 +25,7 @@ impl Catalogued for Group {
     fn mutants() -> Vec<Mutant> {
         let describe = |it: &mutants::Mutant| {
             let plans = MutantPlan::killing(it.scenario, [it.rules], it.breaks);
-            Mutant::new(Kind::Offsets, it.id, it.says, plans)
+            Mutant::new(Kind::Offsets, it.id, it.description, plans)
         };
         MUTANTS.iter().map(describe).collect()
     }

@@ -29,7 +29,7 @@ impl Catalogued for System {
         let describe = |it: &mutants::Mutant| Mutant {
             id: it.id,
             kind: Kind::Protocol,
-            description: it.says,
+            description: it.description,
             bug: it.bug,
             references: it.reports(),
             plans: plans(it),
@@ -55,7 +55,7 @@ impl Catalogued for System {
             }
         }
         if target.fair {
-            model.scenario = model.scenario.answering();
+            model.scenario = model.scenario.sending_retriable_errors();
         }
         model
     }

@@ -158,7 +158,7 @@ impl Model for Shards {
         let mut responses = Vec::new();
         self.take(before, action, &mut |_, step, _| {
             if let system::Action::Deliver { message, .. } = step
-                && message.is_answer_to_producer()
+                && message.is_response_to_producer()
             {
                 responses.push(*message);
             }
@@ -200,7 +200,7 @@ impl Model for Shards {
             )));
         }
         // This model has no stepwise consumer, so only a write to a deleted topic violates the property in a step.
-        if property == Id::S1 && last.world.ghost_broken & property.bit() != 0 {
+        if property == Id::S1 && last.world.ghost_violated & property.bit() != 0 {
             return Some(Harm::new(
                 "A shard appends a record to a deleted topic, although the shard has started or the name has been reused since. The write will be acknowledged, but no consumer can receive it.",
             ));

@@ -114,7 +114,7 @@ pub(crate) fn search(
             };
             found.map_err(|source| kept.failed(source))?
         }
-        (How::Bfs(_), None) => match run.0.strike().filter(|_| !method.symmetry) {
+        (How::Bfs(_), None) => match run.0.combination().filter(|_| !method.symmetry) {
             Some(pair) => {
                 let (found, coverage) = search.interaction(pair.faults, method.reports_details)?;
                 met = Some(coverage);
@@ -123,7 +123,7 @@ pub(crate) fn search(
             None => search.breadth_first(),
         },
         (How::Dfs, _) => search.depth_first(),
-        (How::Simulate(walks), _) => match run.0.strike() {
+        (How::Simulate(walks), _) => match run.0.combination() {
             Some(combination) => {
                 let (found, coverage) = search.walks_injecting(*walks, combination.faults)?;
                 met = Some(coverage);
@@ -184,6 +184,6 @@ fn has_gained_steps(model: &System, rules: RuleSet) -> bool {
     let load_restores_epoch =
         scenario.budgets.has(Fault::UnexpectedError) && scenario.workloads.len() > 1;
     let sends_rotated_id =
-        scenario.budgets.left(Fault::Stranger) > 0 && scenario.seed != Seed::Fresh;
+        scenario.budgets.left(Fault::ArbitraryClient) > 0 && scenario.seed != Seed::Fresh;
     abort_overtakes_batch || load_restores_epoch || sends_rotated_id
 }

@@ -69,7 +69,7 @@ impl Orbits {
             each_once.then_some(stood_for as f64 / distinct.max(1) as f64)
         };
         Symmetry {
-            renamings: self.symmetries.iter().map(Renaming::says).collect(),
+            renamings: self.symmetries.iter().map(Renaming::description).collect(),
             factor,
         }
     }

@@ -110,7 +110,8 @@ impl From<Expected> for Status {
 pub(crate) struct Subject {
     id: &'static str,
     bug: &'static str,
-    says: &'static str,
+    #[serde(rename = "says")]
+    description: &'static str,
     scenario: &'static str,
     rules: &'static str,
     judged: &'static str,
@@ -121,7 +122,7 @@ impl Subject {
         Self {
             id: mutant.id,
             bug: mutant.bug,
-            says: mutant.description,
+            description: mutant.description,
             scenario: plan.scenario,
             rules: plan.rules.name(),
             judged: if plan.fair { "fair cycles" } else { "states" },

@@ -22,10 +22,10 @@ pub(crate) fn headline(world: &System, action: &Action) -> Row {
         );
         Row::at(coordinator(marker.broker), text, Landmark)
     };
-    let fetched = |consumer: u8| world.scenario.readers[usize::from(consumer)];
-    let verb = action.verb().says;
+    let fetched = |consumer: u8| world.scenario.consumers[usize::from(consumer)];
+    let verb = action.verb().description;
     match *action {
-        Action::Deliver { message, broker } | Action::Stranger { message, broker } => {
+        Action::Deliver { message, broker } | Action::ArbitraryRequest { message, broker } => {
             messages::row(
                 world,
                 message,
@@ -78,7 +78,9 @@ pub(crate) fn headline(world: &System, action: &Action) -> Row {
             Landmark,
         ),
         Action::LoseMarker(marker) => of_marker(marker, "is lost"),
-        Action::LoseMarkerAnswer(marker) => of_marker(marker, "arrives, but the response is lost"),
+        Action::LoseMarkerResponse(marker) => {
+            of_marker(marker, "arrives, but the response is lost")
+        }
         Action::FindNoLeader(marker) => of_marker(marker, "finds no leader"),
         Action::SkipTest(response) => Row::at(coordinator(response.broker), verb, Landmark),
         Action::Elect(broker) => Row::at(coordinator(broker), "is elected", Landmark),
@@ -206,7 +208,7 @@ pub(crate) fn event(
             (_, Meaning::Response(_) | Meaning::OtherResponse { .. }) => {
                 return Some(with_reception(row, before));
             }
-            (Message::AppendTxnRecordAnswer(_), _) => return None,
+            (Message::AppendTxnRecordResponse(_), _) => return None,
             (Message::AppendTxnRecord(append), _) => {
                 format!("decides to log {}", world.entry(append.value.as_ref()))
             }

@@ -3,7 +3,7 @@
 use super::names::{Actor, Names};
 use super::row::Meaning::{self, Internal, Landmark, Routine};
 use super::row::Row;
-use fencepost_spec::actors::consumer::{Reader, ReaderStage};
+use fencepost_spec::actors::consumer::{Consumer, FetchStage};
 use fencepost_spec::actors::coordinator::{Coordinator, Role, Stage, TransactionLog};
 use fencepost_spec::actors::group::Group;
 use fencepost_spec::actors::partition::{
@@ -35,7 +35,7 @@ pub(super) fn effects(world: &System, [before, after]: [&Actors; 2], sent: Vec<R
     for (old, new) in before.producers.iter().zip(&after.producers) {
         effects.application(old, new);
     }
-    for (number, (old, new)) in (0..).zip(before.readers.iter().zip(&after.readers)) {
+    for (number, (old, new)) in (0..).zip(before.consumers.iter().zip(&after.consumers)) {
         if new.stage != old.stage {
             effects.fetch_progress(number, new);
         }
@@ -269,7 +269,7 @@ impl Effects<'_> {
                 .is_some_and(|record| matches!(record.kind, RecordKind::Marker(_)));
         if old.recovering || has_marker || stable != old.last_stable_offset() {
             let is_expected = stable == new.log_end && new.log_end > old.log_end;
-            let meaning = if is_expected && self.world.scenario.readers.is_empty() {
+            let meaning = if is_expected && self.world.scenario.consumers.is_empty() {
                 Internal
             } else {
                 Meaning::StableOffset
@@ -352,11 +352,19 @@ impl Effects<'_> {
             let (text, meaning) = match is {
                 _ if was == is => continue,
                 Outcome::Open => continue,
-                Outcome::CommitAsked => ("calls commitTransaction()", Meaning::EndRequested(ghost)),
-                Outcome::AbortAsked => ("calls abortTransaction()", Meaning::EndRequested(ghost)),
-                Outcome::CommitTold => ("commitTransaction() returns", Meaning::Outcome(ghost)),
-                Outcome::AbortTold => ("abortTransaction() returns", Meaning::Outcome(ghost)),
-                Outcome::ErrorTold => ("commitTransaction() fails", Meaning::Outcome(ghost)),
+                Outcome::CommitRequested => {
+                    ("calls commitTransaction()", Meaning::EndRequested(ghost))
+                }
+                Outcome::AbortRequested => {
+                    ("calls abortTransaction()", Meaning::EndRequested(ghost))
+                }
+                Outcome::CommitAcknowledged => {
+                    ("commitTransaction() returns", Meaning::Outcome(ghost))
+                }
+                Outcome::AbortAcknowledged => {
+                    ("abortTransaction() returns", Meaning::Outcome(ghost))
+                }
+                Outcome::DefiniteError => ("commitTransaction() fails", Meaning::Outcome(ghost)),
                 Outcome::Unknown => (
                     "does not know whether it has committed",
                     Meaning::Outcome(ghost),
@@ -369,11 +377,11 @@ impl Effects<'_> {
         }
     }
 
-    fn fetch_progress(&mut self, number: u8, consumer: &Reader) {
+    fn fetch_progress(&mut self, number: u8, consumer: &Consumer) {
         let end = match consumer.stage {
-            ReaderStage::Bounded { bound, .. } => bound.upper,
-            ReaderStage::HasData { upper, .. } => upper,
-            ReaderStage::Idle | ReaderStage::Parked => return,
+            FetchStage::Bounded { bound, .. } => bound.upper,
+            FetchStage::HasData { upper, .. } => upper,
+            FetchStage::Idle | FetchStage::Parked => return,
         };
         let text = format!(
             "will return the offsets below {} to {}",
@@ -383,7 +391,7 @@ impl Effects<'_> {
         self.add(&self.world.partition(consumer.partition), text, Internal);
     }
 
-    fn fetch(&mut self, number: u8, old: &Reader, new: &Reader, partition: &Partition) {
+    fn fetch(&mut self, number: u8, old: &Consumer, new: &Consumer, partition: &Partition) {
         let mut aborted = partition.aborted_in(old.position, new.position);
         if new.isolation == IsolationLevel::ReadUncommitted {
             aborted.clear();

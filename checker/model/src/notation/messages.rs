@@ -101,7 +101,7 @@ pub(super) fn row(world: &System, message: Message, coordinator: Actor) -> Row {
                 append.value.map_or(Meaning::Internal, Meaning::Proposed),
             )
         }
-        Message::CoordinatorAnswer(sent) => {
+        Message::CoordinatorResponse(sent) => {
             let mut details = String::new();
             details.extend(sent.identity.map(|next| format!(", use {next}")));
             details.extend(
@@ -116,7 +116,7 @@ pub(super) fn row(world: &System, message: Message, coordinator: Actor) -> Row {
                 details,
             )
         }
-        Message::ProduceAnswer {
+        Message::ProduceResponse {
             correlation,
             partition,
             error,
@@ -128,14 +128,14 @@ pub(super) fn row(world: &System, message: Message, coordinator: Actor) -> Row {
             error,
             String::new(),
         ),
-        Message::TxnOffsetCommitAnswer { correlation, error } => response(
+        Message::TxnOffsetCommitResponse { correlation, error } => response(
             Actor::Group,
             correlation,
             Some(RequestKind::TxnOffsetCommit),
             error,
             String::new(),
         ),
-        Message::OffsetFetchAnswer {
+        Message::OffsetFetchResponse {
             correlation,
             error,
             offset,
@@ -150,7 +150,7 @@ pub(super) fn row(world: &System, message: Message, coordinator: Actor) -> Row {
                 details,
             )
         }
-        Message::VerifyAnswer {
+        Message::VerifyResponse {
             partition, error, ..
         } => between_brokers(
             coordinator,
@@ -158,13 +158,13 @@ pub(super) fn row(world: &System, message: Message, coordinator: Actor) -> Row {
             error,
             ", append the batch",
         ),
-        Message::WriteTxnMarkersAnswer(sent) => between_brokers(
+        Message::WriteTxnMarkersResponse(sent) => between_brokers(
             world.partition(sent.partition),
             world.coordinator(sent.broker),
             sent.error,
             ", marker written",
         ),
-        Message::AppendTxnRecordAnswer(append) => {
+        Message::AppendTxnRecordResponse(append) => {
             let (actor, entry) = (
                 world.coordinator(append.broker),
                 world.entry(append.value.as_ref()),

@@ -88,7 +88,7 @@ impl Names for System {
     }
 
     fn consumer(&self, number: u8) -> Actor {
-        Actor::Consumer((self.scenario.readers.len() > 1).then_some(number))
+        Actor::Consumer((self.scenario.consumers.len() > 1).then_some(number))
     }
 
     fn transaction(&self, ghost: Ghost) -> String {

@@ -87,7 +87,7 @@ impl Response {
             Message::OffsetFetch(correlation) => correlation,
             Message::Produce(batch) => {
                 return self.message
-                    == Message::ProduceAnswer {
+                    == Message::ProduceResponse {
                         correlation: batch.correlation,
                         identity: batch.identity,
                         partition: batch.partition,
@@ -98,9 +98,9 @@ impl Response {
             _ => return false,
         };
         match self.message {
-            Message::CoordinatorAnswer(response) => response.correlation == asked,
-            Message::TxnOffsetCommitAnswer { correlation, .. }
-            | Message::OffsetFetchAnswer { correlation, .. } => correlation == asked,
+            Message::CoordinatorResponse(response) => response.correlation == asked,
+            Message::TxnOffsetCommitResponse { correlation, .. }
+            | Message::OffsetFetchResponse { correlation, .. } => correlation == asked,
             _ => false,
         }
     }

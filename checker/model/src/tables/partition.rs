@@ -227,7 +227,7 @@ pub(super) fn write_txn_markers(rules: &ProtocolRules) -> Vec<Row> {
 
 /// The response to a partition leader's verification request.
 pub(super) fn verification_response(verification: &VerifyPartition, error: ErrorCode) -> Message {
-    Message::VerifyAnswer {
+    Message::VerifyResponse {
         partition: verification.partition,
         identity: verification.identity,
         sequence: verification.sequence,

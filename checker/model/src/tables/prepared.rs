@@ -45,7 +45,7 @@ pub(super) fn world(rules: &ProtocolRules) -> System {
     let workload = Workload::sending(&[0], 1).with_offset();
     let scenario = Scenario {
         prune: false,
-        ..Scenario::plain(vec![workload], 1).answering()
+        ..Scenario::plain(vec![workload], 1).sending_retriable_errors()
     };
     System::new(scenario, rules.clone())
 }

@@ -100,10 +100,10 @@ impl Cause {
                 ..Self::new(ours.unwrap_or(target.scenario.description), &[])
             });
         };
-        let (text, reference) = match entry.strike() {
+        let (text, reference) = match entry.combination() {
             Some(faults) => reasons::cause(faults, rules, property)?,
             None if entry.is_fixed() => (entry.scenario(rules).waiver(property)?, None),
-            None => entry.cause(rules).map(|it| (it.says, it.reported))?,
+            None => entry.cause(rules).map(|it| (it.description, it.reported))?,
         };
         Some(Self {
             mechanism,

@@ -79,7 +79,7 @@ fn log_step(of: &Mapping<'_>, before: &Actors, new: Option<&TransactionMetadata>
     let commits = new.state == TransactionState::PrepareCommit;
     let is_tv1 = is_tv1(of.world);
     Some(match then {
-        Then::AnswerInit { correlation, .. } if is_tv1 && new.last_producer_epoch.is_some() => {
+        Then::RespondInit { correlation, .. } if is_tv1 && new.last_producer_epoch.is_some() => {
             let sender = &before.producers[usize::from(correlation.producer.0)];
             let has_epoch =
                 |_, held: Identity| Some(held.producer_epoch) == new.last_producer_epoch;
@@ -89,7 +89,7 @@ fn log_step(of: &Mapping<'_>, before: &Actors, new: Option<&TransactionMetadata>
             }
             Step::new("retry_bump", &[txn, new.prev_producer_id.0.into(), 1])
         }
-        Then::AnswerInit {
+        Then::RespondInit {
             correlation,
             ongoing,
         } => {
@@ -100,29 +100,29 @@ fn log_step(of: &Mapping<'_>, before: &Actors, new: Option<&TransactionMetadata>
                 (Some(_), Some(_)) => Step::new("init_keep", &[instance, next]),
             }
         }
-        Then::AnswerVerify { partition, .. } => {
+        Then::RespondVerify { partition, .. } => {
             let txn = of_ghost(of.world, before, new.ghost);
             Step::new("add_partition", &[partition.0.into(), txn])
         }
-        Then::AnswerAdd { .. } => {
+        Then::RespondAdd { .. } => {
             let known = old?.partitions;
             let partition = new.partitions.iter().find(|it| !known.contains(*it))?;
             let txn = of_ghost(of.world, before, new.ghost);
             Step::new("add_partition", &[partition.0.into(), txn])
         }
         // A late request that the current transaction has sent too counts as that one's.
-        Then::AnswerEnd { correlation, .. } if is_tv1 => {
+        Then::RespondEnd { correlation, .. } if is_tv1 => {
             let sender = &before.producers[usize::from(correlation.producer.0)];
             let has_sent = |nth: usize| match sender.outcome.get(nth) {
                 None | Some(Outcome::Open) => false,
-                Some(Outcome::AbortAsked | Outcome::AbortTold) => !commits,
+                Some(Outcome::AbortRequested | Outcome::AbortAcknowledged) => !commits,
                 Some(_) => true,
             };
             let fits = |nth, held| held == new.identity() && has_sent(nth);
             let txn = last_txn(of, before, sender, fits);
             Step::new("end_txn", &[txn, commits.into()])
         }
-        Then::AnswerEnd { correlation, .. } => {
+        Then::RespondEnd { correlation, .. } => {
             let sender = &before.producers[usize::from(correlation.producer.0)];
             let expected = old?.client_identity();
             let txn = last_txn(of, before, sender, |_, held| held == expected);

@@ -22,7 +22,8 @@ struct Report {
 #[derive(Serialize)]
 struct Violation {
     property: &'static str,
-    says: String,
+    #[serde(rename = "says")]
+    description: String,
 }
 
 /// Reports the anomalies in a history.
@@ -42,7 +43,7 @@ pub(super) fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
         .into_iter()
         .map(|it| Violation {
             property: it.property.name(),
-            says: it.says,
+            description: it.description,
         })
         .collect();
     let ok = violations.is_empty();
@@ -59,7 +60,7 @@ fn text(report: &Report) -> String {
     let mut text = String::new();
     for it in &report.violations {
         // Writing to a string does not fail.
-        let _ = writeln!(text, "{}: {}", bold(it.property), it.says);
+        let _ = writeln!(text, "{}: {}", bold(it.property), it.description);
     }
     let _ = writeln!(
         text,

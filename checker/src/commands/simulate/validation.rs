@@ -270,6 +270,10 @@ mod tests {
         let (outcome, _) = watched(&plan);
         let seen: Vec<_> = outcome.violations.iter().map(|it| it.property).collect();
         assert_eq!(seen, [Property::NotInModel], "{:?}", outcome.violations);
-        assert!(outcome.violations[0].says.contains("logged as Ongoing"));
+        assert!(
+            outcome.violations[0]
+                .description
+                .contains("logged as Ongoing")
+        );
     }
 }

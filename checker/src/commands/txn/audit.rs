@@ -59,7 +59,8 @@ struct Partition {
 struct Row {
     partition: String,
     kind: &'static str,
-    says: String,
+    #[serde(rename = "says")]
+    description: String,
     #[serde(skip)]
     rule: &'static str,
     /// Whether a log without data loss can look the same.
@@ -202,8 +203,8 @@ fn partial_cases(partition: &str, findings: &[Row]) -> Vec<Case> {
         return vec![Case::new(name, Verdict::Skipped, reason)];
     }
     let case = |finding: &Row| match finding.is_inconclusive {
-        true => Case::new(&name, Verdict::Inconclusive, &finding.says),
-        false => Case::new(&name, Verdict::Violated, &finding.says),
+        true => Case::new(&name, Verdict::Inconclusive, &finding.description),
+        false => Case::new(&name, Verdict::Violated, &finding.description),
     };
     findings.iter().map(case).collect()
 }
@@ -239,7 +240,7 @@ impl Report {
     fn add_conflict(&mut self, conflict: &Conflict) {
         let name = |index: usize| &self.partitions[index].partition;
         self.findings.push(Row {
-            says: conflict.description(|index| printable(name(index))),
+            description: conflict.description(|index| printable(name(index))),
             ..Row::of(name(conflict.partition), &conflict.finding)
         });
     }
@@ -330,7 +331,7 @@ impl Row {
             kind: found.flaw.name(),
             rule: found.flaw.rule(),
             is_inconclusive: found.is_inconclusive(),
-            says: found.qualified(found.flaw.to_string()),
+            description: found.qualified(found.flaw.to_string()),
             first_offset: written.first_offset.get(),
             last_offset: written.last_offset.get(),
             producer_id: written.producer_id.get(),
@@ -353,7 +354,7 @@ impl Row {
         format!(
             "{}, {offsets}: {} (producer {} at epoch {}{time})\n",
             printable(&self.partition),
-            self.says,
+            self.description,
             self.producer_id,
             self.producer_epoch
         )

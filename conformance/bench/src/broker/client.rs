@@ -66,7 +66,7 @@ impl Program {
         let mut process =
             java::spawn(&mut command).map_err(|error| Failure::Unreachable(error.to_string()))?;
         let ends = process.stdin.take().zip(process.stdout.take());
-        let (rows, says) = ends.ok_or_else(|| {
+        let (rows, description) = ends.ok_or_else(|| {
             failed(io::Error::other(
                 "the Java client has no stdin or stdout pipe",
             ))
@@ -74,7 +74,7 @@ impl Program {
         Ok(Client {
             process,
             rows,
-            says: BufReader::new(says),
+            description: BufReader::new(description),
         })
     }
 }
@@ -83,7 +83,7 @@ impl Program {
 pub(super) struct Client {
     process: Child,
     rows: ChildStdin,
-    says: BufReader<ChildStdout>,
+    description: BufReader<ChildStdout>,
 }
 
 impl Client {
@@ -108,7 +108,7 @@ impl Client {
     fn read_line(&mut self, beginning: &str) -> Result<String, Failure> {
         loop {
             let mut line = String::new();
-            if self.says.read_line(&mut line).map_err(failed)? == 0 {
+            if self.description.read_line(&mut line).map_err(failed)? == 0 {
                 let status = self.process.wait().map_err(failed)?;
                 let why = format!("the Java client exited: {status}");
                 return Err(Failure::Internal(why));

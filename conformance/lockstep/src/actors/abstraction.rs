@@ -131,7 +131,7 @@ fn then(ticket: &i::AppendTicket, blocking: bool) -> Result<Then, Difference> {
     match then {
         i::Then::AnswerInitProducerId(to, _, response) => match CoordinatorToken::unpack(*to)? {
             CoordinatorToken::Producer(RequestKind::InitProducerId, correlation) => {
-                Ok(Then::AnswerInit {
+                Ok(Then::RespondInit {
                     correlation,
                     ongoing: response.ongoing.map(map::spec_identity).transpose()?,
                 })
@@ -148,7 +148,7 @@ fn then(ticket: &i::AppendTicket, blocking: bool) -> Result<Then, Difference> {
         },
         i::Then::AnswerAddPartitionsToTxn(to, ..) | i::Then::AnswerAddOffsetsToTxn(to, _) => {
             Ok(match CoordinatorToken::unpack(*to)? {
-                CoordinatorToken::Producer(request, correlation) => Then::AnswerAdd {
+                CoordinatorToken::Producer(request, correlation) => Then::RespondAdd {
                     correlation,
                     request,
                 },
@@ -156,7 +156,7 @@ fn then(ticket: &i::AppendTicket, blocking: bool) -> Result<Then, Difference> {
                     partition,
                     identity,
                     sequence,
-                } => Then::AnswerVerify {
+                } => Then::RespondVerify {
                     partition,
                     identity,
                     sequence,
@@ -164,7 +164,7 @@ fn then(ticket: &i::AppendTicket, blocking: bool) -> Result<Then, Difference> {
             })
         }
         i::Then::AnswerEndTxn(to, _, producer) => match CoordinatorToken::unpack(*to)? {
-            CoordinatorToken::Producer(RequestKind::EndTxn, correlation) => Ok(Then::AnswerEnd {
+            CoordinatorToken::Producer(RequestKind::EndTxn, correlation) => Ok(Then::RespondEnd {
                 correlation,
                 version: match producer {
                     None => TransactionVersion::Tv1,

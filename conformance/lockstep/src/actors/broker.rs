@@ -133,7 +133,7 @@ impl Broker {
     /// Handles the result of one of this broker's appends.
     pub(super) fn append_finished(
         &mut self,
-        response: &AppendTxnRecordAnswer,
+        response: &AppendTxnRecordResponse,
         blocking: bool,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
@@ -177,7 +177,7 @@ impl Broker {
     /// Handles a partition leader's response to a marker of the current completion.
     pub(super) fn marker_answered(
         &mut self,
-        response: &MarkerAnswer,
+        response: &MarkerResponse,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
         let outcome = marker_outcome(response.error)?;

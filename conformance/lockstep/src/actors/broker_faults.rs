@@ -6,7 +6,7 @@ use crate::map;
 use bytes::Bytes;
 use fencepost::coordinator::{AppendOutcome, AppendTicket, Effect, Input, Leadership, LogRecord};
 use fencepost::error_code::ErrorCode;
-use fencepost_spec::message::{AppendTxnRecordAnswer, Message};
+use fencepost_spec::message::{AppendTxnRecordResponse, Message};
 use fencepost_spec::system::Callback;
 use fencepost_spec::types::TransactionalId;
 
@@ -20,7 +20,7 @@ pub(crate) enum FaultInput {
     /// A load reads the log, but does not finish yet.
     UnfinishedLoad,
     /// A prepare record is written, but the driver does not begin the completion yet.
-    DelayedCompletion(AppendTxnRecordAnswer),
+    DelayedCompletion(AppendTxnRecordResponse),
     /// A delayed callback runs, perhaps in a later coordinator epoch.
     Callback(Callback),
 }
@@ -44,7 +44,7 @@ impl Broker {
                 self.append_finished(&response, frame.blocking, &mut delayed)?;
                 let messages = std::mem::take(&mut delayed.messages).into_iter();
                 (out.messages, delayed.messages) =
-                    messages.partition(Message::is_answer_to_producer);
+                    messages.partition(Message::is_response_to_producer);
                 self.delayed.insert(response.transactional_id, delayed);
                 Ok(())
             }
@@ -84,7 +84,7 @@ impl Broker {
         if is_resent {
             // The model's client has already retried, so it does not receive even a fatal error.
             out.messages
-                .retain(|message| !message.is_answer_to_producer());
+                .retain(|message| !message.is_response_to_producer());
         }
         self.retry(out)
     }

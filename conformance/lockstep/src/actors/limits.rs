@@ -44,7 +44,7 @@ pub(super) fn beyond(frame: &StepFrame<'_>, action: &Action) -> Option<Excluded>
             message: Message::EndTxn(request),
             broker: Some(broker),
         }
-        | Action::Stranger {
+        | Action::ArbitraryRequest {
             message: Message::EndTxn(request),
             broker: Some(broker),
         } if frame.before.coordinators[usize::from(broker.0)]
@@ -63,7 +63,7 @@ pub(super) fn beyond(frame: &StepFrame<'_>, action: &Action) -> Option<Excluded>
             message: Message::InitProducerId(request),
             broker: Some(broker),
         }
-        | Action::Stranger {
+        | Action::ArbitraryRequest {
             message: Message::InitProducerId(request),
             broker: Some(broker),
         } if !request.keep_prepared_txn

@@ -4,7 +4,7 @@ use super::replica::abstract_batch;
 use super::{Difference, Production, StepFrame};
 use crate::map;
 use fencepost::batch::RecordBatch;
-use fencepost_spec::actors::consumer::{Reader, ReaderStage};
+use fencepost_spec::actors::consumer::{Consumer, FetchStage};
 use fencepost_spec::actors::partition::Record;
 use fencepost_spec::system::Action;
 use fencepost_spec::types::*;
@@ -31,7 +31,7 @@ pub(crate) fn compare_read(
     let (Action::TakeBound(i) | Action::TakeData(i) | Action::TakeAborted(i)) = *action else {
         return Ok(None);
     };
-    let reader = &frame.before.readers[usize::from(i)];
+    let reader = &frame.before.consumers[usize::from(i)];
     let at = usize::from(reader.partition.0);
     let model = &frame.before.partitions[at];
     let replica = &production.replicas()[at];
@@ -57,12 +57,12 @@ pub(crate) fn compare_read(
             let expected = model.upper_bound(rules, reader.isolation);
             Read::of(expected.map(|bound| bound.upper), Some(bound))
         }
-        (Action::TakeData(_), ReaderStage::Bounded { bound, .. }) => {
+        (Action::TakeData(_), FetchStage::Bounded { bound, .. }) => {
             after.read_data(model, rules);
             let end = map::spec_offset(consume(bound.upper)?.position)?;
             Read::of(end_of_data(&after), Some(end))
         }
-        (Action::TakeAborted(_), ReaderStage::HasData { upper, .. }) => {
+        (Action::TakeAborted(_), FetchStage::HasData { upper, .. }) => {
             let consumed = consume(upper)?;
             let delivered = after.read_aborted(model, rules).map(without_ghosts);
             let position = map::spec_offset(consumed.position)?;
@@ -89,10 +89,10 @@ impl Read {
     }
 }
 
-fn end_of_data(reader: &Reader) -> Option<Offset> {
+fn end_of_data(reader: &Consumer) -> Option<Offset> {
     match reader.stage {
-        ReaderStage::HasData { upper, .. } => Some(upper),
-        ReaderStage::Idle | ReaderStage::Parked | ReaderStage::Bounded { .. } => None,
+        FetchStage::HasData { upper, .. } => Some(upper),
+        FetchStage::Idle | FetchStage::Parked | FetchStage::Bounded { .. } => None,
     }
 }
 

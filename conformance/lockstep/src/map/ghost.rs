@@ -24,12 +24,12 @@ pub fn without_ghost(message: Message) -> Message {
         }
         Message::InitProducerId(_)
         | Message::OffsetFetch(_)
-        | Message::CoordinatorAnswer(_)
-        | Message::ProduceAnswer { .. }
-        | Message::TxnOffsetCommitAnswer { .. }
-        | Message::OffsetFetchAnswer { .. }
-        | Message::VerifyAnswer { .. }
-        | Message::WriteTxnMarkersAnswer(_)
-        | Message::AppendTxnRecordAnswer(_) => message,
+        | Message::CoordinatorResponse(_)
+        | Message::ProduceResponse { .. }
+        | Message::TxnOffsetCommitResponse { .. }
+        | Message::OffsetFetchResponse { .. }
+        | Message::VerifyResponse { .. }
+        | Message::WriteTxnMarkersResponse(_)
+        | Message::AppendTxnRecordResponse(_) => message,
     }
 }

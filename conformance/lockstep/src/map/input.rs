@@ -29,13 +29,13 @@ pub fn is_to_coordinator(message: &Message) -> bool {
         | Message::OffsetFetch(_)
         | Message::WriteTxnMarkers(_)
         | Message::AppendTxnRecord(_)
-        | Message::CoordinatorAnswer(_)
-        | Message::ProduceAnswer { .. }
-        | Message::TxnOffsetCommitAnswer { .. }
-        | Message::OffsetFetchAnswer { .. }
-        | Message::VerifyAnswer { .. }
-        | Message::WriteTxnMarkersAnswer(_)
-        | Message::AppendTxnRecordAnswer(_) => false,
+        | Message::CoordinatorResponse(_)
+        | Message::ProduceResponse { .. }
+        | Message::TxnOffsetCommitResponse { .. }
+        | Message::OffsetFetchResponse { .. }
+        | Message::VerifyResponse { .. }
+        | Message::WriteTxnMarkersResponse(_)
+        | Message::AppendTxnRecordResponse(_) => false,
     }
 }
 
@@ -107,13 +107,13 @@ pub fn coordinator_request(
         | Message::OffsetFetch(_)
         | Message::WriteTxnMarkers(_)
         | Message::AppendTxnRecord(_)
-        | Message::CoordinatorAnswer(_)
-        | Message::ProduceAnswer { .. }
-        | Message::TxnOffsetCommitAnswer { .. }
-        | Message::OffsetFetchAnswer { .. }
-        | Message::VerifyAnswer { .. }
-        | Message::WriteTxnMarkersAnswer(_)
-        | Message::AppendTxnRecordAnswer(_) => {
+        | Message::CoordinatorResponse(_)
+        | Message::ProduceResponse { .. }
+        | Message::TxnOffsetCommitResponse { .. }
+        | Message::OffsetFetchResponse { .. }
+        | Message::VerifyResponse { .. }
+        | Message::WriteTxnMarkersResponse(_)
+        | Message::AppendTxnRecordResponse(_) => {
             return Err(Unmapped::new("request to a coordinator", message));
         }
     })

@@ -5,7 +5,7 @@ use fencepost::error_code::ErrorCode as ImplError;
 use fencepost::records::offset_commit::OffsetCommitKey;
 use fencepost::{coordinator as c, group as g, partition as p};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::message::{CoordinatorAnswer, MarkerAnswer, Message};
+use fencepost_spec::message::{CoordinatorResponse, MarkerResponse, Message};
 use fencepost_spec::types::{CoordinatorEpoch, Generation, Identity, PartitionIndex, Payload};
 
 /// Translates a transaction coordinator's response. `epoch` is the responder's coordinator epoch.
@@ -21,7 +21,7 @@ pub fn coordinator_response(
     let verdict = verdict(topics, token, response)?;
     Ok(match token {
         CoordinatorToken::Producer(request, correlation) => {
-            Message::CoordinatorAnswer(CoordinatorAnswer {
+            Message::CoordinatorResponse(CoordinatorResponse {
                 correlation,
                 request,
                 error: verdict.error,
@@ -34,7 +34,7 @@ pub fn coordinator_response(
             partition,
             identity,
             sequence,
-        } => Message::VerifyAnswer {
+        } => Message::VerifyResponse {
             partition,
             identity,
             sequence,
@@ -126,7 +126,7 @@ pub fn partition_response(
                 copy: _,
             },
             p::Answer::Produce(result),
-        ) => Ok(Message::ProduceAnswer {
+        ) => Ok(Message::ProduceResponse {
             correlation,
             identity,
             partition,
@@ -161,7 +161,7 @@ fn marker_response(
     else {
         return Err(Unmapped::new("token", token));
     };
-    Ok(Message::WriteTxnMarkersAnswer(MarkerAnswer {
+    Ok(Message::WriteTxnMarkersResponse(MarkerResponse {
         broker,
         coordinator_epoch,
         transactional_id,
@@ -187,15 +187,17 @@ pub fn group_response(
             PartitionToken::TxnOffsetCommit { correlation, .. },
             g::Answer::TxnOffsetCommit(results),
         ) => match results.as_slice() {
-            [(found, result)] if *found == input.partition => Ok(Message::TxnOffsetCommitAnswer {
-                correlation,
-                error: code(result)?,
-            }),
+            [(found, result)] if *found == input.partition => {
+                Ok(Message::TxnOffsetCommitResponse {
+                    correlation,
+                    error: code(result)?,
+                })
+            }
             _ => Err(Unmapped::new("answer", response)),
         },
         (PartitionToken::OffsetFetch(correlation), g::Answer::OffsetFetch(result)) => {
             let (error, offset) = fetched(input, result)?;
-            Ok(Message::OffsetFetchAnswer {
+            Ok(Message::OffsetFetchResponse {
                 correlation,
                 error,
                 offset,

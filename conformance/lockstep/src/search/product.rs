@@ -282,7 +282,7 @@ impl Product {
             let violated = |side: usize| {
                 lockstep
                     .model
-                    .broken_by(&from[side].world, action, &to[side].world)
+                    .violated_by_step(&from[side].world, action, &to[side].world)
             };
             self.verdicts.agree(violated(0), violated(1))?;
         }

@@ -155,7 +155,7 @@ impl Sampler {
         };
         let mut requests = Vec::new();
         self.lockstep.model.actions(state, &mut requests);
-        requests.retain(|action| matches!(action, Action::Stranger { .. }));
+        requests.retain(|action| matches!(action, Action::ArbitraryRequest { .. }));
         let mut taken = prefix;
         for request in requests {
             let mut branch = walk.clone();

@@ -106,7 +106,7 @@ impl<'a> StepCache<'a> {
         // A fetch only reads its partition.
         let consumer = match action {
             Action::TakeBound(at) | Action::TakeData(at) | Action::TakeAborted(at) => {
-                let consumer = &before.readers[usize::from(*at)];
+                let consumer = &before.consumers[usize::from(*at)];
                 footprint |= 1 << (before.coordinators.len() + usize::from(consumer.partition.0));
                 Some(consumer)
             }

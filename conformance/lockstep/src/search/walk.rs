@@ -298,7 +298,7 @@ fn in_order(world: &System, state: &State, choice: u32) -> Vec<Action> {
 }
 
 fn widens(state: &Actors, action: &Action) -> bool {
-    let Action::Stranger {
+    let Action::ArbitraryRequest {
         message: Message::AddPartitionsToTxn(request),
         broker: Some(broker),
     } = action
@@ -318,7 +318,7 @@ fn widens(state: &Actors, action: &Action) -> bool {
 /// A copy of the state without a budget for arbitrary clients, to enumerate the enabled actions without their thousands of requests.
 pub(crate) fn without_arbitrary_clients(state: &State) -> State {
     let mut state = state.clone();
-    state.world.budgets = state.world.budgets.with(Fault::Stranger, 0);
+    state.world.budgets = state.world.budgets.with(Fault::ArbitraryClient, 0);
     state
 }
 
@@ -331,7 +331,7 @@ enum Class {
 
 fn class(action: &Action) -> Class {
     match action {
-        Action::Stranger { .. } => Class::ArbitraryClient,
+        Action::ArbitraryRequest { .. } => Class::ArbitraryClient,
         Action::Deliver { .. }
         | Action::CommitRecord
         | Action::Start(_)
@@ -354,7 +354,7 @@ fn class(action: &Action) -> Class {
         Action::FailAppend(_)
         | Action::FailVerification(_)
         | Action::LoseMarker(_)
-        | Action::LoseMarkerAnswer(_)
+        | Action::LoseMarkerResponse(_)
         | Action::FindNoLeader(_)
         | Action::SkipTest(_)
         | Action::ResendRequest(_)
@@ -392,7 +392,7 @@ type Kind = (Discriminant<Action>, Option<Discriminant<Message>>);
 fn kind(action: &Action) -> Kind {
     let action = action.ordinary();
     let message = match &action {
-        Action::Deliver { message, .. } | Action::Stranger { message, .. } => Some(message),
+        Action::Deliver { message, .. } | Action::ArbitraryRequest { message, .. } => Some(message),
         _ => None,
     };
     (discriminant(&action), message.map(discriminant))

@@ -46,7 +46,7 @@ impl Comparison {
                 Counterpart::Step(Action::Varied(variation).ordinary())
             }
             PauseHandler {
-                message: Message::AppendTxnRecordAnswer(response),
+                message: Message::AppendTxnRecordResponse(response),
                 point: Pause::BeforeMarkers,
                 ..
             } => Counterpart::Coordinator(response.broker, FaultInput::DelayedCompletion(response)),

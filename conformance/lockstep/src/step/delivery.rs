@@ -165,7 +165,7 @@ fn next_to_settle(state: &State) -> Option<Action> {
         }
     }
     let response = state.network.iter().find(|message| {
-        matches!(message, Message::WriteTxnMarkersAnswer(_)) || message.is_answer_to_producer()
+        matches!(message, Message::WriteTxnMarkersResponse(_)) || message.is_response_to_producer()
     })?;
     Some(Action::Deliver {
         message: *response,

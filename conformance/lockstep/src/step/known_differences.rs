@@ -16,7 +16,8 @@ pub(crate) fn known_difference(
     model: &[Message],
     production: &[Message],
 ) -> Option<Exclusion> {
-    let (Action::Deliver { message, .. } | Action::Stranger { message, .. }) = action else {
+    let (Action::Deliver { message, .. } | Action::ArbitraryRequest { message, .. }) = action
+    else {
         return None;
     };
     // The model's group has yet to apply a marker that production applied when it appended it.
@@ -41,7 +42,7 @@ pub(crate) fn stale_member(
     let is_verified = matches!(
         action,
         Action::Deliver {
-            message: Message::VerifyAnswer { .. },
+            message: Message::VerifyResponse { .. },
             ..
         }
     );
@@ -66,7 +67,8 @@ pub(crate) fn stale_member(
 fn error(sent: &[Message]) -> Option<ErrorCode> {
     match sent {
         [
-            Message::TxnOffsetCommitAnswer { error, .. } | Message::OffsetFetchAnswer { error, .. },
+            Message::TxnOffsetCommitResponse { error, .. }
+            | Message::OffsetFetchResponse { error, .. },
         ] => Some(*error),
         _ => None,
     }

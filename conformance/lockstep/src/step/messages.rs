@@ -42,7 +42,7 @@ pub(crate) fn same_messages(model: Vec<Message>, production: Vec<Message>) -> Re
         let mut messages: Vec<Message> = messages.into_iter().map(without_ghost).collect();
         for message in &mut messages {
             // A client ignores the offset beside an error.
-            if let Message::OffsetFetchAnswer {
+            if let Message::OffsetFetchResponse {
                 error: ErrorCode::UnstableOffsetCommit,
                 offset,
                 ..

@@ -87,7 +87,7 @@ impl Comparison {
 
 /// An OffsetFetch error has no offset on the wire. The model fills in the field, and its client ignores it.
 fn clear_offset_of_error(response: &mut Message) {
-    if let Message::OffsetFetchAnswer { error, offset, .. } = response
+    if let Message::OffsetFetchResponse { error, offset, .. } = response
         && *error != ErrorCode::None
     {
         *offset = Payload(0);

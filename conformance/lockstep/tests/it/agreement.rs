@@ -289,7 +289,7 @@ const FAULTS: &[Fault] = &[
         tamper: Tamper {
             takes: |action| match action {
                 Action::Deliver {
-                    message: Message::WriteTxnMarkersAnswer(_),
+                    message: Message::WriteTxnMarkersResponse(_),
                     ..
                 } => None,
                 other => Some(other),
@@ -303,9 +303,9 @@ const FAULTS: &[Fault] = &[
         tamper: Tamper {
             takes: |action| {
                 Some(with_message(action, |message| match message {
-                    Message::AppendTxnRecordAnswer(mut m) => {
+                    Message::AppendTxnRecordResponse(mut m) => {
                         m.error = ErrorCode::None;
-                        Message::AppendTxnRecordAnswer(m)
+                        Message::AppendTxnRecordResponse(m)
                     }
                     other => other,
                 }))
@@ -319,13 +319,13 @@ const FAULTS: &[Fault] = &[
         tamper: Tamper {
             takes: |action| {
                 Some(with_message(action, |message| match message {
-                    Message::VerifyAnswer {
+                    Message::VerifyResponse {
                         partition,
                         identity,
                         sequence,
                         coordinator_epoch,
                         ..
-                    } => Message::VerifyAnswer {
+                    } => Message::VerifyResponse {
                         partition,
                         identity,
                         sequence,
@@ -494,9 +494,9 @@ const FAULTS: &[Fault] = &[
         tamper: Tamper {
             sends: |message| {
                 Some(match message {
-                    Message::CoordinatorAnswer(mut m) if m.error == ErrorCode::ProducerFenced => {
+                    Message::CoordinatorResponse(mut m) if m.error == ErrorCode::ProducerFenced => {
                         m.error = ErrorCode::None;
-                        Message::CoordinatorAnswer(m)
+                        Message::CoordinatorResponse(m)
                     }
                     other => other,
                 })

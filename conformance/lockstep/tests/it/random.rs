@@ -118,9 +118,9 @@ fn a_diverging_walk_shrinks_to_a_short_trace_that_replays() {
     let tamper = Tamper {
         sends: |message| {
             Some(match message {
-                Message::CoordinatorAnswer(mut m) if m.error == ErrorCode::ProducerFenced => {
+                Message::CoordinatorResponse(mut m) if m.error == ErrorCode::ProducerFenced => {
                     m.error = ErrorCode::InvalidProducerIdMapping;
-                    Message::CoordinatorAnswer(m)
+                    Message::CoordinatorResponse(m)
                 }
                 other => other,
             })

@@ -7,7 +7,7 @@ use fencepost_spec::actors::Out;
 use fencepost_spec::actors::coordinator::{
     Coordinator, Slot, Stage, TransactionLog, TransactionMetadata,
 };
-use fencepost_spec::message::{AppendTxnRecordAnswer, MarkerAnswer, Message, WriteTxnMarkers};
+use fencepost_spec::message::{AppendTxnRecordResponse, MarkerResponse, Message, WriteTxnMarkers};
 use fencepost_spec::types::*;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,17 +45,21 @@ impl Model {
                 coordinator.receive(&context, &request, &mut out);
             }
             Input::AppendResult(error) => {
-                let result = AppendTxnRecordAnswer {
+                let result = AppendTxnRecordResponse {
                     broker: BROKER,
                     coordinator_epoch: COORDINATOR_EPOCH,
                     transactional_id: ID,
                     value: slot.pending.and_then(|pending| pending.to),
                     error,
                 };
-                coordinator.receive(&context, &Message::AppendTxnRecordAnswer(result), &mut out);
+                coordinator.receive(
+                    &context,
+                    &Message::AppendTxnRecordResponse(result),
+                    &mut out,
+                );
             }
             Input::MarkerResult(partition, MarkerResult::Response(error)) => {
-                let response = MarkerAnswer {
+                let response = MarkerResponse {
                     broker: BROKER,
                     coordinator_epoch: COORDINATOR_EPOCH,
                     transactional_id: ID,
@@ -65,7 +69,7 @@ impl Model {
                 };
                 coordinator.receive(
                     &context,
-                    &Message::WriteTxnMarkersAnswer(response),
+                    &Message::WriteTxnMarkersResponse(response),
                     &mut out,
                 );
             }

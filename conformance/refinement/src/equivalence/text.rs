@@ -116,7 +116,7 @@ fn message(message: &Message) -> String {
                 it.identity
             )
         }
-        Message::CoordinatorAnswer(it) => {
+        Message::CoordinatorResponse(it) => {
             let mut text = response(it.error);
             text.extend(it.identity.map(|next| format!(", use {next}")));
             text.extend(
@@ -125,7 +125,7 @@ fn message(message: &Message) -> String {
             );
             text
         }
-        Message::VerifyAnswer { error, .. } => response(*error),
+        Message::VerifyResponse { error, .. } => response(*error),
         Message::AppendTxnRecord(it) => {
             let value = it.value.map_or("a tombstone".to_owned(), |it| record(&it));
             format!("appends {value}")
@@ -137,11 +137,11 @@ fn message(message: &Message) -> String {
         Message::Produce(_)
         | Message::TxnOffsetCommit(_)
         | Message::OffsetFetch(_)
-        | Message::ProduceAnswer { .. }
-        | Message::TxnOffsetCommitAnswer { .. }
-        | Message::OffsetFetchAnswer { .. }
-        | Message::WriteTxnMarkersAnswer(_)
-        | Message::AppendTxnRecordAnswer(_) => format!("sends {message:?}"),
+        | Message::ProduceResponse { .. }
+        | Message::TxnOffsetCommitResponse { .. }
+        | Message::OffsetFetchResponse { .. }
+        | Message::WriteTxnMarkersResponse(_)
+        | Message::AppendTxnRecordResponse(_) => format!("sends {message:?}"),
     }
 }
 

@@ -39,7 +39,7 @@ impl From<history::Violation> for Violation {
     fn from(violation: history::Violation) -> Self {
         Self {
             property: violation.property.name(),
-            evidence: violation.says,
+            evidence: violation.description,
         }
     }
 }

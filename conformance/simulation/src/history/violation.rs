@@ -74,11 +74,11 @@ pub struct Violation {
     /// The violated property.
     pub property: Property,
     /// A description of the evidence.
-    pub says: String,
+    pub description: String,
 }
 
 impl fmt::Display for Violation {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}: {}", self.property.name(), self.says)
+        write!(out, "{}: {}", self.property.name(), self.description)
     }
 }

@@ -20,7 +20,7 @@ use fencepost_broker::protocol::client::Encoder;
 use fencepost_lockstep::map;
 use fencepost_spec::actors::coordinator::TransactionState::{PrepareAbort, PrepareCommit};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::message::{CoordinatorAnswer, Correlation, Message, RequestKind};
+use fencepost_spec::message::{CoordinatorResponse, Correlation, Message, RequestKind};
 use fencepost_spec::models::shards::{Action, Event, Shards, State};
 use fencepost_spec::types::{PartitionIndex, Sequence};
 use kafka_protocol::protocol::Request;
@@ -254,7 +254,7 @@ impl<'a> ShardsPath<'a> {
                 self.client.producer(it.identity)?,
                 it.verify_only,
             ),
-            Message::VerifyAnswer { error, .. } => Content::VerifyResponse(vec![error.number()]),
+            Message::VerifyResponse { error, .. } => Content::VerifyResponse(vec![error.number()]),
             Message::WriteTxnMarkers(it) => {
                 let producer = self.client.producer(it.identity)?;
                 let marker = WriteTxnMarker {
@@ -267,7 +267,7 @@ impl<'a> ShardsPath<'a> {
                 };
                 Content::Marker(index(it.partition), marker)
             }
-            Message::WriteTxnMarkersAnswer(it) => Content::MarkerResponse(it.error.number()),
+            Message::WriteTxnMarkersResponse(it) => Content::MarkerResponse(it.error.number()),
             other => return Err(format!("not a message between shards: {other:?}")),
         })
     }
@@ -320,7 +320,7 @@ impl Replayer for ShardsPath<'_> {
         self.model
             .take(step.before, &action, &mut |before, step, _| {
                 if let system::Action::Deliver { message, .. } = step {
-                    responses.extend(message.is_answer_to_producer().then_some(*message));
+                    responses.extend(message.is_response_to_producer().then_some(*message));
                     is_held |= meets_markers(before, message);
                 }
             });
@@ -362,7 +362,7 @@ fn implied_response(action: Action, after: &State) -> Option<Message> {
     else {
         return None;
     };
-    let response = Message::CoordinatorAnswer(CoordinatorAnswer {
+    let response = Message::CoordinatorResponse(CoordinatorResponse {
         correlation: request.correlation,
         request: RequestKind::InitProducerId,
         error: ErrorCode::ConcurrentTransactions,
@@ -389,7 +389,7 @@ fn meets_markers(state: &Actors, message: &Message) -> bool {
 fn key(message: &Message) -> Option<Key> {
     Some(match *message {
         Message::Produce(it) => (it.correlation, Some((it.partition, it.sequence))),
-        Message::ProduceAnswer {
+        Message::ProduceResponse {
             correlation,
             partition,
             sequence,
@@ -399,10 +399,10 @@ fn key(message: &Message) -> Option<Key> {
         Message::AddPartitionsToTxn(it) | Message::AddOffsetsToTxn(it) => (it.correlation, None),
         Message::EndTxn(it) => (it.correlation, None),
         Message::TxnOffsetCommit(it) => (it.correlation, None),
-        Message::CoordinatorAnswer(it) => (it.correlation, None),
+        Message::CoordinatorResponse(it) => (it.correlation, None),
         Message::OffsetFetch(correlation)
-        | Message::OffsetFetchAnswer { correlation, .. }
-        | Message::TxnOffsetCommitAnswer { correlation, .. } => (correlation, None),
+        | Message::OffsetFetchResponse { correlation, .. }
+        | Message::TxnOffsetCommitResponse { correlation, .. } => (correlation, None),
         _ => return None,
     })
 }

@@ -131,10 +131,10 @@ fn take_response(state: &mut State, request: &Message) -> Option<(ErrorCode, Pay
         return None;
     };
     let at = state.network.iter().position(
-        |it| matches!(it, Message::OffsetFetchAnswer { correlation, .. } if correlation == query),
+        |it| matches!(it, Message::OffsetFetchResponse { correlation, .. } if correlation == query),
     )?;
     match state.network.remove(at) {
-        Message::OffsetFetchAnswer { error, offset, .. } => Some((error, offset)),
+        Message::OffsetFetchResponse { error, offset, .. } => Some((error, offset)),
         _ => None,
     }
 }

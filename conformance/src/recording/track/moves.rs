@@ -84,15 +84,15 @@ impl Moves<'_> {
         if self.is_external && !state.partitions[usize::from(OFFSETS.0)].log.is_empty() {
             rebase(state, OFFSETS.0.into(), u8::MAX);
         }
-        state.ghost_broken = 0;
+        state.ghost_violated = 0;
     }
 
     fn is_held(self, state: &State, message: &Message) -> bool {
         let is_held = match message {
-            Message::WriteTxnMarkersAnswer(it) => it.round == OUR_ROUND,
-            Message::VerifyAnswer { partition, .. } => self.is_external && *partition == OTHERS,
+            Message::WriteTxnMarkersResponse(it) => it.round == OUR_ROUND,
+            Message::VerifyResponse { partition, .. } => self.is_external && *partition == OTHERS,
             Message::Produce(it) => self.is_external && self.must_wait(state, it),
-            _ => message.is_answer_to_producer(),
+            _ => message.is_response_to_producer(),
         };
         is_held || self.follows_twin(state, message)
     }
@@ -102,9 +102,10 @@ impl Moves<'_> {
         let (request, at) = (Message::Produce(*batch), usize::from(batch.partition.0));
         let mut current = self.deliver(state, &request);
         while let Some(now) = current {
-            let is_new = |it: &&Message| !state.network.contains(it) && !it.is_answer_to_producer();
+            let is_new =
+                |it: &&Message| !state.network.contains(it) && !it.is_response_to_producer();
             current = match now.network.iter().find(is_new) {
-                Some(response @ Message::VerifyAnswer { .. }) if now.log != state.log => {
+                Some(response @ Message::VerifyResponse { .. }) if now.log != state.log => {
                     let mut added = state.clone();
                     added.log.clone_from(&now.log);
                     added.coordinators.clone_from(&now.coordinators);
@@ -210,7 +211,7 @@ impl Moves<'_> {
             _ => None,
         })?;
         let mut next = self.deliver(&sent, &Message::WriteTxnMarkers(marker))?;
-        let is_response = |it: &&Message| matches!(it, Message::WriteTxnMarkersAnswer(it) if it.partition == partition);
+        let is_response = |it: &&Message| matches!(it, Message::WriteTxnMarkersResponse(it) if it.partition == partition);
         if let Some(response) = next.network.iter().find(is_response) {
             next = self.deliver(&next, response)?;
         }

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use fencepost_spec::actors::{Context, Out};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::message::{AppendTxnRecordAnswer, Message};
+use fencepost_spec::message::{AppendTxnRecordResponse, Message};
 use fencepost_spec::system::{Action, Fault, State, System};
 use fencepost_spec::types::BrokerId;
 
@@ -282,7 +282,7 @@ fn reload(world: &System, state: &State) -> Option<State> {
         use Message::*;
         !matches!(
             message,
-            AppendTxnRecord(_) | AppendTxnRecordAnswer(_) | WriteTxnMarkersAnswer(_)
+            AppendTxnRecord(_) | AppendTxnRecordResponse(_) | WriteTxnMarkersResponse(_)
         )
     });
     let world = &mut after.world;
@@ -313,7 +313,7 @@ fn fail_append(state: &State) -> Option<State> {
         let Message::AppendTxnRecord(append) = *message else {
             return None;
         };
-        *message = Message::AppendTxnRecordAnswer(AppendTxnRecordAnswer {
+        *message = Message::AppendTxnRecordResponse(AppendTxnRecordResponse {
             broker: append.broker,
             coordinator_epoch: append.coordinator_epoch,
             transactional_id: append.transactional_id,

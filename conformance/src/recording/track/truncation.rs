@@ -128,6 +128,6 @@ impl Track {
 fn has_round(message: &Message) -> bool {
     matches!(
         message,
-        Message::WriteTxnMarkers(_) | Message::WriteTxnMarkersAnswer(_)
+        Message::WriteTxnMarkers(_) | Message::WriteTxnMarkersResponse(_)
     )
 }

@@ -97,7 +97,7 @@ impl Validator {
         // A recording does not show the broker's settings, so a producer may use two-phase commit.
         rules.two_phase = true;
         Self {
-            world: System::new(scenario.answering().stale_routing(), rules),
+            world: System::new(scenario.sending_retriable_errors().stale_routing(), rules),
             shown: Vec::new(),
             ids: HashMap::new(),
             lost: HashSet::new(),

@@ -167,7 +167,7 @@ impl History {
                         without,
                         fails,
                     );
-                    (violation.says.replace("process ", "client "), shown)
+                    (violation.description.replace("process ", "client "), shown)
                 });
             }
         }

@@ -187,15 +187,15 @@ fn one(id: &str) -> Options {
 
 #[test]
 fn the_validator_rejects_injected_faults() {
-    for ((fault, id, tamper), (same, says)) in FAULTS.into_iter().zip(SAYS) {
+    for ((fault, id, tamper), (same, description)) in FAULTS.into_iter().zip(SAYS) {
         assert_eq!(fault, same);
         let events = logged(V2, tamper, |address| {
             run(address, &one(id), |_| {}).expect("a broker");
         });
         match validated(V2, &events) {
-            Ok(summary) => assert_eq!(says, "", "{fault}: not rejected, {summary:?}"),
+            Ok(summary) => assert_eq!(description, "", "{fault}: not rejected, {summary:?}"),
             Err(rejection) => {
-                let refused = !says.is_empty() && rejection.why.contains(says);
+                let refused = !description.is_empty() && rejection.why.contains(description);
                 assert!(refused, "{fault}: {}", with_context(&events, &rejection));
             }
         }
@@ -289,7 +289,7 @@ const HIDDEN: [Hidden; 4] = [
 
 #[test]
 fn transaction_log_faults_are_detected_only_with_internal_events() {
-    for (fault, coordinator_asks, says) in HIDDEN {
+    for (fault, coordinator_asks, description) in HIDDEN {
         let tamper = Tamper {
             coordinator_asks,
             ..Tamper::NONE
@@ -301,7 +301,7 @@ fn transaction_log_faults_are_detected_only_with_internal_events() {
         });
         let rejection = validated(V2, &events).expect_err(fault);
         assert!(
-            rejection.why.contains(says),
+            rejection.why.contains(description),
             "{fault}: {}",
             with_context(&events, &rejection)
         );

@@ -111,13 +111,13 @@ impl fmt::Display for Flaw {
         match self {
             Self::Unmarked(None) => out.write_str("a transaction without a marker, still open"),
             Self::Unmarked(Some(Decision { offset, result })) => {
-                let says = match result {
+                let description = match result {
                     TransactionResult::Commit => "COMMIT",
                     TransactionResult::Abort => "ABORT",
                 };
                 write!(
                     out,
-                    "a transaction without a marker; the next marker, at offset {offset}, is {says}"
+                    "a transaction without a marker; the next marker, at offset {offset}, is {description}"
                 )
             }
             Self::Late => out.write_str("written with a stale producer epoch"),

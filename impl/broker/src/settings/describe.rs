@@ -104,7 +104,7 @@ impl<'a> Describer<'a> {
                 kind,
                 configured: is_configured.then(|| value.clone()),
                 default: default.filter(|it| !it.is_empty() || kind == empty_kind),
-                documentation: definition.map(|it| it.key.says),
+                documentation: definition.map(|it| it.key.description),
             };
             settings.insert(name, setting);
         }

@@ -11,7 +11,7 @@ pub struct Key {
     /// A description of the valid values.
     pub expected: &'static str,
     /// A description of the effect.
-    pub says: &'static str,
+    pub description: &'static str,
     /// Applies a value. Returns `None` if it is invalid.
     pub set: fn(&mut Settings, &str) -> Option<()>,
     /// Prints the value; empty if there is none.
@@ -32,11 +32,11 @@ impl Key {
 
 /// A setting with a [`Domain`](super::value::Domain). `$set` receives the normalized value.
 macro_rules! setting {
-    ($name:literal, $domain:expr, $says:literal, |$settings:ident, $value:ident| $set:expr, $get:expr) => {
+    ($name:literal, $domain:expr, $description:literal, |$settings:ident, $value:ident| $set:expr, $get:expr) => {
         $crate::settings::key::Key {
             name: $name,
             expected: $domain.expected,
-            says: $says,
+            description: $description,
             set: |$settings, text| {
                 let $value = $domain.parse(text)?;
                 $set;
@@ -50,18 +50,18 @@ macro_rules! setting {
 
 /// A setting that is stored in a numeric or boolean field.
 macro_rules! field {
-    ($name:literal, $domain:expr, $($field:ident).+, $says:literal) => {
-        setting!($name, $domain, $says, |it, value| it.$($field).+ = value.parse().ok()?, |it| it.$($field).+.to_string())
+    ($name:literal, $domain:expr, $($field:ident).+, $description:literal) => {
+        setting!($name, $domain, $description, |it, value| it.$($field).+ = value.parse().ok()?, |it| it.$($field).+.to_string())
     };
 }
 
 /// A number of milliseconds that is stored in a `Duration`.
 macro_rules! millis {
-    ($name:literal, $domain:expr, $($field:ident).+, $says:literal) => {
+    ($name:literal, $domain:expr, $($field:ident).+, $description:literal) => {
         setting!(
             $name,
             $domain,
-            $says,
+            $description,
             |it, value| it.$($field).+ = std::time::Duration::from_millis(value.parse().ok()?),
             |it| it.$($field).+.as_millis().to_string()
         )
@@ -70,11 +70,11 @@ macro_rules! millis {
 
 /// The broker-wide default of a topic config.
 macro_rules! topic_default {
-    ($name:literal, $domain:expr, $says:literal) => {
+    ($name:literal, $domain:expr, $description:literal) => {
         setting!(
             $name,
             $domain,
-            $says,
+            $description,
             |it, value| it.topics.set($name, value),
             |it| it.topics.get($name)
         )

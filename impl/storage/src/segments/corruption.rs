@@ -53,12 +53,12 @@ impl LogFiles<'_> {
         };
         let first = self.offset_at(segment, position);
         let last = next_offset.get() - 1;
-        let says = format!(
+        let description = format!(
             "{corruption}. The records from offset {first} to {last} cannot be read; all others can. Replace a \
              cluster member, restore a single broker from a backup, or let consumers resume at offset {next_offset}: reset \
              their group offsets to it, or delete the records below it"
         );
-        self.found(Finding::new(self.at, says).below(next_offset));
+        self.found(Finding::new(self.at, description).below(next_offset));
         corruption
     }
 

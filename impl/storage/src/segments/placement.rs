@@ -133,11 +133,11 @@ impl LogFiles<'_> {
         let has_none = batch.bytes()[OVERHEAD as usize..][..4] == (-1_i32).to_be_bytes();
         match log.epoch_at(base) {
             Some(epoch) if !has_none && batch.header().leader_epoch != Some(epoch) => {
-                let says = format!(
+                let description = format!(
                     "a batch in {} has a corrupt leader epoch, and is served with the checkpointed one. Check the disk",
                     self.display("")
                 );
-                self.found(Finding::new(self.at, says));
+                self.found(Finding::new(self.at, description));
                 batch.placed_at(base, Some(epoch)).map_err(io::Error::other)
             }
             Some(_) | None => Ok(batch),

@@ -48,8 +48,8 @@ impl LogFiles<'_> {
             }
             false => "It was rebuilt from the records before it",
         };
-        let says = format!("{error}. {then}. Check the disk");
-        self.found(Finding::new(self.at, says));
+        let description = format!("{error}. {then}. Check the disk");
+        self.found(Finding::new(self.at, description));
         Ok(producers)
     }
 

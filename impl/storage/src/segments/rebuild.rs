@@ -43,11 +43,11 @@ impl LogFiles<'_> {
             }
         }
         if mended > 0 {
-            let says = format!(
+            let description = format!(
                 "{mended} files in {} were missing or truncated, and were rebuilt from the log. Check the disk",
                 self.display("")
             );
-            self.found(Finding::new(self.at, says));
+            self.found(Finding::new(self.at, description));
         }
         Ok(())
     }

@@ -116,12 +116,12 @@ fn a_log_with_missing_records_fails_recovery_with_its_partition_name() {
             corruption(&disk, &path);
             let error = open(&disk, small(Fsync::Group)).unwrap_err().to_string();
             let dir = format!("topics/{}-0", at(0).topic);
-            for says in [
+            for description in [
                 format!("{dir}: the partition t-0"),
                 path,
                 format!("discard all records of t-0, first move {dir} out of"),
             ] {
-                assert!(error.contains(&says), "{error}");
+                assert!(error.contains(&description), "{error}");
             }
             disk.kill();
             // The repair that the message suggests works.
@@ -273,12 +273,12 @@ fn an_unmounted_topics_volume_is_not_treated_as_deleted_data() {
         unmount(&disk);
         for _ in 0..2 {
             let error = open(&disk, small(Fsync::Group)).unwrap_err().to_string();
-            for says in [
+            for description in [
                 "topics: all topic data is missing",
                 "mount it",
                 "--drop-corrupt-records",
             ] {
-                assert!(error.contains(says), "{error}");
+                assert!(error.contains(description), "{error}");
             }
             disk.kill();
         }

@@ -189,8 +189,8 @@ fn a_snapshot_is_not_rebuilt_while_deleted_records_may_hold_unexpired_producers(
     let disk = SimDisk::new(1);
     let last = without_its_beginning(&disk);
     let error = open(&disk, small(Fsync::Group)).unwrap_err().to_string();
-    let says = format!("{last} is missing, and there is no earlier snapshot");
-    assert!(error.contains(&says), "{error}");
+    let description = format!("{last} is missing, and there is no earlier snapshot");
+    assert!(error.contains(&description), "{error}");
     assert!(error.contains("the partition t-0"), "{error}");
     disk.kill();
     // The records are a millisecond apart.

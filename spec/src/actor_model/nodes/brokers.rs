@@ -1,7 +1,7 @@
 //! The nodes of coordinators, the transaction log, partition leaders and the controller.
 
 use super::Behaviour;
-use crate::actors::consumer::{self, Reader};
+use crate::actors::consumer::{self, Consumer};
 use crate::actors::coordinator::broker::{Broker, Thread};
 use crate::actors::coordinator::{self, Coordinator};
 use crate::actors::group::actor::GroupActor;
@@ -102,7 +102,7 @@ pub(in crate::actor_model) struct PartitionNode {
     pub group: Option<Part<Group>>,
     pub deposed_group: Option<Box<DeposedGroup>>,
     /// The fetches in progress, by consumer.
-    pub fetches: BTreeMap<u8, Reader>,
+    pub fetches: BTreeMap<u8, Consumer>,
     pub version: TransactionVersion,
 }
 
@@ -150,7 +150,7 @@ impl Behaviour for PartitionNode {
                 offset,
                 isolation,
             } => {
-                let mut fetch = Reader::new(self.partition.index, isolation);
+                let mut fetch = Consumer::new(self.partition.index, isolation);
                 fetch.position = offset;
                 self.fetches.insert(consumer, fetch);
                 return self.advance_fetch(system, consumer, outbox);
@@ -188,7 +188,7 @@ impl Behaviour for PartitionNode {
             .map(|deposed| deposed.group.committed.0);
         facts.some("group", "deposed coordinator's committed offset", stale);
         for (consumer, fetch) in &self.fetches {
-            facts.reader(usize::from(*consumer), fetch);
+            facts.consumer(usize::from(*consumer), fetch);
         }
     }
 }

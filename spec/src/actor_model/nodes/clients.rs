@@ -1,7 +1,7 @@
 //! The nodes of producers, consumers, the external manager and the arbitrary client.
 
 use super::Behaviour;
-use crate::actors::consumer::Reader;
+use crate::actors::consumer::Consumer;
 use crate::actors::manager::{self, Manager};
 use crate::actors::producer::{self, Producer};
 use crate::actors::{Address, Input, Outbox, Step};
@@ -52,17 +52,17 @@ impl Behaviour for ProducerNode {
 pub(in crate::actor_model) struct ConsumerNode {
     pub index: u8,
     /// Its position. The partition leader holds the progress of the outstanding fetch, and takes its steps.
-    pub reader: Reader,
+    pub consumer: Consumer,
 }
 
 impl ConsumerNode {
     pub(in crate::actor_model) fn fetch(&self, outbox: &mut Outbox) -> Step {
         let request = Input::Fetch {
             consumer: self.index,
-            offset: self.reader.position,
-            isolation: self.reader.isolation,
+            offset: self.consumer.position,
+            isolation: self.consumer.isolation,
         };
-        outbox.signal(Address::Partition(self.reader.partition), request)
+        outbox.signal(Address::Partition(self.consumer.partition), request)
     }
 }
 
@@ -73,7 +73,7 @@ impl Behaviour for ConsumerNode {
         let Input::FetchResponse { to, .. } = *input else {
             return Step::NotEnabled;
         };
-        self.reader.position = to;
+        self.consumer.position = to;
         self.fetch(outbox)
     }
 
@@ -81,7 +81,7 @@ impl Behaviour for ConsumerNode {
         facts.add(
             format!("reader/{}", self.index),
             "position",
-            self.reader.position.0,
+            self.consumer.position.0,
         );
     }
 }
@@ -113,7 +113,7 @@ impl Behaviour for ArbitraryClientNode {
     fn timers(&self, _: &System, _: &mut Vec<Action>) {}
 
     fn step(&mut self, system: &System, input: &Input, outbox: &mut Outbox) -> Step {
-        let Input::Action(request @ Action::Stranger { .. }) = *input else {
+        let Input::Action(request @ Action::ArbitraryRequest { .. }) = *input else {
             return Step::Handled;
         };
         match system.recipient(&request) {

@@ -1,22 +1,22 @@
 //! The three steps of a consumer's fetch. The partition can change between them.
 
-use super::{Reader, ReaderStage};
+use super::{Consumer, FetchStage};
 use crate::actors::partition::Partition;
 use crate::actors::{Address, Input, Outbox, Step};
 use crate::protocol::action::Action::{self, TakeAborted, TakeBound, TakeData};
 use crate::rules::groups::FetchRules;
 
 /// The next step of the fetch in progress.
-pub(crate) fn timer(consumer: u8, fetch: &Reader) -> Action {
+pub(crate) fn timer(consumer: u8, fetch: &Consumer) -> Action {
     match fetch.stage {
-        ReaderStage::Idle | ReaderStage::Parked => TakeBound(consumer),
-        ReaderStage::Bounded { .. } => TakeData(consumer),
-        ReaderStage::HasData { .. } => TakeAborted(consumer),
+        FetchStage::Idle | FetchStage::Parked => TakeBound(consumer),
+        FetchStage::Bounded { .. } => TakeData(consumer),
+        FetchStage::HasData { .. } => TakeAborted(consumer),
     }
 }
 
 pub(crate) fn step(
-    fetch: &mut Reader,
+    fetch: &mut Consumer,
     partition: &Partition,
     rules: &FetchRules,
     input: &Input,

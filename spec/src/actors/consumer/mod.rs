@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 /// The phase of a fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum ReaderStage {
+pub enum FetchStage {
     /// Between fetches.
     Idle,
     /// No data was available: the fetch is delayed until the bound advances.
@@ -36,7 +36,7 @@ pub enum ReaderStage {
 
 /// A consumer of one partition.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Reader {
+pub struct Consumer {
     /// The partition that it reads.
     pub partition: PartitionIndex,
     /// Its isolation level.
@@ -44,32 +44,32 @@ pub struct Reader {
     /// Everything below was delivered or filtered.
     pub position: Offset,
     /// The phase of its fetch.
-    pub stage: ReaderStage,
+    pub stage: FetchStage,
 }
 
-impl Reader {
+impl Consumer {
     /// A consumer at the start of a partition.
     pub fn new(partition: PartitionIndex, isolation: IsolationLevel) -> Self {
         Self {
             partition,
             isolation,
             position: Offset(0),
-            stage: ReaderStage::Idle,
+            stage: FetchStage::Idle,
         }
     }
 
     /// The leader computes the bound of the fetch; a fetch with nothing to return is delayed.
     pub fn read_bound(&mut self, partition: &Partition, rules: &FetchRules) -> Step {
         let parked = match self.stage {
-            ReaderStage::Idle => false,
-            ReaderStage::Parked => true,
-            ReaderStage::Bounded { .. } | ReaderStage::HasData { .. } => return Step::NotEnabled,
+            FetchStage::Idle => false,
+            FetchStage::Parked => true,
+            FetchStage::Bounded { .. } | FetchStage::HasData { .. } => return Step::NotEnabled,
         };
         let Some(bound) = partition.upper_bound(rules, self.isolation) else {
             return Step::NotEnabled;
         };
         if bound.upper > self.position {
-            self.stage = ReaderStage::Bounded {
+            self.stage = FetchStage::Bounded {
                 bound,
                 delayed: parked,
             };
@@ -77,14 +77,14 @@ impl Reader {
         } else if parked {
             Step::NotEnabled
         } else {
-            self.stage = ReaderStage::Parked;
+            self.stage = FetchStage::Parked;
             Step::Handled
         }
     }
 
     /// The leader reads the data below the bound.
     pub fn read_data(&mut self, partition: &Partition, rules: &FetchRules) -> Step {
-        let ReaderStage::Bounded { bound, delayed } = self.stage else {
+        let FetchStage::Bounded { bound, delayed } = self.stage else {
             return Step::NotEnabled;
         };
         if partition.recovering && rules.serve_after_recovery {
@@ -95,7 +95,7 @@ impl Reader {
         } else {
             bound.upper.min(partition.log_end)
         };
-        self.stage = ReaderStage::HasData { upper, delayed };
+        self.stage = FetchStage::HasData { upper, delayed };
         Step::Handled
     }
 
@@ -105,7 +105,7 @@ impl Reader {
         partition: &Partition,
         rules: &FetchRules,
     ) -> Option<List<Record, 6>> {
-        let ReaderStage::HasData { upper, delayed } = self.stage else {
+        let FetchStage::HasData { upper, delayed } = self.stage else {
             return None;
         };
         if partition.recovering && rules.serve_after_recovery {
@@ -128,7 +128,7 @@ impl Reader {
             .filter(|r| r.offset >= from && r.offset < upper);
         let delivered = read_committed_view(data, &listed);
         self.position = upper.max(from);
-        self.stage = ReaderStage::Idle;
+        self.stage = FetchStage::Idle;
         Some(delivered)
     }
 }

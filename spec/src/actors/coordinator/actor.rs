@@ -58,7 +58,7 @@ pub(crate) fn step(broker: &mut Broker<'_>, input: &Input, outbox: &mut Outbox) 
         Input::Action(Deliver { ref message, .. }) => {
             broker.noting_exceptions(message, out, Broker::receive)
         }
-        Input::ArbitraryRequest(Stranger { ref message, .. }) => {
+        Input::ArbitraryRequest(ArbitraryRequest { ref message, .. }) => {
             broker.noting_exceptions(message, out, Broker::receive_arbitrary)
         }
 

@@ -57,7 +57,7 @@ impl Coordinator {
                 self.conclude(ctx, kind, request.correlation, ErrorCode::None, None, out)
             }
             Row::Add => {
-                let then = Then::AnswerAdd {
+                let then = Then::RespondAdd {
                     correlation: request.correlation,
                     request: kind,
                 };
@@ -100,7 +100,7 @@ impl Coordinator {
         });
         let error = match row {
             Row::Add => {
-                let then = Then::AnswerVerify {
+                let then = Then::RespondVerify {
                     partition: request.partition,
                     identity: request.identity,
                     sequence: request.sequence,
@@ -121,7 +121,7 @@ impl Coordinator {
         if ctx.blocking && error.is_retriable() {
             return Step::NotEnabled;
         }
-        out.send(Message::VerifyAnswer {
+        out.send(Message::VerifyResponse {
             partition: request.partition,
             identity: request.identity,
             sequence: request.sequence,
@@ -141,7 +141,7 @@ impl Coordinator {
     ) -> Row {
         use TransactionState::*;
         let slot = &self.slots[usize::from(id.0)];
-        if let Some(error) = first_refusal(ctx.rules.add_guards(), slot, identity) {
+        if let Some(error) = first_rejection(ctx.rules.add_guards(), slot, identity) {
             return Row::Reject(error);
         }
         let Some(metadata) = slot.metadata else {
@@ -172,7 +172,7 @@ impl Coordinator {
     ) -> Row {
         let slot = &self.slots[usize::from(id.0)];
         let guards = of_verification(ctx.rules.add_guards());
-        if let Some(error) = first_refusal(guards, slot, identity) {
+        if let Some(error) = first_rejection(guards, slot, identity) {
             return Row::Reject(error);
         }
         match slot.metadata {
@@ -208,7 +208,7 @@ impl Coordinator {
 }
 
 /// The error of the first of `guards` that fails.
-pub(super) fn first_refusal(
+pub(super) fn first_rejection(
     guards: impl IntoIterator<Item = AddGuard>,
     slot: &Slot,
     identity: Identity,

@@ -8,7 +8,9 @@ use super::load::reject_then;
 use super::{Coordinator, Pending, Stage, Then, TransactionMetadata};
 use crate::actors::{Context, Out, Step};
 use crate::protocol::error_code::ErrorCode;
-use crate::protocol::message::{AppendTxnRecordAnswer, CoordinatorAnswer, Message, RequestKind};
+use crate::protocol::message::{
+    AppendTxnRecordResponse, CoordinatorResponse, Message, RequestKind,
+};
 use crate::protocol::types::*;
 
 impl Coordinator {
@@ -16,7 +18,7 @@ impl Coordinator {
     pub fn on_append_response(
         &mut self,
         ctx: &Context<'_>,
-        response: &AppendTxnRecordAnswer,
+        response: &AppendTxnRecordResponse,
         out: &mut Out,
     ) -> Step {
         if !self.leads_at(response.coordinator_epoch) {
@@ -56,7 +58,7 @@ impl Coordinator {
     pub(crate) fn awaiting(
         &self,
         ctx: &Context<'_>,
-        response: &AppendTxnRecordAnswer,
+        response: &AppendTxnRecordResponse,
     ) -> Option<(Pending, Then)> {
         let pending = self.slots[usize::from(response.transactional_id.0)].pending?;
         let Stage::Appending(then) = pending.stage else {
@@ -105,11 +107,11 @@ impl Coordinator {
         out: &mut Out,
     ) {
         match then {
-            Then::AnswerInit {
+            Then::RespondInit {
                 correlation,
                 ongoing,
             } => {
-                out.send(Message::CoordinatorAnswer(CoordinatorAnswer {
+                out.send(Message::CoordinatorResponse(CoordinatorResponse {
                     correlation,
                     request: RequestKind::InitProducerId,
                     error: ErrorCode::None,
@@ -118,19 +120,19 @@ impl Coordinator {
                     coordinator_epoch: out.coordinator_epoch,
                 }));
             }
-            Then::AnswerAdd {
+            Then::RespondAdd {
                 correlation,
                 request,
             } => {
                 super::respond(out, correlation, request, ErrorCode::None);
             }
-            Then::AnswerVerify {
+            Then::RespondVerify {
                 partition,
                 identity,
                 sequence,
             } => {
                 let error = ErrorCode::None;
-                out.send(Message::VerifyAnswer {
+                out.send(Message::VerifyResponse {
                     partition,
                     identity,
                     sequence,
@@ -138,7 +140,7 @@ impl Coordinator {
                     coordinator_epoch: out.coordinator_epoch,
                 });
             }
-            Then::AnswerEnd {
+            Then::RespondEnd {
                 correlation,
                 version,
             } => {
@@ -147,7 +149,7 @@ impl Coordinator {
                 } else {
                     to.identity()
                 };
-                out.send(Message::CoordinatorAnswer(CoordinatorAnswer {
+                out.send(Message::CoordinatorResponse(CoordinatorResponse {
                     correlation,
                     request: RequestKind::EndTxn,
                     error: ErrorCode::None,
@@ -195,10 +197,10 @@ impl Coordinator {
                 self.fence_failed(ctx, id, pending);
                 self.give_up(ctx, id, then, error, out);
             }
-            Then::AnswerInit { .. }
-            | Then::AnswerAdd { .. }
-            | Then::AnswerVerify { .. }
-            | Then::AnswerEnd { .. }
+            Then::RespondInit { .. }
+            | Then::RespondAdd { .. }
+            | Then::RespondVerify { .. }
+            | Then::RespondEnd { .. }
             | Then::Expire
             | Then::Nothing => self.give_up(ctx, id, then, error, out),
         }
@@ -250,7 +252,7 @@ impl Coordinator {
 /// Whether the result is for this transition's append rather than an earlier one. Kafka's callback completes only the
 /// pending transition.
 /// SOURCE: `TransactionMetadata.completeTransitionTo`.
-fn is_append_of(ctx: &Context<'_>, pending: &Pending, response: &AppendTxnRecordAnswer) -> bool {
+fn is_append_of(ctx: &Context<'_>, pending: &Pending, response: &AppendTxnRecordResponse) -> bool {
     // No actor knows which transaction a record truly belongs to.
     let seen = |value: Option<TransactionMetadata>| {
         value.map(|m| TransactionMetadata {

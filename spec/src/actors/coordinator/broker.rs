@@ -2,7 +2,7 @@
 
 use super::{Coordinator, Then, TransactionLog, TransactionMetadata};
 use crate::actors::Context;
-use crate::protocol::message::{AppendTxnRecordAnswer, InitProducerId};
+use crate::protocol::message::{AppendTxnRecordResponse, InitProducerId};
 use crate::protocol::types::*;
 use serde::{Deserialize, Serialize};
 
@@ -38,7 +38,7 @@ pub(crate) enum Work {
     /// Queue the markers of this decision.
     QueueMarkers(TransactionalId, Then, TransactionMetadata),
     /// Remove an expired ID from the cache.
-    Remove(AppendTxnRecordAnswer),
+    Remove(AppendTxnRecordResponse),
     /// Install the cache that it has read from this log.
     Install(TransactionLog),
 }

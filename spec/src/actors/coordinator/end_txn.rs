@@ -50,7 +50,7 @@ impl Coordinator {
             }
             (EndTxnRow::Begin | EndTxnRow::BeginEmpty, None) => Step::NotEnabled,
             (EndTxnRow::Begin | EndTxnRow::BeginEmpty, Some(metadata)) => {
-                let then = Then::AnswerEnd {
+                let then = Then::RespondEnd {
                     correlation: request.correlation,
                     version: request.version,
                 };

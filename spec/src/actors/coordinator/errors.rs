@@ -7,7 +7,7 @@ use super::broker::Broker;
 use super::{Then, TransactionLog, TransactionMetadata};
 use crate::actors::{Out, Step};
 use crate::protocol::error_code::ErrorCode;
-use crate::protocol::message::{AppendTxnRecord, AppendTxnRecordAnswer, WriteTxnMarkers};
+use crate::protocol::message::{AppendTxnRecord, AppendTxnRecordResponse, WriteTxnMarkers};
 use crate::protocol::types::Identity;
 use crate::protocol::variation::{AppendError, LoadError};
 
@@ -19,7 +19,7 @@ impl Broker<'_> {
         error: AppendError,
         out: &mut Out,
     ) -> Step {
-        let response = AppendTxnRecordAnswer {
+        let response = AppendTxnRecordResponse {
             broker: record.broker,
             coordinator_epoch: record.coordinator_epoch,
             transactional_id: record.transactional_id,

@@ -23,7 +23,7 @@ impl Broker<'_> {
         out: &mut Out,
         handler: impl FnOnce(&mut Self, &Message, &mut Out) -> Step,
     ) -> Step {
-        let Message::AppendTxnRecordAnswer(append) = message else {
+        let Message::AppendTxnRecordResponse(append) = message else {
             let step = handler(self, message, out);
             if out.messages.iter().any(reports_exception) {
                 self.throw();
@@ -45,5 +45,5 @@ impl Broker<'_> {
 
 /// Whether a message is the response to an uncaught exception.
 fn reports_exception(message: &Message) -> bool {
-    matches!(message, Message::CoordinatorAnswer(response) if response.error == ErrorCode::UnknownServerError)
+    matches!(message, Message::CoordinatorResponse(response) if response.error == ErrorCode::UnknownServerError)
 }

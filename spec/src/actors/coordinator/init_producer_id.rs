@@ -50,7 +50,7 @@ impl Coordinator {
         };
         let state = self.cell_state(id);
         let slot = *self.slot(id);
-        if let Some(error) = first_refusal(&ctx.rules.precedence.init, ctx, request, &slot) {
+        if let Some(error) = first_rejection(&ctx.rules.precedence.init, ctx, request, &slot) {
             return self.init_response(ctx, request, state, error, None, out);
         }
         let Some(metadata) = slot.metadata else {
@@ -121,7 +121,7 @@ impl Coordinator {
             state,
             answer: ErrorCode::None,
         });
-        let then = Then::AnswerInit {
+        let then = Then::RespondInit {
             correlation: request.correlation,
             ongoing: None,
         };
@@ -146,7 +146,7 @@ impl Coordinator {
             two_phase: request.enable_2pc,
             ..to
         };
-        let then = Then::AnswerInit {
+        let then = Then::RespondInit {
             correlation: request.correlation,
             ongoing: None,
         };
@@ -180,7 +180,7 @@ impl Coordinator {
             two_phase: request.enable_2pc,
             ..*metadata
         };
-        let then = Then::AnswerInit {
+        let then = Then::RespondInit {
             correlation: request.correlation,
             ongoing: Some(metadata.identity()),
         };
@@ -306,7 +306,7 @@ pub(super) fn is_before_lookup(ctx: &Context<'_>, request: &InitProducerId) -> b
 }
 
 /// The error of the first of `guards` that fails.
-pub(super) fn first_refusal(
+pub(super) fn first_rejection(
     guards: &[InitGuard],
     ctx: &Context<'_>,
     request: &InitProducerId,

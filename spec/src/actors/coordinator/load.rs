@@ -86,14 +86,14 @@ impl Coordinator {
 pub(crate) fn reject_then(then: Then, error: ErrorCode, out: &mut Out) {
     use crate::protocol::message::Message;
     match then {
-        Then::AnswerInit { correlation, .. } => {
+        Then::RespondInit { correlation, .. } => {
             super::respond(out, correlation, RequestKind::InitProducerId, error);
         }
-        Then::AnswerAdd {
+        Then::RespondAdd {
             correlation,
             request,
         } => super::respond(out, correlation, request, error),
-        Then::AnswerEnd { correlation, .. } => {
+        Then::RespondEnd { correlation, .. } => {
             super::respond(out, correlation, RequestKind::EndTxn, error);
         }
         Then::Fence {
@@ -101,12 +101,12 @@ pub(crate) fn reject_then(then: Then, error: ErrorCode, out: &mut Out) {
         } => {
             super::respond(out, correlation, RequestKind::InitProducerId, error);
         }
-        Then::AnswerVerify {
+        Then::RespondVerify {
             partition,
             identity,
             sequence,
         } => {
-            out.send(Message::VerifyAnswer {
+            out.send(Message::VerifyResponse {
                 partition,
                 identity,
                 sequence,

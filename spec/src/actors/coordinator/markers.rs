@@ -6,7 +6,7 @@
 use super::{Coordinator, Pending, Role, Slot, Stage, Then, TransactionMetadata};
 use crate::actors::{Context, Out, Step};
 use crate::protocol::error_code::ErrorCode;
-use crate::protocol::message::{MarkerAnswer, Message, WriteTxnMarkers};
+use crate::protocol::message::{MarkerResponse, Message, WriteTxnMarkers};
 use crate::protocol::types::*;
 
 impl Coordinator {
@@ -100,7 +100,7 @@ impl Coordinator {
         } else {
             ErrorCode::NotLeaderOrFollower
         };
-        let response = MarkerAnswer {
+        let response = MarkerResponse {
             broker: marker.broker,
             coordinator_epoch: marker.coordinator_epoch,
             transactional_id: marker.transactional_id,
@@ -115,7 +115,7 @@ impl Coordinator {
     pub fn on_marker_response(
         &mut self,
         ctx: &Context<'_>,
-        response: &MarkerAnswer,
+        response: &MarkerResponse,
         test: bool,
         out: &mut Out,
     ) -> Step {

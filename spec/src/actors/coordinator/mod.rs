@@ -50,21 +50,21 @@ pub enum Role {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Then {
     /// Respond to InitProducerId.
-    AnswerInit {
+    RespondInit {
         /// Identifies the request.
         correlation: Correlation,
         /// KIP-939: the producer ID and epoch of the ongoing transaction.
         ongoing: Option<Identity>,
     },
     /// Respond to AddPartitionsToTxn or AddOffsetsToTxn.
-    AnswerAdd {
+    RespondAdd {
         /// Identifies the request.
         correlation: Correlation,
         /// The request type.
         request: RequestKind,
     },
     /// Respond to a partition leader.
-    AnswerVerify {
+    RespondVerify {
         /// The partition whose leader sent the request.
         partition: PartitionIndex,
         /// The waiting batch's producer ID and epoch.
@@ -73,7 +73,7 @@ pub enum Then {
         sequence: Sequence,
     },
     /// Respond to EndTxn, then write markers.
-    AnswerEnd {
+    RespondEnd {
         /// Identifies the request.
         correlation: Correlation,
         /// A TV2 response includes a producer ID and epoch.
@@ -98,10 +98,10 @@ impl Then {
     /// Whether the record is a decision, which markers follow.
     pub(crate) fn writes_markers(self) -> bool {
         match self {
-            Self::AnswerEnd { .. } | Self::Fence { .. } | Self::Timeout => true,
-            Self::AnswerInit { .. }
-            | Self::AnswerAdd { .. }
-            | Self::AnswerVerify { .. }
+            Self::RespondEnd { .. } | Self::Fence { .. } | Self::Timeout => true,
+            Self::RespondInit { .. }
+            | Self::RespondAdd { .. }
+            | Self::RespondVerify { .. }
             | Self::Complete
             | Self::Expire
             | Self::Nothing => false,
@@ -224,18 +224,18 @@ impl Coordinator {
             Message::EndTxn(m) => {
                 self.serving(ctx, message, out, |c, out| c.handle_end_txn(ctx, m, out))
             }
-            Message::WriteTxnMarkersAnswer(m) => self.on_marker_response(ctx, m, true, out),
-            Message::AppendTxnRecordAnswer(m) => self.on_append_response(ctx, m, out),
+            Message::WriteTxnMarkersResponse(m) => self.on_marker_response(ctx, m, true, out),
+            Message::AppendTxnRecordResponse(m) => self.on_append_response(ctx, m, out),
             Message::Produce(_)
             | Message::TxnOffsetCommit(_)
             | Message::OffsetFetch(_)
             | Message::WriteTxnMarkers(_)
             | Message::AppendTxnRecord(_)
-            | Message::CoordinatorAnswer(_)
-            | Message::ProduceAnswer { .. }
-            | Message::TxnOffsetCommitAnswer { .. }
-            | Message::OffsetFetchAnswer { .. }
-            | Message::VerifyAnswer { .. } => Step::NotEnabled,
+            | Message::CoordinatorResponse(_)
+            | Message::ProduceResponse { .. }
+            | Message::TxnOffsetCommitResponse { .. }
+            | Message::OffsetFetchResponse { .. }
+            | Message::VerifyResponse { .. } => Step::NotEnabled,
         }
     }
 
@@ -289,7 +289,7 @@ impl Coordinator {
                 respond(out, m.correlation, RequestKind::AddOffsetsToTxn, error)
             }
             Message::EndTxn(m) => respond(out, m.correlation, RequestKind::EndTxn, error),
-            Message::VerifyPartition(m) => out.send(Message::VerifyAnswer {
+            Message::VerifyPartition(m) => out.send(Message::VerifyResponse {
                 partition: m.partition,
                 identity: m.identity,
                 sequence: m.sequence,
@@ -301,13 +301,13 @@ impl Coordinator {
             | Message::OffsetFetch(_)
             | Message::WriteTxnMarkers(_)
             | Message::AppendTxnRecord(_)
-            | Message::CoordinatorAnswer(_)
-            | Message::ProduceAnswer { .. }
-            | Message::TxnOffsetCommitAnswer { .. }
-            | Message::OffsetFetchAnswer { .. }
-            | Message::VerifyAnswer { .. }
-            | Message::WriteTxnMarkersAnswer(_)
-            | Message::AppendTxnRecordAnswer(_) => return Step::NotEnabled,
+            | Message::CoordinatorResponse(_)
+            | Message::ProduceResponse { .. }
+            | Message::TxnOffsetCommitResponse { .. }
+            | Message::OffsetFetchResponse { .. }
+            | Message::VerifyResponse { .. }
+            | Message::WriteTxnMarkersResponse(_)
+            | Message::AppendTxnRecordResponse(_) => return Step::NotEnabled,
         }
         Step::Handled
     }
@@ -384,7 +384,7 @@ impl Coordinator {
         if ctx.blocking && classify(Some(request), error) == ErrorClass::Retriable {
             return Step::NotEnabled;
         }
-        out.send(Message::CoordinatorAnswer(CoordinatorAnswer {
+        out.send(Message::CoordinatorResponse(CoordinatorResponse {
             correlation,
             request,
             error,
@@ -402,7 +402,7 @@ pub(crate) fn respond(
     request: RequestKind,
     error: ErrorCode,
 ) {
-    out.send(Message::CoordinatorAnswer(CoordinatorAnswer {
+    out.send(Message::CoordinatorResponse(CoordinatorResponse {
         correlation,
         request,
         error,
@@ -440,12 +440,12 @@ fn cell_request(message: &Message) -> Option<CellRequest> {
         | Message::OffsetFetch(_)
         | Message::WriteTxnMarkers(_)
         | Message::AppendTxnRecord(_)
-        | Message::CoordinatorAnswer(_)
-        | Message::ProduceAnswer { .. }
-        | Message::TxnOffsetCommitAnswer { .. }
-        | Message::OffsetFetchAnswer { .. }
-        | Message::VerifyAnswer { .. }
-        | Message::WriteTxnMarkersAnswer(_)
-        | Message::AppendTxnRecordAnswer(_) => None,
+        | Message::CoordinatorResponse(_)
+        | Message::ProduceResponse { .. }
+        | Message::TxnOffsetCommitResponse { .. }
+        | Message::OffsetFetchResponse { .. }
+        | Message::VerifyResponse { .. }
+        | Message::WriteTxnMarkersResponse(_)
+        | Message::AppendTxnRecordResponse(_) => None,
     }
 }

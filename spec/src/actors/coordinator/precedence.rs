@@ -9,7 +9,7 @@ use crate::rules::precedence::Precedence;
 
 impl Coordinator {
     /// The error of the first failing guard; `None` if all pass or the request does not reach them.
-    pub(crate) fn first_refusal(
+    pub(crate) fn first_rejection(
         &self,
         ctx: &Context<'_>,
         message: &Message,
@@ -21,19 +21,19 @@ impl Coordinator {
         match message {
             Message::InitProducerId(m) => {
                 let slot = &self.slots[usize::from(m.transactional_id?.0)];
-                init_producer_id::first_refusal(&order.init, ctx, m, slot)
+                init_producer_id::first_rejection(&order.init, ctx, m, slot)
             }
             Message::AddPartitionsToTxn(m) | Message::AddOffsetsToTxn(m) => {
                 let slot = &self.slots[usize::from(m.transactional_id.0)];
-                add_partitions_to_txn::first_refusal(order.add, slot, m.identity)
+                add_partitions_to_txn::first_rejection(order.add, slot, m.identity)
             }
             Message::VerifyPartition(m) => {
                 let slot = &self.slots[usize::from(m.transactional_id.0)];
                 if m.verify_only {
                     let guards = of_verification(order.add);
-                    add_partitions_to_txn::first_refusal(guards, slot, m.identity)
+                    add_partitions_to_txn::first_rejection(guards, slot, m.identity)
                 } else {
-                    add_partitions_to_txn::first_refusal(order.add, slot, m.identity)
+                    add_partitions_to_txn::first_rejection(order.add, slot, m.identity)
                 }
             }
             // EndTxn's order is a rule.
@@ -43,13 +43,13 @@ impl Coordinator {
             | Message::OffsetFetch(_)
             | Message::WriteTxnMarkers(_)
             | Message::AppendTxnRecord(_)
-            | Message::CoordinatorAnswer(_)
-            | Message::ProduceAnswer { .. }
-            | Message::TxnOffsetCommitAnswer { .. }
-            | Message::OffsetFetchAnswer { .. }
-            | Message::VerifyAnswer { .. }
-            | Message::WriteTxnMarkersAnswer(_)
-            | Message::AppendTxnRecordAnswer(_) => None,
+            | Message::CoordinatorResponse(_)
+            | Message::ProduceResponse { .. }
+            | Message::TxnOffsetCommitResponse { .. }
+            | Message::OffsetFetchResponse { .. }
+            | Message::VerifyResponse { .. }
+            | Message::WriteTxnMarkersResponse(_)
+            | Message::AppendTxnRecordResponse(_) => None,
         }
     }
 }

@@ -12,7 +12,7 @@ use super::{
 };
 use crate::actors::{Context, Out, Step};
 use crate::protocol::error_code::ErrorCode;
-use crate::protocol::message::{AppendTxnRecordAnswer, InitProducerId, Message, RequestKind};
+use crate::protocol::message::{AppendTxnRecordResponse, InitProducerId, Message, RequestKind};
 use crate::protocol::types::*;
 use crate::protocol::variation::Pause;
 
@@ -36,7 +36,7 @@ impl Broker<'_> {
     pub(super) fn pause_handler(&mut self, message: &Message, point: Pause, out: &mut Out) -> Step {
         let work = if let Message::InitProducerId(request) = *message {
             self.begin_init(request)
-        } else if let Message::AppendTxnRecordAnswer(response) = *message {
+        } else if let Message::AppendTxnRecordResponse(response) = *message {
             self.begin_callback(response, point, out)
         } else {
             None
@@ -77,7 +77,7 @@ impl Broker<'_> {
 
     fn begin_callback(
         &mut self,
-        response: AppendTxnRecordAnswer,
+        response: AppendTxnRecordResponse,
         point: Pause,
         out: &mut Out,
     ) -> Option<Work> {

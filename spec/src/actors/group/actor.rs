@@ -71,13 +71,15 @@ impl GroupActor<'_> {
                 self.leader.learn_coordinator(message);
                 self.receive(message, out)
             }
-            Input::ArbitraryRequest(Stranger { ref message, .. }) => self.receive(message, out),
+            Input::ArbitraryRequest(ArbitraryRequest { ref message, .. }) => {
+                self.receive(message, out)
+            }
             Input::Action(FailVerification(response)) => self.receive(
                 &timed_out(response, ErrorCode::CoordinatorLoadInProgress),
                 out,
             ),
             // The group responds to a marker in a later step, once it has applied the offsets.
-            Input::Action(LoseMarkerAnswer(_)) => Step::NotEnabled,
+            Input::Action(LoseMarkerResponse(_)) => Step::NotEnabled,
 
             // Offsets.
             Input::Action(Materialise) => group.apply_marker(self.leader.partition, &ctx, out),
@@ -134,7 +136,7 @@ impl GroupActor<'_> {
                 self.group
                     .handle_offset_fetch(partition, &ctx, request, out)
             }
-            Message::VerifyAnswer {
+            Message::VerifyResponse {
                 identity,
                 sequence,
                 error,

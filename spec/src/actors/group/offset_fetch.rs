@@ -36,7 +36,7 @@ impl Group {
         if unstable && ctx.blocking {
             return Step::NotEnabled;
         }
-        out.send(Message::OffsetFetchAnswer {
+        out.send(Message::OffsetFetchResponse {
             correlation: *correlation,
             error,
             offset: self.committed,

@@ -165,7 +165,7 @@ impl Group {
 }
 
 fn stage_response(request: &TxnOffsetCommit, error: ErrorCode) -> Message {
-    Message::TxnOffsetCommitAnswer {
+    Message::TxnOffsetCommitResponse {
         correlation: request.correlation,
         error,
     }

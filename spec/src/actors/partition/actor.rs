@@ -81,7 +81,9 @@ impl PartitionActor<'_> {
                 self.receive(message, out)
             }
             // No coordinator may ever have the epoch in a forged marker, so routing must not wait for one.
-            Input::ArbitraryRequest(Stranger { ref message, .. }) => self.receive(message, out),
+            Input::ArbitraryRequest(ArbitraryRequest { ref message, .. }) => {
+                self.receive(message, out)
+            }
 
             // Replication and storage.
             Input::Action(Replicate(_)) => partition.replicate(out),
@@ -108,7 +110,7 @@ impl PartitionActor<'_> {
             Input::Action(FailVerification(response)) => {
                 self.receive(&timed_out(response, ErrorCode::NotEnoughReplicas), out)
             }
-            Input::Action(LoseMarkerAnswer(marker)) => self.lose_marker_response(marker, outbox),
+            Input::Action(LoseMarkerResponse(marker)) => self.lose_marker_response(marker, outbox),
             Input::Action(Varied(MarkerFails(marker, error))) => {
                 self.reject_marker(marker, error, outbox)
             }
@@ -120,7 +122,7 @@ impl PartitionActor<'_> {
     /// Notes the coordinator epoch that a message reveals.
     pub(in crate::actors) fn learn_coordinator(&mut self, message: &Message) {
         let known = &mut self.partition.known_coordinator;
-        if let Message::VerifyAnswer {
+        if let Message::VerifyResponse {
             coordinator_epoch, ..
         } = message
         {
@@ -139,7 +141,7 @@ impl PartitionActor<'_> {
             Message::WriteTxnMarkers(ref request) => self
                 .partition
                 .handle_write_txn_markers(&self.ctx, request, out),
-            Message::VerifyAnswer {
+            Message::VerifyResponse {
                 identity,
                 sequence,
                 error,
@@ -208,7 +210,7 @@ impl PartitionActor<'_> {
 
 /// What a leader sees instead of a verification response when its request times out. Kafka's NETWORK_EXCEPTION becomes `error`.
 pub(in crate::actors) fn timed_out(mut response: Message, error: ErrorCode) -> Message {
-    if let Message::VerifyAnswer { error: sent, .. } = &mut response {
+    if let Message::VerifyResponse { error: sent, .. } = &mut response {
         *sent = error;
     }
     response

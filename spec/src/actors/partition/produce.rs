@@ -316,7 +316,7 @@ pub(crate) fn passed_error(error: ErrorCode) -> ErrorCode {
 
 /// Builds the Produce response for a batch.
 pub(crate) fn response_to(request: &Produce, error: ErrorCode) -> Message {
-    Message::ProduceAnswer {
+    Message::ProduceResponse {
         correlation: request.correlation,
         identity: request.identity,
         partition: request.partition,

@@ -171,7 +171,7 @@ fn unavailable(parked: &Parked) -> Message {
     let error = ErrorCode::NotLeaderOrFollower;
     match parked.request {
         ParkedRequest::Produce(m) => produce::response_to(&m, error),
-        ParkedRequest::TxnOffsetCommit(m) => Message::TxnOffsetCommitAnswer {
+        ParkedRequest::TxnOffsetCommit(m) => Message::TxnOffsetCommitResponse {
             correlation: m.correlation,
             error: ErrorCode::NotCoordinator,
         },
@@ -181,26 +181,26 @@ fn unavailable(parked: &Parked) -> Message {
 /// Fails a response whose record was still awaiting replication.
 fn lost(response: Message) -> Message {
     match response {
-        Message::ProduceAnswer {
+        Message::ProduceResponse {
             correlation,
             identity,
             partition,
             sequence,
             ..
-        } => Message::ProduceAnswer {
+        } => Message::ProduceResponse {
             correlation,
             identity,
             partition,
             sequence,
             error: ErrorCode::NotLeaderOrFollower,
         },
-        Message::TxnOffsetCommitAnswer { correlation, .. } => Message::TxnOffsetCommitAnswer {
+        Message::TxnOffsetCommitResponse { correlation, .. } => Message::TxnOffsetCommitResponse {
             correlation,
             error: ErrorCode::NotCoordinator,
         },
-        Message::WriteTxnMarkersAnswer(mut m) => {
+        Message::WriteTxnMarkersResponse(mut m) => {
             m.error = ErrorCode::NotLeaderOrFollower;
-            Message::WriteTxnMarkersAnswer(m)
+            Message::WriteTxnMarkersResponse(m)
         }
         other => other,
     }

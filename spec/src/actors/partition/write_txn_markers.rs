@@ -8,7 +8,7 @@ use super::{Partition, Record, RecordKind};
 use crate::actors::{Context, Out, Step};
 use crate::protocol::coverage::{Cell, CellRequest};
 use crate::protocol::error_code::ErrorCode;
-use crate::protocol::message::{MarkerAnswer, Message, WriteTxnMarkers};
+use crate::protocol::message::{MarkerResponse, Message, WriteTxnMarkers};
 use crate::protocol::types::*;
 
 impl Partition {
@@ -68,7 +68,7 @@ impl Partition {
 
     /// Loses the response to `marker`, whether it is in `out` or awaits replication. Other responses are still sent.
     pub(crate) fn discard_marker_response(&mut self, marker: &WriteTxnMarkers, out: &mut Out) {
-        let lost = |m: &Message| matches!(m, Message::WriteTxnMarkersAnswer(it) if *m == marker_response(marker, it.error));
+        let lost = |m: &Message| matches!(m, Message::WriteTxnMarkersResponse(it) if *m == marker_response(marker, it.error));
         out.messages.retain(|m| !lost(m));
         self.waiting.retain(|w| !lost(&w.answer));
     }
@@ -102,7 +102,7 @@ impl Partition {
 
 /// Builds the WriteTxnMarkers response.
 pub(crate) fn marker_response(request: &WriteTxnMarkers, error: ErrorCode) -> Message {
-    Message::WriteTxnMarkersAnswer(MarkerAnswer {
+    Message::WriteTxnMarkersResponse(MarkerResponse {
         broker: request.broker,
         coordinator_epoch: request.coordinator_epoch,
         transactional_id: request.transactional_id,

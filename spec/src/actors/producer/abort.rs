@@ -45,7 +45,7 @@ impl Producer {
         if let Some(request) = self.request.take() {
             self.registered_now(ctx, request);
         }
-        self.set_outcome(Outcome::AbortAsked);
+        self.set_outcome(Outcome::AbortRequested);
         self.phase = Phase::Ending(TransactionResult::Abort);
         self.item = 0;
         self.abort_if_possible(ctx, out);

@@ -109,7 +109,7 @@ impl Producer {
 
     /// Whether the current transaction is aborted, and only batches that the abort has overtaken remain.
     pub(super) fn has_aborted(&self) -> bool {
-        self.outcome.get(usize::from(self.txn)) == Some(&Outcome::AbortTold)
+        self.outcome.get(usize::from(self.txn)) == Some(&Outcome::AbortAcknowledged)
     }
 
     /// SeaTunnel's bug: it reads the transaction as not started before AddPartitionsToTxn returns.
@@ -169,7 +169,7 @@ impl Producer {
 
     pub(super) fn end_ghost(&self, ctx: &ProducerContext<'_>) -> Ghost {
         match (self.takeover, ctx.workload.takes_over) {
-            (Outcome::CommitAsked | Outcome::AbortAsked, Some(earlier)) => {
+            (Outcome::CommitRequested | Outcome::AbortRequested, Some(earlier)) => {
                 Ghost::of(earlier, 0, ctx.ghost_key)
             }
             (_, _) => self.ghost(ctx),
@@ -179,7 +179,7 @@ impl Producer {
     /// Whether EndTxn is in flight to commit a transaction that this instance did not take over.
     pub(super) fn commits_own_transaction(&self) -> bool {
         self.phase == Phase::Ending(TransactionResult::Commit)
-            && self.takeover != Outcome::CommitAsked
+            && self.takeover != Outcome::CommitRequested
     }
 
     /// Aborts after an abortable error or at the application's request, once nothing is in flight.
@@ -200,8 +200,8 @@ impl Producer {
     /// Reports `result` to the application without the coordinator's confirmation.
     fn end_locally(&mut self, ctx: &ProducerContext<'_>, result: TransactionResult, out: &mut Out) {
         self.set_outcome(match result {
-            TransactionResult::Commit => Outcome::CommitTold,
-            TransactionResult::Abort => Outcome::AbortTold,
+            TransactionResult::Commit => Outcome::CommitAcknowledged,
+            TransactionResult::Abort => Outcome::AbortAcknowledged,
         });
         self.request = None;
         self.next_txn(ctx, out);
@@ -242,10 +242,13 @@ impl Producer {
             self.adopt(identity);
         }
         let outcome = match result {
-            TransactionResult::Commit => Outcome::CommitTold,
-            TransactionResult::Abort => Outcome::AbortTold,
+            TransactionResult::Commit => Outcome::CommitAcknowledged,
+            TransactionResult::Abort => Outcome::AbortAcknowledged,
         };
-        if matches!(self.takeover, Outcome::CommitAsked | Outcome::AbortAsked) {
+        if matches!(
+            self.takeover,
+            Outcome::CommitRequested | Outcome::AbortRequested
+        ) {
             self.takeover = outcome;
             self.begin(ctx, out);
         } else {
@@ -271,11 +274,14 @@ impl Producer {
             return self.end_locally(ctx, result, out);
         }
         let outcome = match (result, definite) {
-            (TransactionResult::Abort, _) => Outcome::AbortAsked,
-            (TransactionResult::Commit, true) => Outcome::ErrorTold,
+            (TransactionResult::Abort, _) => Outcome::AbortRequested,
+            (TransactionResult::Commit, true) => Outcome::DefiniteError,
             (TransactionResult::Commit, false) => Outcome::Unknown,
         };
-        if matches!(self.takeover, Outcome::CommitAsked | Outcome::AbortAsked) {
+        if matches!(
+            self.takeover,
+            Outcome::CommitRequested | Outcome::AbortRequested
+        ) {
             self.takeover = outcome;
         } else {
             self.set_outcome(outcome);
@@ -302,7 +308,7 @@ impl Producer {
 
 fn requested_outcome(result: TransactionResult) -> Outcome {
     match result {
-        TransactionResult::Commit => Outcome::CommitAsked,
-        TransactionResult::Abort => Outcome::AbortAsked,
+        TransactionResult::Commit => Outcome::CommitRequested,
+        TransactionResult::Abort => Outcome::AbortRequested,
     }
 }

@@ -58,15 +58,15 @@ pub enum Outcome {
     #[default]
     Open,
     /// Commit was requested.
-    CommitAsked,
+    CommitRequested,
     /// Abort was requested.
-    AbortAsked,
+    AbortRequested,
     /// Commit was confirmed.
-    CommitTold,
+    CommitAcknowledged,
     /// Abort was confirmed.
-    AbortTold,
+    AbortAcknowledged,
     /// A definite error: the transaction is not committed.
-    ErrorTold,
+    DefiniteError,
     /// An error that leaves the outcome unknown.
     Unknown,
 }

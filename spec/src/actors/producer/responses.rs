@@ -12,14 +12,14 @@ impl Producer {
     /// Whether this response matches an outstanding request.
     pub fn awaits(&self, message: &Message) -> bool {
         match message {
-            Message::CoordinatorAnswer(m) => self.awaits_request(m.request, m.correlation),
-            Message::TxnOffsetCommitAnswer { correlation, .. } => {
+            Message::CoordinatorResponse(m) => self.awaits_request(m.request, m.correlation),
+            Message::TxnOffsetCommitResponse { correlation, .. } => {
                 self.awaits_request(RequestKind::TxnOffsetCommit, *correlation)
             }
-            Message::OffsetFetchAnswer { correlation, .. } => {
+            Message::OffsetFetchResponse { correlation, .. } => {
                 self.awaits_request(RequestKind::OffsetFetch, *correlation)
             }
-            Message::ProduceAnswer {
+            Message::ProduceResponse {
                 correlation,
                 identity,
                 partition,
@@ -39,9 +39,9 @@ impl Producer {
             | Message::VerifyPartition(_)
             | Message::WriteTxnMarkers(_)
             | Message::AppendTxnRecord(_)
-            | Message::VerifyAnswer { .. }
-            | Message::WriteTxnMarkersAnswer(_)
-            | Message::AppendTxnRecordAnswer(_) => false,
+            | Message::VerifyResponse { .. }
+            | Message::WriteTxnMarkersResponse(_)
+            | Message::AppendTxnRecordResponse(_) => false,
         }
     }
 
@@ -62,11 +62,11 @@ impl Producer {
             return Step::Handled;
         }
         match message {
-            Message::CoordinatorAnswer(m) => self.on_coordinator_response(ctx, m, out),
-            Message::TxnOffsetCommitAnswer { error, .. } => {
+            Message::CoordinatorResponse(m) => self.on_coordinator_response(ctx, m, out),
+            Message::TxnOffsetCommitResponse { error, .. } => {
                 self.on_registration_response(ctx, RequestKind::TxnOffsetCommit, *error, out);
             }
-            Message::OffsetFetchAnswer {
+            Message::OffsetFetchResponse {
                 error,
                 offset,
                 generation,
@@ -74,7 +74,7 @@ impl Producer {
             } => {
                 self.offset_fetched(ctx, *error, *offset, *generation, out);
             }
-            Message::ProduceAnswer {
+            Message::ProduceResponse {
                 correlation,
                 identity,
                 partition,
@@ -99,9 +99,9 @@ impl Producer {
             | Message::VerifyPartition(_)
             | Message::WriteTxnMarkers(_)
             | Message::AppendTxnRecord(_)
-            | Message::VerifyAnswer { .. }
-            | Message::WriteTxnMarkersAnswer(_)
-            | Message::AppendTxnRecordAnswer(_) => return Step::NotEnabled,
+            | Message::VerifyResponse { .. }
+            | Message::WriteTxnMarkersResponse(_)
+            | Message::AppendTxnRecordResponse(_) => return Step::NotEnabled,
         }
         Step::Handled
     }
@@ -109,7 +109,7 @@ impl Producer {
     fn on_coordinator_response(
         &mut self,
         ctx: &ProducerContext<'_>,
-        response: &CoordinatorAnswer,
+        response: &CoordinatorResponse,
         out: &mut Out,
     ) {
         self.known_coordinator = self.known_coordinator.max(response.coordinator_epoch);
@@ -128,7 +128,7 @@ impl Producer {
     fn initialized(
         &mut self,
         ctx: &ProducerContext<'_>,
-        response: &CoordinatorAnswer,
+        response: &CoordinatorResponse,
         out: &mut Out,
     ) {
         match (
@@ -156,7 +156,7 @@ impl Producer {
     fn on_end_response(
         &mut self,
         ctx: &ProducerContext<'_>,
-        response: &CoordinatorAnswer,
+        response: &CoordinatorResponse,
         out: &mut Out,
     ) {
         match classify(Some(response.request), response.error) {
@@ -341,7 +341,7 @@ impl Producer {
         if mapping && !ctx.rules.client.mapping_error_is_fatal {
             // The bug of KAFKA-18019: a fenced instance obtains a new producer ID and epoch.
             self.in_flight.clear();
-            self.set_outcome(Outcome::AbortTold);
+            self.set_outcome(Outcome::AbortAcknowledged);
             self.txn += 1;
             self.needs_bump = true;
             self.request = None;

@@ -165,7 +165,7 @@ impl Producer {
     pub(super) fn continues(&self, ctx: &ProducerContext<'_>) -> bool {
         let previous = self.outcome.iter().take(self.txn.into()).next_back();
         ctx.workload.reads_on()
-            || (ctx.workload.keeps_position() && previous == Some(&Outcome::CommitTold))
+            || (ctx.workload.keeps_position() && previous == Some(&Outcome::CommitAcknowledged))
     }
 
     /// Begins the next transaction, or finishes the script. The version is chosen here.

@@ -9,7 +9,7 @@ pub(crate) mod tail;
 use crate::actors::{LoadedLog, Out, Step};
 use crate::protocol::clone_in_place::clone_in_place;
 use crate::protocol::error_code::ErrorCode;
-use crate::protocol::message::{AppendTxnRecord, AppendTxnRecordAnswer, Message};
+use crate::protocol::message::{AppendTxnRecord, AppendTxnRecordResponse, Message};
 use crate::protocol::transaction_metadata::TransactionMetadata;
 use crate::protocol::types::{BrokerId, CoordinatorEpoch, List};
 use serde::{Deserialize, Serialize};
@@ -73,7 +73,7 @@ impl TransactionLog {
     }
 
     fn respond(&self, record: &AppendTxnRecord, error: ErrorCode, out: &mut Out) {
-        out.send(Message::AppendTxnRecordAnswer(AppendTxnRecordAnswer {
+        out.send(Message::AppendTxnRecordResponse(AppendTxnRecordResponse {
             broker: record.broker,
             coordinator_epoch: record.coordinator_epoch,
             transactional_id: record.transactional_id,

@@ -85,7 +85,7 @@ impl Action {
     pub fn description(&self) -> String {
         match self {
             Self::Leader(step) => step.description(),
-            Self::Deposed(step) => step.verb().says.to_owned(),
+            Self::Deposed(step) => step.verb().description.to_owned(),
             Self::Commit(records) => format!("commits {records} journal record(s)"),
             Self::Apply => "a replica applies a committed record".to_owned(),
             Self::Reject(records) => {

@@ -78,7 +78,7 @@ impl Entry {
 
     pub(super) fn scenario(&self) -> Scenario {
         let mut scenario = (self.build)();
-        (scenario.actors.name, scenario.actors.says) = (self.name, self.description);
+        (scenario.actors.name, scenario.actors.description) = (self.name, self.description);
         scenario
     }
 }
@@ -154,7 +154,7 @@ pub const CATALOGUE: &[Entry] = &[
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
             let actors = plain(&[Workload::sending(&[0], 2)], 1);
-            Scenario::new(actors.reader(IsolationLevel::ReadCommitted), 1).lagging_apply()
+            Scenario::new(actors.consumer(IsolationLevel::ReadCommitted), 1).lagging_apply()
         },
     },
     Entry {

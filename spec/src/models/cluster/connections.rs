@@ -14,24 +14,24 @@ pub(super) fn client_of(message: &Message) -> Option<ProducerIndex> {
         Message::EndTxn(m) => m.correlation,
         Message::Produce(m) => m.correlation,
         Message::TxnOffsetCommit(m) => m.correlation,
-        Message::CoordinatorAnswer(m) => m.correlation,
+        Message::CoordinatorResponse(m) => m.correlation,
         Message::OffsetFetch(correlation)
-        | Message::ProduceAnswer { correlation, .. }
-        | Message::TxnOffsetCommitAnswer { correlation, .. }
-        | Message::OffsetFetchAnswer { correlation, .. } => *correlation,
+        | Message::ProduceResponse { correlation, .. }
+        | Message::TxnOffsetCommitResponse { correlation, .. }
+        | Message::OffsetFetchResponse { correlation, .. } => *correlation,
         Message::VerifyPartition(_)
-        | Message::VerifyAnswer { .. }
+        | Message::VerifyResponse { .. }
         | Message::WriteTxnMarkers(_)
-        | Message::WriteTxnMarkersAnswer(_)
+        | Message::WriteTxnMarkersResponse(_)
         | Message::AppendTxnRecord(_)
-        | Message::AppendTxnRecordAnswer(_) => return None,
+        | Message::AppendTxnRecordResponse(_) => return None,
     };
     Some(correlation.producer)
 }
 
 /// Drops the responses to a producer, which retries its requests. A request that is still in flight stands for its retry.
 pub(super) fn disconnect(world: &System, state: &mut Actors, producer: ProducerIndex) {
-    let is_lost = |m: &Message| m.is_answer_to_producer() && client_of(m) == Some(producer);
+    let is_lost = |m: &Message| m.is_response_to_producer() && client_of(m) == Some(producer);
     state.network.retain(|m| !is_lost(m));
     let mut out = Out::default();
     let context = world.client_context(state, producer);

@@ -10,7 +10,7 @@ use crate::actors::partition::{self, Partition};
 use crate::models::journal::{self, Record};
 use crate::protocol::action::Action;
 use crate::protocol::error_code::ErrorCode;
-use crate::protocol::message::{CoordinatorAnswer, Message, RequestKind};
+use crate::protocol::message::{CoordinatorResponse, Message, RequestKind};
 use crate::protocol::short_list::ShortList;
 use crate::protocol::types::{CoordinatorEpoch, ProducerIndex};
 use crate::system::Actors;
@@ -76,16 +76,16 @@ impl Cluster {
     /// The response that a resigning leader sends in place of a held one.
     fn on_resignation(&self, held: Message) -> Option<Message> {
         match (self.rules.unknown_outcome, held) {
-            (UnknownOutcome::RejectEndTxn, Message::CoordinatorAnswer(response))
+            (UnknownOutcome::RejectEndTxn, Message::CoordinatorResponse(response))
                 if response.request == RequestKind::EndTxn =>
             {
-                Some(Message::CoordinatorAnswer(CoordinatorAnswer {
+                Some(Message::CoordinatorResponse(CoordinatorResponse {
                     error: ErrorCode::InvalidTxnState,
                     identity: None,
                     ..response
                 }))
             }
-            (UnknownOutcome::AcknowledgeProduce, Message::ProduceAnswer { .. }) => Some(held),
+            (UnknownOutcome::AcknowledgeProduce, Message::ProduceResponse { .. }) => Some(held),
             (_, _) => None,
         }
     }
@@ -160,7 +160,7 @@ impl Cluster {
             .world
             .network
             .iter()
-            .find(|it| it.is_answer_to_producer())
+            .find(|it| it.is_response_to_producer())
         {
             Some(response) if !(needs_quorum(response) && self.rules.deposed_has_no_quorum) => {
                 world.network.push(*response);
@@ -177,7 +177,7 @@ impl Cluster {
 /// Reduces a state to the broker's memory, so that equal memories compare equal.
 fn without_clients(mut node: journal::State) -> journal::State {
     node.world.producers.clear();
-    node.world.readers.clear();
+    node.world.consumers.clear();
     node.world.network.clear();
     node.world.budgets = Default::default();
     node.world.ghost_newest = [None; 2];

@@ -1,7 +1,7 @@
 //! Replication bugs that the model must detect.
 
 use super::rules::{Rules, UnknownOutcome};
-use crate::models::journal::{AnswerRule, FetchRule};
+use crate::models::journal::{FetchRule, ResponseRule};
 use crate::properties::Id::{self, *};
 
 /// A bug injected into the rules of replication.
@@ -36,7 +36,7 @@ pub const MUTANTS: &[Mutant] = &[
         references: &["Redpanda #6018"],
         scenario: "cluster-elections",
         violates: S1,
-        edit: |r| r.journal.answers = AnswerRule::Nothing,
+        edit: |r| r.journal.answers = ResponseRule::Nothing,
     },
     Mutant {
         id: "R03",

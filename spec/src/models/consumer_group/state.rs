@@ -4,7 +4,6 @@ use super::action::name;
 use super::catalogue::Scenario;
 use super::coordinator::{Coordinator, GroupError, Partitions};
 use super::{MEMBERS, PARTITIONS};
-use crate::protocol::property_id::Id;
 use crate::trace::{Fact, FactList};
 
 /// An open transaction, which has processed one input record.
@@ -54,7 +53,7 @@ pub struct State {
     /// For each partition, how many of its first records committed transactions have processed.
     pub(super) ghost_processed: [u8; PARTITIONS],
     /// The properties that a step has violated, as a bit mask.
-    pub(super) ghost_broken: u32,
+    pub(super) ghost_violated: u32,
 }
 
 impl State {
@@ -66,13 +65,13 @@ impl State {
             expiries: scenario.expiries,
             lost_heartbeats: scenario.lost_heartbeats,
             ghost_processed: [0; PARTITIONS],
-            ghost_broken: 0,
+            ghost_violated: 0,
         }
     }
 
     /// The properties that it violates, as a mask of bits.
     pub fn violated(&self) -> u32 {
-        self.ghost_broken
+        self.ghost_violated
     }
 
     /// The name and budget of each fault that can still occur.

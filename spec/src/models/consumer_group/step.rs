@@ -141,7 +141,7 @@ impl ConsumerGroup {
         }
         let response = self.validate_commit(state, member, open.epoch, open.partition);
         if response.is_err() && !open.ghost_lost {
-            state.ghost_broken |= Id::S7.bit();
+            state.ghost_violated |= Id::S7.bit();
         }
         open.response = Some(response);
         state.clients[member].transaction = Some(open);
@@ -159,7 +159,7 @@ fn end(state: &mut State, member: usize, result: TransactionResult) -> Option<()
             open.response?.ok()?;
             let processed = &mut state.ghost_processed[open.partition];
             if open.offset != *processed + 1 {
-                state.ghost_broken |= Id::S6.bit();
+                state.ghost_violated |= Id::S6.bit();
             }
             *processed = open.offset.max(*processed);
             state.committed[open.partition] = open.offset;

@@ -15,7 +15,7 @@ pub struct Entry {
     /// Its name.
     pub name: &'static str,
     /// Its description.
-    pub says: &'static str,
+    pub description: &'static str,
     /// The profile that searches it.
     pub profile: Profile,
     /// The rule sets that it runs under, each with exactly its expected violations.
@@ -30,7 +30,7 @@ impl Entry {
         Scenario {
             actors: scenario::Scenario {
                 name: self.name,
-                says: self.says,
+                description: self.description,
                 ..scenario.actors
             },
             ..scenario
@@ -86,7 +86,7 @@ fn asking_for_ids() -> Scenario {
 pub const CATALOGUE: &[Entry] = &[
     Entry {
         name: "power-cut",
-        says: "Power loss while a producer runs transactions on two partitions.",
+        description: "Power loss while a producer runs transactions on two partitions.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -96,7 +96,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "power-cut-twice",
-        says: "A second power loss while the restarted broker writes the markers of prepared transactions.",
+        description: "A second power loss while the restarted broker writes the markers of prepared transactions.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -106,7 +106,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "power-cut-pipeline",
-        says: "Power loss with two batches in flight.",
+        description: "Power loss with two batches in flight.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -116,7 +116,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "power-cut-retry",
-        says: "Retries around a power loss. Under TV1 a late original ends or joins the next transaction (KAFKA-17754), also without the loss.",
+        description: "Retries around a power loss. Under TV1 a late original ends or joins the next transaction (KAFKA-17754), also without the loss.",
         profile: Profile::Default,
         runs: &[(Tv1, &[S2, S4, S7]), (Tv2, &[])],
         build: || {
@@ -128,7 +128,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "power-cut-timer",
-        says: "Two power losses and a transaction timeout.",
+        description: "Two power losses and a transaction timeout.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -138,14 +138,14 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "power-cut-zombie",
-        says: "Power loss while one instance of a transactional ID fences another.",
+        description: "Power loss while one instance of a transactional ID fences another.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || Scenario::of(two_instances()).power_cuts(1),
     },
     Entry {
         name: "power-cut-offsets",
-        says: "Power loss while a transaction commits consumer offsets.",
+        description: "Power loss while a transaction commits consumer offsets.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -155,32 +155,32 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "power-cut-rebalance",
-        says: "Power loss while two group members process one input partition across a rebalance.",
+        description: "Power loss while two group members process one input partition across a rebalance.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || Scenario::of(two_members().fault(Fault::Rebalance, 1)).power_cuts(1),
     },
     Entry {
         name: "power-cut-reader",
-        says: "Power loss while a read_committed consumer reads a partition with two producers.",
+        description: "Power loss while a read_committed consumer reads a partition with two producers.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
             let p = Workload::sending(&[0], 1);
-            let actors = plain(&[p.clone(), p.id(1)], 1).reader(IsolationLevel::ReadCommitted);
+            let actors = plain(&[p.clone(), p.id(1)], 1).consumer(IsolationLevel::ReadCommitted);
             Scenario::of(actors).power_cuts(1)
         },
     },
     Entry {
         name: "power-cut-producer-ids",
-        says: "Power loss while producer IDs are allocated in blocks of one.",
+        description: "Power loss while producer IDs are allocated in blocks of one.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || asking_for_ids().power_cuts(1),
     },
     Entry {
         name: "kill",
-        says: "A process kill and a power loss, in either order.",
+        description: "A process kill and a power loss, in either order.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -190,7 +190,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "fsync-never-kill",
-        says: "Two process kills with fsync=never.",
+        description: "Two process kills with fsync=never.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -200,17 +200,17 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "fsync-never-kill-zombie",
-        says: "A process kill with fsync=never while one instance of a transactional ID fences another and a consumer reads.",
+        description: "A process kill with fsync=never while one instance of a transactional ID fences another and a consumer reads.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
-            let actors = two_instances().reader(IsolationLevel::ReadCommitted);
+            let actors = two_instances().consumer(IsolationLevel::ReadCommitted);
             Scenario::of(actors).kills(1).never_flushed()
         },
     },
     Entry {
         name: "fsync-never-power-cut",
-        says: "With fsync=never a power failure loses writes that were already acknowledged.",
+        description: "With fsync=never a power failure loses writes that were already acknowledged.",
         profile: Profile::Default,
         runs: &[
             (Tv1, &[S1, S2, S4, S5, S7, S8]),
@@ -220,14 +220,14 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "fsync-never-producer-ids",
-        says: "Power loss with fsync=never while producer IDs are allocated in blocks of one.",
+        description: "Power loss with fsync=never while producer IDs are allocated in blocks of one.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || asking_for_ids().power_cuts(1).never_flushed(),
     },
     Entry {
         name: "power-cut-zombie-steps",
-        says: "Power loss, fencing and a transaction timeout on two partitions, with each internal message a separate step.",
+        description: "Power loss, fencing and a transaction timeout on two partitions, with each internal message a separate step.",
         profile: Profile::Nightly,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -238,20 +238,20 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "power-cut-zombie-readers",
-        says: "Power loss, fencing and a transaction timeout, with a consumer at each isolation level.",
+        description: "Power loss, fencing and a transaction timeout, with a consumer at each isolation level.",
         profile: Profile::Nightly,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
             let actors = two_instances()
                 .fault(Fault::Timer, 1)
-                .reader(IsolationLevel::ReadCommitted)
-                .reader(IsolationLevel::ReadUncommitted);
+                .consumer(IsolationLevel::ReadCommitted)
+                .consumer(IsolationLevel::ReadUncommitted);
             Scenario::of(actors).power_cuts(1)
         },
     },
     Entry {
         name: "power-cut-rebalance-twice",
-        says: "Two power losses while two group members process one input partition across a rebalance.",
+        description: "Two power losses while two group members process one input partition across a rebalance.",
         profile: Profile::Nightly,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || Scenario::of(two_members().fault(Fault::Rebalance, 1)).power_cuts(2),

@@ -107,12 +107,12 @@ impl Node {
     fn check_consumers(&self, state: &mut State) {
         let rules = &self.system.rules;
         let world = &mut *state.world;
-        for reader in &world.readers {
-            let mut recovered = world.partitions[usize::from(reader.partition.0)].clone();
+        for consumer in &world.consumers {
+            let mut recovered = world.partitions[usize::from(consumer.partition.0)].clone();
             recovered.recover_state(rules);
-            let bound = recovered.upper_bound(&rules.fetch, reader.isolation);
-            if bound.is_none_or(|bound| bound.upper < reader.position) {
-                world.ghost_broken |= Id::S10.bit();
+            let bound = recovered.upper_bound(&rules.fetch, consumer.isolation);
+            if bound.is_none_or(|bound| bound.upper < consumer.position) {
+                world.ghost_violated |= Id::S10.bit();
             }
         }
     }

@@ -3,33 +3,33 @@
 
 use super::rules::FetchRule;
 use super::{Node, Record, State};
-use crate::actors::consumer::ReaderStage;
+use crate::actors::consumer::FetchStage;
 use crate::protocol::action::Action;
 use crate::protocol::types::{List, Offset, PartitionIndex};
 
 impl Node {
     /// Handles a consumer's fetch, if there is data to return.
-    pub(super) fn fetch(&self, state: &mut State, reader: u8) -> bool {
-        let at = usize::from(reader);
+    pub(super) fn fetch(&self, state: &mut State, consumer: u8) -> bool {
+        let at = usize::from(consumer);
         if state.journal.fetches[at].is_some() {
             return false;
         }
-        let before = state.world.readers[at].position;
-        let Some(bounded) = self.system.take(&state.world, &Action::TakeBound(reader)) else {
+        let before = state.world.consumers[at].position;
+        let Some(bounded) = self.system.take(&state.world, &Action::TakeBound(consumer)) else {
             return false;
         };
-        if !matches!(bounded.readers[at].stage, ReaderStage::Bounded { .. }) {
+        if !matches!(bounded.consumers[at].stage, FetchStage::Bounded { .. }) {
             return false;
         }
-        let steps = [Action::TakeData(reader), Action::TakeAborted(reader)];
+        let steps = [Action::TakeData(consumer), Action::TakeAborted(consumer)];
         let Some(mut taken) = steps
             .iter()
             .try_fold(bounded, |world, step| self.system.take(&world, step))
         else {
             return false;
         };
-        let position = std::mem::replace(&mut taken.readers[at].position, before);
-        let partition = taken.readers[at].partition;
+        let position = std::mem::replace(&mut taken.consumers[at].position, before);
+        let partition = taken.consumers[at].partition;
         state.world = taken;
         let after = self.shown(state, partition, position);
         state.journal.fetches[at] = Some((position, after));

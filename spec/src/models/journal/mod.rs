@@ -18,7 +18,7 @@ pub mod trace;
 
 pub use action::Action;
 pub use records::{Journal, Membership, Record, Waiting};
-pub use rules::{AnswerRule, FetchRule, Fsync, ProducerIdRule, Rules};
+pub use rules::{FetchRule, Fsync, ProducerIdRule, ResponseRule, Rules};
 pub use scenario::Scenario;
 pub use state::State;
 pub(crate) use step::error_of;

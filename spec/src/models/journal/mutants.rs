@@ -1,6 +1,6 @@
 //! Mutants of the journal: named edits of its rules, each checked in the scenarios of its plans.
 
-use super::{AnswerRule, FetchRule, ProducerIdRule, Rules};
+use super::{FetchRule, ProducerIdRule, ResponseRule, Rules};
 use crate::properties::Id::{self, *};
 use crate::scenario::RuleSet::{self, *};
 
@@ -10,7 +10,7 @@ pub struct Mutant {
     /// Its id.
     pub id: &'static str,
     /// The bug, in one sentence.
-    pub says: &'static str,
+    pub description: &'static str,
     /// The edit.
     pub edit: fn(&mut Rules),
     /// The checks to run, with their expected results.
@@ -64,7 +64,7 @@ const fn masked(
         rules,
         expect: Expect::Equivalent {
             masked_by,
-            guard_off: |r| r.answers = AnswerRule::Nothing,
+            guard_off: |r| r.answers = ResponseRule::Nothing,
             pair_breaks,
         },
     }
@@ -84,8 +84,8 @@ const REGISTERED_BEFORE: &str =
 pub const MUTANTS: &[Mutant] = &[
     Mutant {
         id: "J01",
-        says: "A response is sent before its journal records are durable.",
-        edit: |r| r.answers = AnswerRule::Nothing,
+        description: "A response is sent before its journal records are durable.",
+        edit: |r| r.answers = ResponseRule::Nothing,
         plans: &[
             killed("power-cut", Tv1, S1),
             killed("power-cut", Tv2, S1),
@@ -95,8 +95,8 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "J02",
-        says: "An error response is sent before the state that justifies it is durable.",
-        edit: |r| r.refusals = AnswerRule::Nothing,
+        description: "An error response is sent before the state that justifies it is durable.",
+        edit: |r| r.refusals = ResponseRule::Nothing,
         plans: &[
             killed("power-cut-timer", Tv1, S7),
             killed("power-cut-timer", Tv2, S7),
@@ -104,10 +104,10 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "J03",
-        says: "A response waits only for its own request's records, so a retry that appends nothing is acknowledged too early.",
+        description: "A response waits only for its own request's records, so a retry that appends nothing is acknowledged too early.",
         edit: |r| {
-            r.answers = AnswerRule::OwnRecord;
-            r.produce = AnswerRule::OwnRecord;
+            r.answers = ResponseRule::OwnRecord;
+            r.produce = ResponseRule::OwnRecord;
         },
         plans: &[
             killed("power-cut-retry", Tv1, S1),
@@ -116,7 +116,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "J04",
-        says: "A read_committed Fetch returns records whose marker is not durable.",
+        description: "A read_committed Fetch returns records whose marker is not durable.",
         edit: |r| r.fetches = FetchRule::Nothing,
         plans: &[
             killed("power-cut-reader", Tv1, S10),
@@ -125,7 +125,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "J05",
-        says: "A Fetch waits for the records that it returns, but not for the later marker that made them stable.",
+        description: "A Fetch waits for the records that it returns, but not for the later marker that made them stable.",
         edit: |r| r.fetches = FetchRule::LastReturned,
         plans: &[
             killed("power-cut-reader", Tv1, S10),
@@ -134,15 +134,15 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "J06",
-        says: "Produce is acknowledged before fsync, so EndTxn can commit a transaction that has lost batches.",
-        edit: |r| r.produce = AnswerRule::Nothing,
+        description: "Produce is acknowledged before fsync, so EndTxn can commit a transaction that has lost batches.",
+        edit: |r| r.produce = ResponseRule::Nothing,
         plans: &[killed("power-cut", Tv1, S1), killed("power-cut", Tv2, S1)],
     },
     Mutant {
         id: "J07",
-        says: "Produce is acknowledged before fsync and recovery aborts open transactions, but it misses one whose Ongoing record was lost.",
+        description: "Produce is acknowledged before fsync and recovery aborts open transactions, but it misses one whose Ongoing record was lost.",
         edit: |r| {
-            r.produce = AnswerRule::Nothing;
+            r.produce = ResponseRule::Nothing;
             r.start_aborts_open = true;
         },
         plans: &[
@@ -152,7 +152,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "J08",
-        says: "Recovery does not resend the markers of prepared transactions.",
+        description: "Recovery does not resend the markers of prepared transactions.",
         edit: |r| r.protocol.log.resume_prepared = false,
         plans: &[
             killed("power-cut", Tv1, L2),
@@ -163,7 +163,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "J09",
-        says: "Producer IDs are issued before their block is in the journal.",
+        description: "Producer IDs are issued before their block is in the journal.",
         edit: |r| r.producer_ids = ProducerIdRule::Unrecorded,
         plans: &[
             killed("power-cut-producer-ids", Tv1, S8),
@@ -172,7 +172,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "J10",
-        says: "Producer IDs are issued before their block is durable.",
+        description: "Producer IDs are issued before their block is durable.",
         edit: |r| r.producer_ids = ProducerIdRule::Recorded,
         plans: &[
             masked("power-cut-producer-ids", Tv1, BLOCK_IS_BEFORE, S8),
@@ -183,7 +183,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "J11",
-        says: "Recovery after a kill does not fsync the journal, and treats records in the page cache as durable.",
+        description: "Recovery after a kill does not fsync the journal, and treats records in the page cache as durable.",
         edit: |r| r.flush_before_recovery = false,
         plans: &[killed("kill", Tv1, S1), killed("kill", Tv2, S1)],
     },

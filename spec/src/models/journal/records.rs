@@ -89,7 +89,7 @@ impl Journal {
             unflushed: List::new(),
             trusted: 0,
             waiting: List::new(),
-            fetches: world.readers.iter().map(|_| None).collect(),
+            fetches: world.consumers.iter().map(|_| None).collect(),
             reserved: ProducerId(world.coordinators[0].next_producer_id.0 + block),
         }
     }

@@ -14,7 +14,7 @@ pub enum Fsync {
 
 /// The record that a response waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum AnswerRule {
+pub enum ResponseRule {
     /// The last record appended by any state machine when the response was created.
     LastRecord,
     /// The last record that its own request has appended.
@@ -51,11 +51,11 @@ pub struct Rules {
     /// The rules of the protocol.
     pub protocol: ProtocolRules,
     /// What the response to an appended Produce waits for.
-    pub produce: AnswerRule,
+    pub produce: ResponseRule,
     /// What every other successful response waits for.
-    pub answers: AnswerRule,
+    pub answers: ResponseRule,
     /// What an error response waits for.
-    pub refusals: AnswerRule,
+    pub refusals: ResponseRule,
     /// What a Fetch response waits for.
     pub fetches: FetchRule,
     /// When producer IDs may be issued.
@@ -72,9 +72,9 @@ impl Rules {
     pub fn right(version: TransactionVersion) -> Self {
         Self {
             protocol: ProtocolRules::kafka(version),
-            produce: AnswerRule::LastRecord,
-            answers: AnswerRule::LastRecord,
-            refusals: AnswerRule::LastRecord,
+            produce: ResponseRule::LastRecord,
+            answers: ResponseRule::LastRecord,
+            refusals: ResponseRule::LastRecord,
             fetches: FetchRule::LastOfPartition,
             producer_ids: ProducerIdRule::Durable,
             flush_before_recovery: true,

@@ -1,6 +1,6 @@
 //! The next-state relation of the journal model.
 
-use super::{Action, AnswerRule, Fsync, Node, ProducerIdRule, Record, State, Waiting};
+use super::{Action, Fsync, Node, ProducerIdRule, Record, ResponseRule, State, Waiting};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::Message;
 use crate::protocol::short_list::ShortList;
@@ -17,13 +17,13 @@ impl Node {
             system::Action::TakeBound(_)
             | system::Action::TakeData(_)
             | system::Action::TakeAborted(_) => false,
-            system::Action::Deliver { message, .. } if message.is_answer_to_producer() => {
+            system::Action::Deliver { message, .. } if message.is_response_to_producer() => {
                 state.may_leave(message)
             }
             step => !self.follows_at_once(step),
         });
         actions.extend(steps.into_iter().map(Action::Step));
-        actions.extend((0..state.world.readers.len() as u8).map(Action::Fetch));
+        actions.extend((0..state.world.consumers.len() as u8).map(Action::Fetch));
         let journal = &state.journal;
         if state.world.coordinators[0].next_producer_id >= journal.reserved {
             actions.push(Action::ReserveProducerIds);
@@ -60,9 +60,9 @@ impl Node {
     pub(crate) fn apply(&self, state: &State, action: &Action, next: &mut State) -> bool {
         match *action {
             Action::Step(step) => self.step(state, &step, next),
-            Action::Fetch(reader) => {
+            Action::Fetch(consumer) => {
                 next.clone_from(state);
-                self.fetch(next, reader)
+                self.fetch(next, consumer)
             }
             Action::ReserveProducerIds
             | Action::Write(_)
@@ -152,16 +152,16 @@ impl Node {
         journal.append_difference(before, world);
         let end = journal.end();
         let mut last = None;
-        for response in world.network.iter().filter(|m| m.is_answer_to_producer()) {
+        for response in world.network.iter().filter(|m| m.is_response_to_producer()) {
             if last == Some(response) {
                 continue;
             }
             last = Some(response);
             let made = copies(world, response).saturating_sub(copies(before, response));
             let after = match self.rule_of(response) {
-                AnswerRule::LastRecord => end,
-                AnswerRule::OwnRecord if end > from => end,
-                AnswerRule::OwnRecord | AnswerRule::Nothing => 0,
+                ResponseRule::LastRecord => end,
+                ResponseRule::OwnRecord if end > from => end,
+                ResponseRule::OwnRecord | ResponseRule::Nothing => 0,
             };
             let waiting = Waiting {
                 answer: *response,
@@ -171,20 +171,20 @@ impl Node {
         }
     }
 
-    fn rule_of(&self, response: &Message) -> AnswerRule {
+    fn rule_of(&self, response: &Message) -> ResponseRule {
         match response {
             _ if error_of(response) != ErrorCode::None => self.rules.refusals,
-            Message::ProduceAnswer { .. } => self.rules.produce,
+            Message::ProduceResponse { .. } => self.rules.produce,
             _ => self.rules.answers,
         }
     }
 
     /// Whether this is an internal step, which the node takes before the next request.
     fn follows_at_once(&self, step: &system::Action) -> bool {
-        let between_cores = |m: &Message| !m.is_from_producer() && !m.is_answer_to_producer();
+        let between_cores = |m: &Message| !m.is_from_producer() && !m.is_response_to_producer();
         match step {
             system::Action::Deliver { message, .. } => match message {
-                Message::AppendTxnRecord(_) | Message::AppendTxnRecordAnswer(_) => true,
+                Message::AppendTxnRecord(_) | Message::AppendTxnRecordResponse(_) => true,
                 message => between_cores(message) && !self.scenario.stepwise,
             },
             system::Action::CommitRecord => true,
@@ -231,9 +231,9 @@ impl State {
             .waiting
             .retain(|w| w.after > trusted && copies(world, &w.answer) > 0);
         journal.waiting.sort_short();
-        for (reader, fetch) in self.world.readers.iter_mut().zip(&mut journal.fetches) {
+        for (consumer, fetch) in self.world.consumers.iter_mut().zip(&mut journal.fetches) {
             if let Some((position, _)) = fetch.take_if(|(_, after)| *after <= trusted) {
-                reader.position = position;
+                consumer.position = position;
             }
         }
     }
@@ -242,10 +242,10 @@ impl State {
 /// The error code of a response to a producer.
 pub(crate) fn error_of(response: &Message) -> ErrorCode {
     match response {
-        Message::ProduceAnswer { error, .. }
-        | Message::TxnOffsetCommitAnswer { error, .. }
-        | Message::OffsetFetchAnswer { error, .. } => *error,
-        Message::CoordinatorAnswer(m) => m.error,
+        Message::ProduceResponse { error, .. }
+        | Message::TxnOffsetCommitResponse { error, .. }
+        | Message::OffsetFetchResponse { error, .. } => *error,
+        Message::CoordinatorResponse(m) => m.error,
         _ => ErrorCode::None,
     }
 }

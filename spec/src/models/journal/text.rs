@@ -10,7 +10,7 @@ impl fmt::Display for Action {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Step(step) => Line::from(step).fmt(f),
-            Self::Fetch(reader) => write!(f, "reader/{reader} fetch"),
+            Self::Fetch(consumer) => write!(f, "reader/{consumer} fetch"),
             Self::ReserveProducerIds => f.write_str("node reserve_producer_ids"),
             Self::Write(records) => write!(f, "node write records={records}"),
             Self::Flush(records) => write!(f, "node flush records={records}"),
@@ -25,7 +25,7 @@ impl Action {
     pub fn sentence(&self) -> String {
         match self {
             Self::Step(step) => Line::from(step).sentence(),
-            Self::Fetch(reader) => format!("reader/{reader}: {}", self.description()),
+            Self::Fetch(consumer) => format!("reader/{consumer}: {}", self.description()),
             _ => format!("node: {}", self.description()),
         }
     }
@@ -34,7 +34,7 @@ impl Action {
     #[doc(hidden)]
     pub fn description(&self) -> String {
         match self {
-            Self::Step(step) => step.verb().says.to_owned(),
+            Self::Step(step) => step.verb().description.to_owned(),
             Self::Fetch(_) => "the broker handles its Fetch".to_owned(),
             Self::ReserveProducerIds => "records the next block of producer ids".to_owned(),
             Self::Write(records) => format!("writes {records} journal record(s) to the page cache"),
@@ -92,8 +92,8 @@ pub(crate) fn held(journal: &Journal) -> impl Iterator<Item = (String, String)> 
         (format!("holds back `{response}`"), waiting.after)
     });
     let fetches = journal.fetches.iter().enumerate();
-    let fetches =
-        fetches.filter_map(|(reader, it)| Some((format!("holds back reader/{reader}"), (*it)?.1)));
+    let fetches = fetches
+        .filter_map(|(consumer, it)| Some((format!("holds back reader/{consumer}"), (*it)?.1)));
     let until = |(field, after)| (field, format!("until {after} record(s) are durable"));
     responses.chain(fetches).map(until)
 }

@@ -12,7 +12,7 @@ pub struct Entry {
     /// Its name.
     pub name: &'static str,
     /// Its description.
-    pub says: &'static str,
+    pub description: &'static str,
     /// The rule sets that it runs under, each with exactly its expected violations.
     pub runs: &'static [(RuleSet, &'static [Id])],
     /// The bounds.
@@ -66,14 +66,14 @@ const ONE_TOPIC: Scenario = Scenario {
 pub const CATALOGUE: &[Entry] = &[
     Entry {
         name: "group-inputs",
-        says: "A member processes two inputs in several transactions, some of them aborted, some empty.",
+        description: "A member processes two inputs in several transactions, some of them aborted, some empty.",
         runs: &[(Tv1, &[]), (Tv2, &[])],
         scenario: ONE_TOPIC,
         by_name: false,
     },
     Entry {
         name: "group-plain-commit",
-        says: "Another client sends OffsetCommit while a transactional offset is pending.",
+        description: "Another client sends OffsetCommit while a transactional offset is pending.",
         runs: &[(Tv1, &[]), (Tv2, &[])],
         scenario: Scenario {
             plain_commits: 2,
@@ -83,7 +83,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "group-deleted-topic",
-        says: "An input topic is deleted and recreated while its transactional offsets are pending.",
+        description: "An input topic is deleted and recreated while its transactional offsets are pending.",
         runs: &[(Tv1, &[]), (Tv2, &[])],
         scenario: Scenario {
             deletions: 2,
@@ -93,7 +93,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "group-deleted-topic-by-name",
-        says: "TxnOffsetCommit names its topic without an ID, so an offset of a deleted topic is committed for the recreated one.",
+        description: "TxnOffsetCommit names its topic without an ID, so an offset of a deleted topic is committed for the recreated one.",
         runs: &[(Tv1, &[S6]), (Tv2, &[S6])],
         scenario: Scenario {
             deletions: 1,
@@ -103,7 +103,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "group-refused-partition",
-        says: "One TxnOffsetCommit carries offsets of two topics, and one is rejected.",
+        description: "One TxnOffsetCommit carries offsets of two topics, and one is rejected.",
         runs: &[(Tv1, &[]), (Tv2, &[])],
         scenario: Scenario {
             topics: 2,

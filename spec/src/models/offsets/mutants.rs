@@ -10,7 +10,7 @@ pub struct Mutant {
     /// Its id.
     pub id: &'static str,
     /// The bug, in one sentence.
-    pub says: &'static str,
+    pub description: &'static str,
     /// The edit.
     pub edit: fn(&mut Rules),
     /// The scenario that kills it.
@@ -25,7 +25,7 @@ pub struct Mutant {
 pub const MUTANTS: &[Mutant] = &[
     Mutant {
         id: "O01",
-        says: "The member does not rewind after an abort, so it skips an input record.",
+        description: "The member does not rewind after an abort, so it skips an input record.",
         edit: |r| r.reads_again = false,
         scenario: "group-inputs",
         rules: Tv2,
@@ -33,7 +33,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "O02",
-        says: "The producer sends EndTxn for an empty transaction and gets a fatal error.",
+        description: "The producer sends EndTxn for an empty transaction and gets a fatal error.",
         edit: |r| r.empty_ends_at_client = false,
         scenario: "group-inputs",
         rules: Tv2,
@@ -41,7 +41,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "O03",
-        says: "A commit marker overwrites a later OffsetCommit with the earlier transactional offset.",
+        description: "A commit marker overwrites a later OffsetCommit with the earlier transactional offset.",
         edit: |r| r.later_record_wins = false,
         scenario: "group-plain-commit",
         rules: Tv2,
@@ -49,7 +49,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "O04",
-        says: "Pending offsets survive the deletion of their topic and apply to the recreated one.",
+        description: "Pending offsets survive the deletion of their topic and apply to the recreated one.",
         edit: |r| r.tombstone_takes_staged = false,
         scenario: "group-deleted-topic",
         rules: Tv2,
@@ -57,7 +57,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "O05",
-        says: "The client checks only the first partition of the TxnOffsetCommit response, so an input record is processed twice.",
+        description: "The client checks only the first partition of the TxnOffsetCommit response, so an input record is processed twice.",
         edit: |r| r.each_refusal_counts = false,
         scenario: "group-refused-partition",
         rules: Tv2,

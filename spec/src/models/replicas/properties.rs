@@ -36,7 +36,7 @@ impl Replicas {
             return;
         }
         let is_rejection_in_flight = before.world.network.iter().any(|it| {
-            matches!(it, Message::VerifyAnswer { error, .. } if *error == InvalidProducerIdMapping)
+            matches!(it, Message::VerifyResponse { error, .. } if *error == InvalidProducerIdMapping)
         });
         for (at, producer) in before.world.producers.iter().enumerate() {
             let mut stopped = Producer::clone(producer);
@@ -69,8 +69,8 @@ impl Replicas {
             let outcomes = &mut state.producers[usize::from(producer.0)].outcome;
             for (txn, outcome) in (0..last).zip(outcomes) {
                 let is_gone = data().all(|it| it.ghost != Ghost::of(producer, txn, key));
-                if is_gone && *outcome == Outcome::CommitTold {
-                    *outcome = Outcome::CommitAsked;
+                if is_gone && *outcome == Outcome::CommitAcknowledged {
+                    *outcome = Outcome::CommitRequested;
                 }
             }
         }

@@ -105,7 +105,7 @@ impl Replicas {
                     for (id, committed) in (0..).zip(&mut world.log.committed) {
                         let loaded = next.txn_leader.latest(TransactionalId(id));
                         if reopens_transaction(*committed, loaded) {
-                            world.ghost_broken |= Id::S12.bit();
+                            world.ghost_violated |= Id::S12.bit();
                         }
                         *committed = loaded;
                     }
@@ -114,8 +114,8 @@ impl Replicas {
         }
         // S5's monitors would take the new leader's records for new appends.
         let monitored = Id::S10.bit() | Id::S12.bit();
-        next.world.ghost_broken |=
-            self.system.broken_between(&state.world, &next.world) & monitored;
+        next.world.ghost_violated |=
+            self.system.violated_between(&state.world, &next.world) & monitored;
         next.world.seal();
         // Only an election can expose what a follower has.
         if next.faults.elections == 0 && next.faults.unclean_elections == 0 {

@@ -76,7 +76,9 @@ impl OnlineBackup {
         if self.stages == [Stage::Requested; 2] {
             for producer in state.producers.iter().map(|producer| producer.index) {
                 let acknowledged = (0..world.workload(producer).transactions)
-                    .filter(|txn| outcome(world, state, producer, *txn) == Outcome::CommitTold)
+                    .filter(|txn| {
+                        outcome(world, state, producer, *txn) == Outcome::CommitAcknowledged
+                    })
                     .map(|txn| Ghost::of(producer, txn, world.scenario.ghost_key));
                 self.ghost_acknowledged.extend(acknowledged);
             }

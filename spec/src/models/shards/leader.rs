@@ -10,7 +10,7 @@ use crate::actors::Out;
 use crate::protocol::action::Action;
 use crate::protocol::coverage::Cell;
 use crate::protocol::error_code::ErrorCode;
-use crate::protocol::message::{MarkerAnswer, Message, WriteTxnMarkers};
+use crate::protocol::message::{MarkerResponse, Message, WriteTxnMarkers};
 use crate::protocol::types::{PartitionIndex, TransactionResult, TransactionVersion};
 use crate::system::{self, System, is_to_coordinator_role};
 use std::mem::take;
@@ -93,14 +93,14 @@ impl Leader<'_, '_> {
                 self.own().held.push(envelope)
             }
             Message::VerifyPartition(_) => self.verify(&mut envelope)?,
-            Message::VerifyAnswer { error, .. } => self.verified(envelope.token?, error),
+            Message::VerifyResponse { error, .. } => self.verified(envelope.token?, error),
             Message::WriteTxnMarkers(marker) => self.write_marker(marker, envelope.created),
             // The partition has seen later transactions, which a recovered coordinator has lost.
-            Message::WriteTxnMarkersAnswer(mut response)
+            Message::WriteTxnMarkersResponse(mut response)
                 if self.is_fencing() && self.rules.skip_fenced_markers =>
             {
                 response.error = ErrorCode::None;
-                self.deliver(Message::WriteTxnMarkersAnswer(response));
+                self.deliver(Message::WriteTxnMarkersResponse(response));
             }
             message => self.deliver(message),
         }
@@ -150,7 +150,7 @@ impl Leader<'_, '_> {
             Message::VerifyPartition(request) => {
                 self.request_verification(message, request.partition)
             }
-            Message::VerifyAnswer { error, .. } => {
+            Message::VerifyResponse { error, .. } => {
                 let is_gated = match error {
                     ErrorCode::None => rules.gate_verifications,
                     _ => rules.gate_rejections,
@@ -177,10 +177,10 @@ impl Leader<'_, '_> {
                     rules.gate_markers,
                 ),
             },
-            Message::WriteTxnMarkersAnswer(_) if self.shard != COORDINATOR => {
+            Message::WriteTxnMarkersResponse(_) if self.shard != COORDINATOR => {
                 self.send(message.into(), rules.gate_marker_responses)
             }
-            _ if message.is_answer_to_producer() => self.own().gate.push(message.into()),
+            _ if message.is_response_to_producer() => self.own().gate.push(message.into()),
             _ => self.deliver(message),
         }
     }
@@ -241,7 +241,7 @@ impl Leader<'_, '_> {
         let has_token = |it: &mut Envelope| it.token.is_some_and(|it| it.number == token.number);
         let request = self.own().verifying.extract_if(.., has_token).next();
         if let Some(Message::VerifyPartition(request)) = request.map(|it| it.message) {
-            self.deliver(Message::VerifyAnswer {
+            self.deliver(Message::VerifyResponse {
                 partition: request.partition,
                 identity: request.identity,
                 sequence: request.sequence,
@@ -279,7 +279,7 @@ impl Leader<'_, '_> {
 
     /// Gives the coordinator this result for a marker that was not written.
     pub(super) fn fail_marker(&mut self, marker: WriteTxnMarkers, error: ErrorCode) {
-        let response = MarkerAnswer {
+        let response = MarkerResponse {
             broker: marker.broker,
             coordinator_epoch: marker.coordinator_epoch,
             transactional_id: marker.transactional_id,
@@ -287,14 +287,14 @@ impl Leader<'_, '_> {
             partition: marker.partition,
             error,
         };
-        self.route(Message::WriteTxnMarkersAnswer(response), None);
+        self.route(Message::WriteTxnMarkersResponse(response), None);
     }
 
     /// Commits the journal, and sends what waited for that.
     pub(super) fn commit(&mut self) {
         self.state.commit(self.placement, self.shard);
         for envelope in take(&mut self.own().gate) {
-            match envelope.message.is_answer_to_producer() {
+            match envelope.message.is_response_to_producer() {
                 true => self.respond_to_producer(envelope.message),
                 false => self.send(envelope, false),
             }
@@ -303,16 +303,16 @@ impl Leader<'_, '_> {
 
     /// A recreated topic has no producer state, so S7 allows the error that expired state causes.
     fn respond_to_producer(&mut self, response: Message) {
-        let violated = self.state.world.ghost_broken;
+        let violated = self.state.world.ghost_violated;
         self.deliver(response);
-        if let Message::ProduceAnswer {
+        if let Message::ProduceResponse {
             partition: PartitionIndex(0),
             error: ErrorCode::OutOfOrderSequenceNumber,
             ..
         } = response
             && self.state.controller == Position::Recreated
         {
-            self.state.world.ghost_broken = violated;
+            self.state.world.ghost_violated = violated;
         }
     }
 
@@ -350,13 +350,12 @@ impl Leader<'_, '_> {
 /// The retriable error that stands for the loss of a response to a producer.
 fn disconnected(mut response: Message) -> Option<Message> {
     match &mut response {
-        Message::CoordinatorAnswer(it) => {
+        Message::CoordinatorResponse(it) => {
             (it.error, it.identity) = (ErrorCode::NotCoordinator, None)
         }
-        Message::ProduceAnswer { error, .. } => *error = ErrorCode::NotLeaderOrFollower,
-        Message::TxnOffsetCommitAnswer { error, .. } | Message::OffsetFetchAnswer { error, .. } => {
-            *error = ErrorCode::NotCoordinator
-        }
+        Message::ProduceResponse { error, .. } => *error = ErrorCode::NotLeaderOrFollower,
+        Message::TxnOffsetCommitResponse { error, .. }
+        | Message::OffsetFetchResponse { error, .. } => *error = ErrorCode::NotCoordinator,
         _ => return None,
     }
     Some(response)

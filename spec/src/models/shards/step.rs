@@ -12,7 +12,7 @@ use crate::actors::coordinator::Coordinator;
 use crate::actors::partition::{Partition, RecordKind};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::fault::Fault;
-use crate::protocol::message::{MarkerAnswer, Message, WriteTxnMarkers};
+use crate::protocol::message::{MarkerResponse, Message, WriteTxnMarkers};
 use crate::protocol::property_id::Id;
 use crate::protocol::types::{PartitionIndex, TransactionalId};
 use crate::system;
@@ -148,7 +148,7 @@ impl Shards {
             && (has_started_since || is_reused)
             && data_records(&next.deleted) > data_records(&state.deleted)
         {
-            next.world.ghost_broken |= Id::S1.bit();
+            next.world.ghost_violated |= Id::S1.bit();
         }
         next.world.seal();
         next.deleted.seal();
@@ -178,7 +178,7 @@ impl Shards {
                 _ => Some(COORDINATOR),
             },
             Action::ProduceToDeleted(_) => leader(Position::Created, PartitionIndex(0)),
-            Action::Receive(Message::WriteTxnMarkers(_) | Message::VerifyAnswer { .. }, _) => {
+            Action::Receive(Message::WriteTxnMarkers(_) | Message::VerifyResponse { .. }, _) => {
                 Some(REMOTE)
             }
             Action::Shard(number, _) => Some(number.into()),
@@ -286,7 +286,7 @@ fn abandon(state: &mut State, marker: &WriteTxnMarkers) {
         .flat_map(|it| it.gate.iter_mut().chain(&mut it.stream));
     for envelope in undelivered.filter(|it| is_marker_or_response(&it.message, marker)) {
         if let Message::WriteTxnMarkers(WriteTxnMarkers { round, .. })
-        | Message::WriteTxnMarkersAnswer(MarkerAnswer { round, .. }) = &mut envelope.message
+        | Message::WriteTxnMarkersResponse(MarkerResponse { round, .. }) = &mut envelope.message
         {
             *round = 0;
         }
@@ -296,7 +296,7 @@ fn abandon(state: &mut State, marker: &WriteTxnMarkers) {
 fn is_marker_or_response(message: &Message, marker: &WriteTxnMarkers) -> bool {
     match message {
         Message::WriteTxnMarkers(it) => it == marker,
-        Message::WriteTxnMarkersAnswer(it) => {
+        Message::WriteTxnMarkersResponse(it) => {
             (it.coordinator_epoch, it.round, it.partition)
                 == (marker.coordinator_epoch, marker.round, marker.partition)
         }

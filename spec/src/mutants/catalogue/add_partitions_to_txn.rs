@@ -8,7 +8,7 @@ use crate::scenario::RuleSet::*;
 pub(super) const M09A: Mutant = Mutant {
     id: "M09a",
     bug: "B09",
-    says: "AddPartitionsToTxn succeeds without logging if the previous transaction had the partition.",
+    description: "AddPartitionsToTxn succeeds without logging if the previous transaction had the partition.",
     edit: |r| r.add.shortcut_only_in_ongoing = false,
     plans: &[
         equivalent(
@@ -31,7 +31,7 @@ pub(super) const M09A: Mutant = Mutant {
 pub(super) const M14A: Mutant = Mutant {
     id: "M14a",
     bug: "B14",
-    says: "AddPartitionsToTxn responds before its record is durable.",
+    description: "AddPartitionsToTxn responds before its record is durable.",
     edit: |r| r.add.answer_after_durable = false,
     plans: &[
         killed(Tv1, "offsets-election", S1),
@@ -42,7 +42,7 @@ pub(super) const M14A: Mutant = Mutant {
 pub(super) const M14B: Mutant = Mutant {
     id: "M14b",
     bug: "B14",
-    says: "The Ongoing transition is not logged.",
+    description: "The Ongoing transition is not logged.",
     edit: |r| r.add.ongoing_is_logged = false,
     plans: &[
         killed(Tv1, "offsets-election", S9),
@@ -53,7 +53,7 @@ pub(super) const M14B: Mutant = Mutant {
 pub(super) const M55: Mutant = Mutant {
     id: "M55",
     bug: "B55",
-    says: "AddOffsetsToTxn does not open a transaction.",
+    description: "AddOffsetsToTxn does not open a transaction.",
     edit: |r| r.add.add_offsets_opens = false,
     plans: &[killed(Tv1, "offsets-only", S7)],
 };

@@ -8,7 +8,7 @@ use crate::scenario::RuleSet::*;
 pub(super) const M09B: Mutant = Mutant {
     id: "M09b",
     bug: "B09",
-    says: "The partition set survives completion.",
+    description: "The partition set survives completion.",
     edit: |r| r.markers.completion_clears_partitions = false,
     plans: &[
         killed(Tv1, "late", L1),
@@ -26,7 +26,7 @@ pub(super) const M09B: Mutant = Mutant {
 pub(super) const M10: Mutant = Mutant {
     id: "M10",
     bug: "B10",
-    says: "Two acknowledgements both write the completion record.",
+    description: "Two acknowledgements both write the completion record.",
     edit: |r| r.markers.completion_owned = false,
     plans: &[killed(Tv1, "smoke", S9), killed(Tv2, "smoke", S9)],
 };
@@ -34,7 +34,7 @@ pub(super) const M10: Mutant = Mutant {
 pub(super) const M12: Mutant = Mutant {
     id: "M12",
     bug: "B12",
-    says: "The coordinator can miss the completion check after a marker response.",
+    description: "The coordinator can miss the completion check after a marker response.",
     edit: |r| r.markers.test_after_every_ack = false,
     plans: &[
         killed(Tv1, "missed-test", L2),
@@ -45,7 +45,7 @@ pub(super) const M12: Mutant = Mutant {
 pub(super) const M29: Mutant = Mutant {
     id: "M29",
     bug: "B29",
-    says: "A marker response also counts for another partition.",
+    description: "A marker response also counts for another partition.",
     edit: |r| r.markers.ack_ticks_own_partition = false,
     plans: &[
         killed(Tv1, "lost-marker", L1),
@@ -58,7 +58,7 @@ pub(super) const M29: Mutant = Mutant {
 pub(super) const M61: Mutant = Mutant {
     id: "M61",
     bug: "B61",
-    says: "A marker that is lost in the sender is not retried.",
+    description: "A marker that is lost in the sender is not retried.",
     edit: |r| r.markers.resend_lost = false,
     plans: &[
         killed(Tv1, "lost-marker", L2),
@@ -71,7 +71,7 @@ pub(super) const M61: Mutant = Mutant {
 pub(super) const M62: Mutant = Mutant {
     id: "M62",
     bug: "B62",
-    says: "A deleted partition blocks the completion.",
+    description: "A deleted partition blocks the completion.",
     edit: |r| r.markers.drop_deleted = false,
     plans: &[
         killed(Tv1, "deleted-topic", L2),
@@ -82,7 +82,7 @@ pub(super) const M62: Mutant = Mutant {
 pub(super) const M10_M31: Mutant = Mutant {
     id: "M10+M31",
     bug: "B10",
-    says: "Two acknowledgements both write the completion record, and a marker for an unknown producer is rejected.",
+    description: "Two acknowledgements both write the completion record, and a marker for an unknown producer is rejected.",
     edit: |r| {
         r.markers.completion_owned = false;
         r.produce.unknown_marker_ok = false;

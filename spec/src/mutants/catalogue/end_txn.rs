@@ -12,7 +12,7 @@ use crate::scenario::RuleSet::*;
 pub(super) const M01A: Mutant = Mutant {
     id: "M01a",
     bug: "B01",
-    says: "EndTxn does not bump the epoch.",
+    description: "EndTxn does not bump the epoch.",
     edit: |r| r.end_txn.bump_epoch_at_prepare = false,
     plans: &[killed(Tv2, "retry", S1)],
 };
@@ -20,7 +20,7 @@ pub(super) const M01A: Mutant = Mutant {
 pub(super) const M01B: Mutant = Mutant {
     id: "M01b",
     bug: "B01",
-    says: "EndTxn in Ongoing accepts any epoch up to the stored one.",
+    description: "EndTxn in Ongoing accepts any epoch up to the stored one.",
     edit: |r| r.end_txn.epoch_rule = EpochRule::AtMost,
     plans: &[killed(Tv2, "retry", S2)],
 };
@@ -28,7 +28,7 @@ pub(super) const M01B: Mutant = Mutant {
 pub(super) const M01C: Mutant = Mutant {
     id: "M01c",
     bug: "B01",
-    says: "An EndTxn with the opposite result is treated as a retry.",
+    description: "An EndTxn with the opposite result is treated as a retry.",
     edit: |r| r.end_txn.retry_needs_same_verb = false,
     plans: &[killed(Tv2, "timer", S1)],
 };
@@ -36,7 +36,7 @@ pub(super) const M01C: Mutant = Mutant {
 pub(super) const M16A: Mutant = Mutant {
     id: "M16a",
     bug: "B16",
-    says: "EndTxn ignores a pending transition, and accepts a commit in PrepareAbort.",
+    description: "EndTxn ignores a pending transition, and accepts a commit in PrepareAbort.",
     edit: |r| {
         r.end_txn.guards_tv1 = [
             EndTxnGuard::MappingExists,
@@ -60,7 +60,7 @@ pub(super) const M16A: Mutant = Mutant {
 pub(super) const M16A_TV2: Mutant = Mutant {
     id: "M16a-tv2",
     bug: "B16",
-    says: "A late EndTxn in PrepareAbort accepts a commit.",
+    description: "A late EndTxn in PrepareAbort accepts a commit.",
     edit: |r| {
         r.end_txn.guards_tv2 = [
             EndTxnGuard::MappingExists,
@@ -84,7 +84,7 @@ pub(super) const M16A_TV2: Mutant = Mutant {
 pub(super) const M16B: Mutant = Mutant {
     id: "M16b",
     bug: "B16",
-    says: "A commit of an aborted transaction succeeds.",
+    description: "A commit of an aborted transaction succeeds.",
     edit: |r| {
         r.end_txn.cell.insert(
             EndTxnCell {
@@ -108,7 +108,7 @@ pub(super) const M16B: Mutant = Mutant {
 pub(super) const M16B_TV2: Mutant = Mutant {
     id: "M16b-tv2",
     bug: "B16",
-    says: "A late commit of an aborted transaction succeeds.",
+    description: "A late commit of an aborted transaction succeeds.",
     edit: |r| {
         r.end_txn.cell.insert(
             EndTxnCell {
@@ -126,7 +126,7 @@ pub(super) const M16B_TV2: Mutant = Mutant {
 pub(super) const M17: Mutant = Mutant {
     id: "M17",
     bug: "B17",
-    says: "A retried commit gets INVALID_TXN_STATE.",
+    description: "A retried commit gets INVALID_TXN_STATE.",
     edit: |r| {
         r.end_txn.cell.insert(
             EndTxnCell {
@@ -144,7 +144,7 @@ pub(super) const M17: Mutant = Mutant {
 pub(super) const M17_TV2: Mutant = Mutant {
     id: "M17-tv2",
     bug: "B17",
-    says: "A retried commit gets INVALID_TXN_STATE.",
+    description: "A retried commit gets INVALID_TXN_STATE.",
     edit: |r| {
         r.end_txn.cell.insert(
             EndTxnCell {
@@ -162,7 +162,7 @@ pub(super) const M17_TV2: Mutant = Mutant {
 pub(super) const M19C: Mutant = Mutant {
     id: "M19c",
     bug: "B19",
-    says: "At an epoch overflow, EndTxn returns the old producer ID instead of NextProducerId.",
+    description: "At an epoch overflow, EndTxn returns the old producer ID instead of NextProducerId.",
     edit: |r| r.end_txn.answer_next_identity = false,
     plans: &[killed(Tv2, "exhaustion", S14)],
 };
@@ -170,7 +170,7 @@ pub(super) const M19C: Mutant = Mutant {
 pub(super) const M19D: Mutant = Mutant {
     id: "M19d",
     bug: "B19",
-    says: "AddPartitionsToTxn and EndTxn check the producer ID before the pending transition.",
+    description: "AddPartitionsToTxn and EndTxn check the producer ID before the pending transition.",
     edit: |r| {
         r.add.pending_before_identity = false;
         r.end_txn.guards_tv2 = [
@@ -186,7 +186,7 @@ pub(super) const M19D: Mutant = Mutant {
 pub(super) const M16A_COMMIT: Mutant = Mutant {
     id: "M16a-commit",
     bug: "B16",
-    says: "The coordinator accepts another EndTxn while it is preparing a commit.",
+    description: "The coordinator accepts another EndTxn while it is preparing a commit.",
     edit: |r| {
         r.end_txn.guards_tv1 = [
             EndTxnGuard::MappingExists,
@@ -210,7 +210,7 @@ pub(super) const M16A_COMMIT: Mutant = Mutant {
 pub(super) const M17_M46: Mutant = Mutant {
     id: "M17+M46",
     bug: "B17",
-    says: "The client reports every EndTxn error as success, to work around a broker that rejects retried commits.",
+    description: "The client reports every EndTxn error as success, to work around a broker that rejects retried commits.",
     edit: |r| {
         r.end_txn.cell.insert(
             EndTxnCell {

@@ -8,7 +8,7 @@ use crate::scenario::RuleSet::*;
 pub(super) const M36A: Mutant = Mutant {
     id: "M36a",
     bug: "B36",
-    says: "A fetch reads the high watermark twice.",
+    description: "A fetch reads the high watermark twice.",
     edit: |r| r.fetch.single_bound = false,
     plans: &[killed(Tv1, "reader", S2), killed(Tv2, "reader", S2)],
 };
@@ -16,7 +16,7 @@ pub(super) const M36A: Mutant = Mutant {
 pub(super) const M36B: Mutant = Mutant {
     id: "M36b",
     bug: "B36",
-    says: "The last stable offset advances past records that are not yet applied to the producer state.",
+    description: "The last stable offset advances past records that are not yet applied to the producer state.",
     edit: |r| r.fetch.bound_by_applied = false,
     plans: &[
         killed(Tv1, "reader-fail-over", S2),
@@ -27,7 +27,7 @@ pub(super) const M36B: Mutant = Mutant {
 pub(super) const M36C: Mutant = Mutant {
     id: "M36c",
     bug: "B36",
-    says: "The record at the last stable offset is readable.",
+    description: "The record at the last stable offset is readable.",
     edit: |r| r.fetch.bound_exclusive = false,
     plans: &[killed(Tv1, "reader", S2), killed(Tv2, "reader", S2)],
 };
@@ -35,7 +35,7 @@ pub(super) const M36C: Mutant = Mutant {
 pub(super) const M36D: Mutant = Mutant {
     id: "M36d",
     bug: "B36",
-    says: "read_committed is bounded by the high watermark.",
+    description: "read_committed is bounded by the high watermark.",
     edit: |r| r.fetch.bound_by_lso = false,
     plans: &[killed(Tv1, "reader", S2), killed(Tv2, "reader", S2)],
 };
@@ -43,7 +43,7 @@ pub(super) const M36D: Mutant = Mutant {
 pub(super) const M36E: Mutant = Mutant {
     id: "M36e",
     bug: "B36",
-    says: "A new leader serves fetches before it has recovered.",
+    description: "A new leader serves fetches before it has recovered.",
     edit: |r| r.fetch.serve_after_recovery = false,
     plans: &[
         killed(Tv1, "reader-fail-over", S2),
@@ -54,7 +54,7 @@ pub(super) const M36E: Mutant = Mutant {
 pub(super) const M37A: Mutant = Mutant {
     id: "M37a",
     bug: "B37",
-    says: "A delayed fetch omits the aborted transactions.",
+    description: "A delayed fetch omits the aborted transactions.",
     edit: |r| r.fetch.aborted_list_when_delayed = false,
     plans: &[killed(Tv1, "reader", S2), killed(Tv2, "reader", S2)],
 };
@@ -62,7 +62,7 @@ pub(super) const M37A: Mutant = Mutant {
 pub(super) const M37B: Mutant = Mutant {
     id: "M37b",
     bug: "B37",
-    says: "The aborted transactions cover only part of the fetched range.",
+    description: "The aborted transactions cover only part of the fetched range.",
     edit: |r| r.fetch.aborted_list_full_range = false,
     plans: &[killed(Tv1, "reader", S2), killed(Tv2, "reader", S2)],
 };
@@ -70,7 +70,7 @@ pub(super) const M37B: Mutant = Mutant {
 pub(super) const X10: Mutant = Mutant {
     id: "X10",
     bug: "B36",
-    says: "A fetch is bounded by the log end offset instead of the high watermark.",
+    description: "A fetch is bounded by the log end offset instead of the high watermark.",
     edit: |r| r.fetch.bound_by_high_watermark = false,
     plans: &[
         killed(Tv1, "reader-fail-over", S10),

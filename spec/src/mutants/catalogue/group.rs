@@ -8,7 +8,7 @@ use crate::scenario::RuleSet::*;
 pub(super) const M23A: Mutant = Mutant {
     id: "M23a",
     bug: "B23",
-    says: "A marker is acknowledged before its offsets are applied.",
+    description: "A marker is acknowledged before its offsets are applied.",
     edit: |r| r.group.ack_after_apply = false,
     plans: &[
         killed(Tv1, "offsets-late", S1),
@@ -19,7 +19,7 @@ pub(super) const M23A: Mutant = Mutant {
 pub(super) const M23B: Mutant = Mutant {
     id: "M23b",
     bug: "B23",
-    says: "Pending offsets are keyed by producer ID and epoch instead of producer ID alone.",
+    description: "Pending offsets are keyed by producer ID and epoch instead of producer ID alone.",
     edit: |r| r.group.staged_by_producer_id = false,
     plans: &[
         equivalent(
@@ -42,7 +42,7 @@ pub(super) const M23B: Mutant = Mutant {
 pub(super) const M24A: Mutant = Mutant {
     id: "M24a",
     bug: "B24",
-    says: "TxnOffsetCommit is not verified with the transaction coordinator.",
+    description: "TxnOffsetCommit is not verified with the transaction coordinator.",
     edit: |r| r.group.verify_staging = false,
     plans: &[
         killed(Tv1, "offsets-late", L3),
@@ -54,7 +54,7 @@ pub(super) const M24A: Mutant = Mutant {
 pub(super) const M24B: Mutant = Mutant {
     id: "M24b",
     bug: "B24",
-    says: "TxnOffsetCommit is validated before verification instead of at append.",
+    description: "TxnOffsetCommit is validated before verification instead of at append.",
     edit: |r| {
         r.group.staging_atomic = false;
     },
@@ -69,7 +69,7 @@ pub(super) const M24B: Mutant = Mutant {
 pub(super) const M24C: Mutant = Mutant {
     id: "M24c",
     bug: "B24",
-    says: "TxnOffsetCommit does not check the producer epoch.",
+    description: "TxnOffsetCommit does not check the producer epoch.",
     edit: |r| r.group.staging_checks_epoch = false,
     plans: &[
         killed(Tv1, "offsets-late", S7),
@@ -82,7 +82,7 @@ pub(super) const M24C: Mutant = Mutant {
 pub(super) const M25: Mutant = Mutant {
     id: "M25",
     bug: "B25",
-    says: "OffsetFetch does not wait for pending offsets.",
+    description: "OffsetFetch does not wait for pending offsets.",
     edit: |r| r.group.fetch_waits_for_staged = false,
     plans: &[killed(Tv1, "rebalance", S6), killed(Tv2, "rebalance", S6)],
 };
@@ -90,7 +90,7 @@ pub(super) const M25: Mutant = Mutant {
 pub(super) const M26: Mutant = Mutant {
     id: "M26",
     bug: "B26",
-    says: "TxnOffsetCommit does not check the generation.",
+    description: "TxnOffsetCommit does not check the generation.",
     edit: |r| r.group.check_generation = false,
     plans: &[killed(Tv1, "rebalance", S6), killed(Tv2, "rebalance", S6)],
 };
@@ -98,7 +98,7 @@ pub(super) const M26: Mutant = Mutant {
 pub(super) const M28: Mutant = Mutant {
     id: "M28",
     bug: "B28",
-    says: "A rebalancing group acknowledges a marker but ignores it.",
+    description: "A rebalancing group acknowledges a marker but ignores it.",
     edit: |r| r.group.marker_in_any_state = false,
     plans: &[killed(Tv1, "rebalance", S1), killed(Tv2, "rebalance", S1)],
 };
@@ -106,7 +106,7 @@ pub(super) const M28: Mutant = Mutant {
 pub(super) const M68: Mutant = Mutant {
     id: "M68",
     bug: "B68",
-    says: "A group's offsets expire while transactional offsets are pending.",
+    description: "A group's offsets expire while transactional offsets are pending.",
     edit: |r| r.group.staged_pin_group = false,
     plans: &[
         killed(Tv1, "offsets-only", S1),
@@ -117,7 +117,7 @@ pub(super) const M68: Mutant = Mutant {
 pub(super) const M70B: Mutant = Mutant {
     id: "M70b",
     bug: "B70",
-    says: "The group coordinator serves requests while loading.",
+    description: "The group coordinator serves requests while loading.",
     edit: |r| r.group.serve_after_load = false,
     plans: &[
         killed(Tv1, "offsets-restart", S6),
@@ -128,7 +128,7 @@ pub(super) const M70B: Mutant = Mutant {
 pub(super) const X14: Mutant = Mutant {
     id: "X14",
     bug: "-",
-    says: "TxnOffsetCommit does not check the member ID.",
+    description: "TxnOffsetCommit does not check the member ID.",
     edit: |r| r.group.check_member = false,
     plans: &[
         equivalent(
@@ -151,7 +151,7 @@ pub(super) const X14: Mutant = Mutant {
 pub(super) const X15: Mutant = Mutant {
     id: "X15",
     bug: "-",
-    says: "TxnOffsetCommit does not check the group instance ID.",
+    description: "TxnOffsetCommit does not check the group instance ID.",
     edit: |r| r.group.check_instance = false,
     plans: &[
         equivalent(

@@ -9,7 +9,7 @@ use crate::scenario::RuleSet::*;
 pub(super) const M07: Mutant = Mutant {
     id: "M07",
     bug: "B07",
-    says: "A fencing abort does not bump the epoch.",
+    description: "A fencing abort does not bump the epoch.",
     edit: |r| {
         r.init.fence_bumps_epoch = false;
         r.verification = false;
@@ -24,7 +24,7 @@ pub(super) const M07: Mutant = Mutant {
 pub(super) const M19A: Mutant = Mutant {
     id: "M19a",
     bug: "B19",
-    says: "A timeout or a new instance bumps the epoch twice: once to fence, and once to abort.",
+    description: "A timeout or a new instance bumps the epoch twice: once to fence, and once to abort.",
     edit: |r| r.init.fence_single_bump = false,
     plans: &[killed(Tv2, "exhaustion", S8), killed(Tv2, "exhaustion", L2)],
 };
@@ -32,7 +32,7 @@ pub(super) const M19A: Mutant = Mutant {
 pub(super) const M19B: Mutant = Mutant {
     id: "M19b",
     bug: "B19",
-    says: "A fencing abort at the last epoch does not rotate the producer ID.",
+    description: "A fencing abort at the last epoch does not rotate the producer ID.",
     edit: |r| r.init.fence_rotates = false,
     plans: &[
         killed(Tv2, "exhaustion", L4),
@@ -43,7 +43,7 @@ pub(super) const M19B: Mutant = Mutant {
 pub(super) const M20: Mutant = Mutant {
     id: "M20",
     bug: "B20",
-    says: "Each fencing attempt whose append fails bumps the cached epoch again.",
+    description: "Each fencing attempt whose append fails bumps the cached epoch again.",
     edit: |r| {
         r.init.remember_failed_fence = false;
         r.init.failed_fence_keeps_epoch = false;
@@ -57,7 +57,7 @@ pub(super) const M20: Mutant = Mutant {
 pub(super) const M66B: Mutant = Mutant {
     id: "M66b",
     bug: "B66",
-    says: "InitProducerId at the last epoch does not rotate the producer ID.",
+    description: "InitProducerId at the last epoch does not rotate the producer ID.",
     edit: |r| r.init.init_rotates = false,
     plans: &[
         killed(Tv1, "exhaustion", S14),
@@ -68,7 +68,7 @@ pub(super) const M66B: Mutant = Mutant {
 pub(super) const M14D_B51: Mutant = Mutant {
     id: "M14d+B51",
     bug: "B51",
-    says: "The coordinator responds before logging, and EndTxn accepts an epoch above the stored one.",
+    description: "The coordinator responds before logging, and EndTxn accepts an epoch above the stored one.",
     edit: |r| {
         r.init.answer_after_durable = false;
         r.add.answer_after_durable = false;
@@ -80,7 +80,7 @@ pub(super) const M14D_B51: Mutant = Mutant {
 pub(super) const M14D: Mutant = Mutant {
     id: "M14d",
     bug: "B14",
-    says: "InitProducerId responds before its record is durable.",
+    description: "InitProducerId responds before its record is durable.",
     edit: |r| r.init.answer_after_durable = false,
     plans: &[killed(Tv1, "election", S5), killed(Tv2, "election", S8)],
 };

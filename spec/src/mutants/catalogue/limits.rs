@@ -8,7 +8,7 @@ use crate::scenario::RuleSet::*;
 pub(super) const M21: Mutant = Mutant {
     id: "M21",
     bug: "B21",
-    says: "LastProducerEpoch is not persisted.",
+    description: "LastProducerEpoch is not persisted.",
     edit: |_| {},
     // At transaction.version 2 a client requests an epoch bump only when it upgrades from version 1.
     plans: &[
@@ -33,7 +33,7 @@ const CLEANER_IGNORES_REPLICAS: &str =
 pub(super) const M39B: Mutant = Mutant {
     id: "M39b",
     bug: "B39",
-    says: "Compaction drops a marker that a replica does not have.",
+    description: "Compaction drops a marker that a replica does not have.",
     edit: |r| r.storage.compact_after_replicas = false,
     plans: &[
         expected(Tv1, "compaction-replica", L1, CLEANER_IGNORES_REPLICAS),
@@ -46,7 +46,7 @@ pub(super) const M39B: Mutant = Mutant {
 pub(super) const M49: Mutant = Mutant {
     id: "M49",
     bug: "B49",
-    says: "An operator writes an abort marker while the coordinator still owns the transaction.",
+    description: "An operator writes an abort marker while the coordinator still owns the transaction.",
     edit: |_| {},
     plans: &[
         expected(Tv1, "operator", S3, "a documented limitation of KIP-664"),
@@ -57,7 +57,7 @@ pub(super) const M49: Mutant = Mutant {
 pub(super) const M62B: Mutant = Mutant {
     id: "M62b",
     bug: "B62",
-    says: "A leaderless partition is treated as deleted.",
+    description: "A leaderless partition is treated as deleted.",
     edit: |_| {},
     plans: &[
         expected(

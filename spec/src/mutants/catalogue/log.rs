@@ -8,7 +8,7 @@ use crate::scenario::RuleSet::*;
 pub(super) const M08: Mutant = Mutant {
     id: "M08",
     bug: "B08",
-    says: "A timeout aborts without bumping the epoch.",
+    description: "A timeout aborts without bumping the epoch.",
     edit: |r| r.log.timer_bumps_epoch = false,
     plans: &[
         killed(Tv1, "late", S1),
@@ -22,7 +22,7 @@ pub(super) const M08: Mutant = Mutant {
 pub(super) const M13A: Mutant = Mutant {
     id: "M13a",
     bug: "B13",
-    says: "A failed append leaves the transition pending.",
+    description: "A failed append leaves the transition pending.",
     edit: |r| r.log.failure_clears_pending = false,
     plans: &[
         killed(Tv1, "failed-append", L2),
@@ -33,7 +33,7 @@ pub(super) const M13A: Mutant = Mutant {
 pub(super) const M13B: Mutant = Mutant {
     id: "M13b",
     bug: "B13",
-    says: "The pending transition is cleared while the completion append is retried.",
+    description: "The pending transition is cleared while the completion append is retried.",
     edit: |r| r.log.completion_stays_pending = false,
     plans: &[
         killed(Tv1, "failed-append", S9),
@@ -46,7 +46,7 @@ pub(super) const M13B: Mutant = Mutant {
 pub(super) const M57: Mutant = Mutant {
     id: "M57",
     bug: "B57",
-    says: "A re-elected coordinator keeps its old cache.",
+    description: "A re-elected coordinator keeps its old cache.",
     edit: |r| r.log.load_replaces_cache = false,
     plans: &[
         killed(Tv1, "re-election", S9),
@@ -57,7 +57,7 @@ pub(super) const M57: Mutant = Mutant {
 pub(super) const M60: Mutant = Mutant {
     id: "M60",
     bug: "B60",
-    says: "A transition stalls if the clock steps back.",
+    description: "A transition stalls if the clock steps back.",
     edit: |r| r.log.tolerate_clock_back = false,
     plans: &[
         killed(Tv1, "clock", L2),
@@ -70,7 +70,7 @@ pub(super) const M60: Mutant = Mutant {
 pub(super) const M70: Mutant = Mutant {
     id: "M70",
     bug: "B70",
-    says: "The transaction coordinator serves requests while loading.",
+    description: "The transaction coordinator serves requests while loading.",
     edit: |r| r.log.serve_only_after_load = false,
     plans: &[
         killed(Tv1, "re-election", S9),
@@ -81,7 +81,7 @@ pub(super) const M70: Mutant = Mutant {
 pub(super) const M85: Mutant = Mutant {
     id: "M85",
     bug: "B85",
-    says: "A new coordinator does not resume transactions in PrepareCommit or PrepareAbort.",
+    description: "A new coordinator does not resume transactions in PrepareCommit or PrepareAbort.",
     edit: |r| r.log.resume_prepared = false,
     plans: &[
         killed(Tv1, "election", L2),
@@ -93,7 +93,7 @@ pub(super) const M85: Mutant = Mutant {
 pub(super) const X13: Mutant = Mutant {
     id: "X13",
     bug: "-",
-    says: "Two-phase transactions time out.",
+    description: "Two-phase transactions time out.",
     edit: |r| r.log.timer_skips_2pc = false,
     plans: &[killed(Tv2, "two-phase", S13)],
 };
@@ -101,7 +101,7 @@ pub(super) const X13: Mutant = Mutant {
 pub(super) const M08_M05: Mutant = Mutant {
     id: "M08+M05",
     bug: "B08",
-    says: "A timeout aborts without bumping the epoch, and a marker at the epoch of the open transaction is accepted.",
+    description: "A timeout aborts without bumping the epoch, and a marker at the epoch of the open transaction is accepted.",
     edit: |r| {
         r.log.timer_bumps_epoch = false;
         r.strict_marker_epoch = false;

@@ -25,7 +25,7 @@ pub struct Mutant {
     /// The public bug that it reproduces, such as `B01`.
     pub bug: &'static str,
     /// The bug, in one sentence.
-    pub says: &'static str,
+    pub description: &'static str,
     edit: fn(&mut ProtocolRules),
     /// The checks to run, with their expected results.
     pub plans: &'static [Plan],

@@ -8,7 +8,7 @@ use crate::scenario::RuleSet::*;
 pub(super) const M32B: Mutant = Mutant {
     id: "M32b",
     bug: "B32",
-    says: "A partition expires a producer whose old markers may still arrive.",
+    description: "A partition expires a producer whose old markers may still arrive.",
     edit: |r| r.storage.evict_only_when_quiet = false,
     plans: &[
         killed(Tv1, "eviction", S4),
@@ -28,7 +28,7 @@ pub(super) const M32B: Mutant = Mutant {
 pub(super) const M35A: Mutant = Mutant {
     id: "M35a",
     bug: "B35",
-    says: "A producer snapshot omits open transactions.",
+    description: "A producer snapshot omits open transactions.",
     edit: |r| r.storage.snapshot_open_txns = false,
     plans: &[killed(Tv1, "storage", S9), killed(Tv2, "storage", S9)],
 };
@@ -36,7 +36,7 @@ pub(super) const M35A: Mutant = Mutant {
 pub(super) const M35B: Mutant = Mutant {
     id: "M35b",
     bug: "B35",
-    says: "A producer snapshot includes state from beyond its offset.",
+    description: "A producer snapshot includes state from beyond its offset.",
     edit: |r| r.storage.snapshot_at_its_offset = false,
     plans: &[killed(Tv1, "storage", S9), killed(Tv2, "storage", S9)],
 };
@@ -44,7 +44,7 @@ pub(super) const M35B: Mutant = Mutant {
 pub(super) const M39A: Mutant = Mutant {
     id: "M39a",
     bug: "B39",
-    says: "Compaction drops a marker before its data.",
+    description: "Compaction drops a marker before its data.",
     edit: |r| r.storage.compact_data_first = false,
     plans: &[
         killed(Tv1, "compaction", S11),

@@ -11,7 +11,7 @@ use crate::scenario::seed::Seed;
 
 pub(super) const ANY_CLIENT: Entry = Entry {
     name: "any-client",
-    says: "For coverage: beside one producer, an arbitrary client sends any request with any producer ID and epoch.",
+    description: "For coverage: beside one producer, an arbitrary client sends any request with any producer ID and epoch.",
     profile: Profile::Named,
     runs: &[
         (Tv1, &[S1, S2, S3, S4, S7, L1, L2, L3, L4]),
@@ -19,17 +19,17 @@ pub(super) const ANY_CLIENT: Entry = Entry {
     ],
     build: Build::Coded(|_| {
         Scenario::plain(vec![Workload::sending(&[0], 2).with_offset()], 1)
-            .fault(Fault::Stranger, 1)
+            .fault(Fault::ArbitraryClient, 1)
             .fault(Fault::Timer, 1)
             .fault(Fault::Rebalance, 1)
             .fault(Fault::FailedVerification, 1)
-            .answering()
+            .sending_retriable_errors()
     }),
 };
 
 pub(super) const ANY_CLIENT_LAST_EPOCH: Entry = Entry {
     name: "any-client-last-epoch",
-    says: "An arbitrary client beside one producer that starts at epoch 32765.",
+    description: "An arbitrary client beside one producer that starts at epoch 32765.",
     profile: Profile::Named,
     runs: &[
         // S15: InitProducerId throws at the last epoch (defect 14).
@@ -39,15 +39,15 @@ pub(super) const ANY_CLIENT_LAST_EPOCH: Entry = Entry {
     build: Build::Coded(|_| {
         Scenario::plain(vec![Workload::sending(&[0], 2)], 1)
             .from(Seed::LAST_EPOCH)
-            .fault(Fault::Stranger, 2)
-            .answering()
+            .fault(Fault::ArbitraryClient, 2)
+            .sending_retriable_errors()
             .eager()
     }),
 };
 
 pub(super) const ANY_CLIENT_KEPT: Entry = Entry {
     name: "any-client-kept",
-    says: "An arbitrary client beside a transaction that was taken over with a new producer ID (KIP-939).",
+    description: "An arbitrary client beside a transaction that was taken over with a new producer ID (KIP-939).",
     profile: Profile::Named,
     runs: &[(Tv2, &[S1, S2, S4, S7, L1, L2, L4])],
     build: Build::Coded(|_| {
@@ -63,15 +63,15 @@ pub(super) const ANY_CLIENT_KEPT: Entry = Entry {
             client: Identity::new(ProducerId(73), ProducerEpoch::FIRST),
             next: ProducerId(74),
         })
-        .fault(Fault::Stranger, 1)
-        .answering()
+        .fault(Fault::ArbitraryClient, 1)
+        .sending_retriable_errors()
         .eager()
     }),
 };
 
 pub(super) const ANY_CLIENT_ELECTION: Entry = Entry {
     name: "any-client-election",
-    says: "An arbitrary client during a coordinator failover, including requests to followers and loading coordinators.",
+    description: "An arbitrary client during a coordinator failover, including requests to followers and loading coordinators.",
     profile: Profile::Named,
     runs: &[
         (Tv1, &[S1, S2, S3, S4, S7, L1, L2, L4]),
@@ -79,16 +79,16 @@ pub(super) const ANY_CLIENT_ELECTION: Entry = Entry {
     ],
     build: Build::Coded(|_| {
         Scenario::plain(vec![Workload::sending(&[0], 1).with_offset()], 1)
-            .fault(Fault::Stranger, 1)
+            .fault(Fault::ArbitraryClient, 1)
             .fault(Fault::Election, 1)
-            .answering()
+            .sending_retriable_errors()
             .eager()
     }),
 };
 
 pub(super) const CROWD: Entry = Entry {
     name: "crowd",
-    says: "For random walks only: three producers, arbitrary clients on eight transactional IDs, and many faults.",
+    description: "For random walks only: three producers, arbitrary clients on eight transactional IDs, and many faults.",
     profile: Profile::Named,
     runs: &[
         (Tv1, &[S1, S2, S3, S4, S5, S6, S7, L1, L2, L3, L4]),
@@ -102,13 +102,13 @@ pub(super) const CROWD: Entry = Entry {
             ids: 8,
             ..crowded(Scenario::plain(vec![p.clone(), p, q], 2))
         }
-        .answering()
+        .sending_retriable_errors()
     }),
 };
 
 pub(super) const CROWD_WIDE: Entry = Entry {
     name: "crowd-wide",
-    says: "Like crowd, with seven data partitions, lagging high watermarks and immediate responses.",
+    description: "Like crowd, with seven data partitions, lagging high watermarks and immediate responses.",
     profile: Profile::Named,
     runs: &[
         (Tv1, &[S1, S2, S3, S4, S5, S6, S7, L1, L2, L3, L4]),
@@ -131,7 +131,7 @@ pub(super) const CROWD_WIDE: Entry = Entry {
 /// The fault budgets of a crowded scenario. None overflows the model's narrow counters.
 fn crowded(scenario: Scenario) -> Scenario {
     [
-        (Fault::Stranger, 255),
+        (Fault::ArbitraryClient, 255),
         (Fault::Election, 120),
         (Fault::CoordinatorCrash, 100),
         (Fault::Timer, 200),
@@ -141,7 +141,7 @@ fn crowded(scenario: Scenario) -> Scenario {
         (Fault::ResendBatch, 20),
         (Fault::ResendMarker, 100),
         (Fault::LoseMarker, 100),
-        (Fault::LoseMarkerAnswer, 50),
+        (Fault::LoseMarkerResponse, 50),
         (Fault::Restart, 100),
         (Fault::Eviction, 50),
         (Fault::IdExpiry, 4),

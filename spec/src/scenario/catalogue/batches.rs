@@ -10,7 +10,7 @@ use crate::scenario::seed::Seed;
 
 pub(super) const LATE: Entry = Entry {
     name: "late",
-    says: "A batch expires at the producer but arrives after the abort or during the next transaction.",
+    description: "A batch expires at the producer but arrives after the abort or during the next transaction.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -22,7 +22,7 @@ pub(super) const LATE: Entry = Entry {
 
 pub(super) const UPGRADE: Entry = Entry {
     name: "upgrade",
-    says: "The finalized transaction.version is raised between or inside transactions.",
+    description: "The finalized transaction.version is raised between or inside transactions.",
     profile: Profile::Default,
     runs: &[(Upgrade, &[])],
     build: Build::Coded(|_| {
@@ -32,7 +32,7 @@ pub(super) const UPGRADE: Entry = Entry {
 
 pub(super) const PIPELINE: Entry = Entry {
     name: "pipeline",
-    says: "Several batches are in flight, one is retried, and a verification fails.",
+    description: "Several batches are in flight, one is retried, and a verification fails.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S7]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -45,7 +45,7 @@ pub(super) const PIPELINE: Entry = Entry {
 
 pub(super) const IDEMPOTENT: Entry = Entry {
     name: "idempotent",
-    says: "An idempotent producer has several batches in flight to two partitions, one expires and one is retried.",
+    description: "An idempotent producer has several batches in flight to two partitions, one expires and one is retried.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S6]), (Tv2, &[S6])],
     build: Build::Coded(|_| expiring_batch().fault(Fault::ResendBatch, 1)),
@@ -53,7 +53,7 @@ pub(super) const IDEMPOTENT: Entry = Entry {
 
 pub(super) const IDEMPOTENT_EXPIRY: Entry = Entry {
     name: "idempotent-expiry",
-    says: "An idempotent producer has several batches in flight to two partitions, and one expires.",
+    description: "An idempotent producer has several batches in flight to two partitions, and one expires.",
     profile: Profile::Named,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| expiring_batch()),
@@ -66,7 +66,7 @@ fn expiring_batch() -> Scenario {
 
 pub(super) const HANGING: Entry = Entry {
     name: "hanging",
-    says: "TV1 without verification: a late Produce opens a hanging transaction (KAFKA-12671).",
+    description: "TV1 without verification: a late Produce opens a hanging transaction (KAFKA-12671).",
     profile: Profile::Default,
     runs: &[(Tv1, &[L1])],
     build: Build::Coded(|_| {
@@ -78,7 +78,7 @@ pub(super) const HANGING: Entry = Entry {
 
 pub(super) const SEQUENCE_WRAP: Entry = Entry {
     name: "sequence-wrap",
-    says: "A producer's sequence wraps from 2147483647 to 0.",
+    description: "A producer's sequence wraps from 2147483647 to 0.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -93,7 +93,7 @@ pub(super) const SEQUENCE_WRAP: Entry = Entry {
 
 pub(super) const IDEMPOTENT_WINDOW: Entry = Entry {
     name: "idempotent-window",
-    says: "A batch is retried among seven, which is more than a partition remembers, and the broker restarts.",
+    description: "A batch is retried among seven, which is more than a partition remembers, and the broker restarts.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -105,7 +105,7 @@ pub(super) const IDEMPOTENT_WINDOW: Entry = Entry {
 
 pub(super) const PIPELINE_VERIFICATION: Entry = Entry {
     name: "pipeline-verification",
-    says: "Several batches are in flight, and a verification fails.",
+    description: "Several batches are in flight, and a verification fails.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {

@@ -15,7 +15,7 @@ fn two_transactions() -> Scenario {
 
 pub(super) const LIBRDKAFKA_LOST_RESPONSE: Entry = Entry {
     name: "librdkafka-lost-response",
-    says: "TV1: librdkafka aborts while a batch whose response was lost awaits its retry.",
+    description: "TV1: librdkafka aborts while a batch whose response was lost awaits its retry.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1])],
     build: Build::With(
@@ -26,7 +26,7 @@ pub(super) const LIBRDKAFKA_LOST_RESPONSE: Entry = Entry {
 
 pub(super) const LIBRDKAFKA_LATE_WRITE: Entry = Entry {
     name: "librdkafka-late-write",
-    says: "TV1: librdkafka aborts while a batch is delayed on a connection that it has closed.",
+    description: "TV1: librdkafka aborts while a batch is delayed on a connection that it has closed.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1, S2, S4])],
     build: Build::With(
@@ -37,18 +37,18 @@ pub(super) const LIBRDKAFKA_LATE_WRITE: Entry = Entry {
 
 pub(super) const LIBRDKAFKA_EARLY_ABORT: Entry = Entry {
     name: "librdkafka-early-abort",
-    says: "TV1: librdkafka aborts before the coordinator has added the transaction's first partition.",
+    description: "TV1: librdkafka aborts before the coordinator has added the transaction's first partition.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S7])],
     build: Build::With(
-        |_| two_transactions().answering(),
+        |_| two_transactions().sending_retriable_errors(),
         Producers::using(Client::Librdkafka),
     ),
 };
 
 pub(super) const JAVA_ABORT: Entry = Entry {
     name: "java-abort",
-    says: "TV1: a batch of the Java producer expires while the application aborts.",
+    description: "TV1: a batch of the Java producer expires while the application aborts.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1, S7])],
     build: Build::With(

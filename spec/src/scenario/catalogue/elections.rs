@@ -9,7 +9,7 @@ use crate::scenario::Scenario;
 
 pub(super) const ELECTION: Entry = Entry {
     name: "election",
-    says: "Two instances of one transactional ID, a coordinator failover, and the old coordinator still alive.",
+    description: "Two instances of one transactional ID, a coordinator failover, and the old coordinator still alive.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -22,7 +22,7 @@ pub(super) const ELECTION: Entry = Entry {
 
 pub(super) const RE_ELECTION: Entry = Entry {
     name: "re-election",
-    says: "One producer, while the coordinator fails over and back, or restarts.",
+    description: "One producer, while the coordinator fails over and back, or restarts.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -35,7 +35,7 @@ pub(super) const RE_ELECTION: Entry = Entry {
 
 pub(super) const RE_ELECTION_ONCE: Entry = Entry {
     name: "re-election-once",
-    says: "One transaction, while the coordinator fails over and back.",
+    description: "One transaction, while the coordinator fails over and back.",
     profile: Profile::Named,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -47,7 +47,7 @@ pub(super) const RE_ELECTION_ONCE: Entry = Entry {
 
 pub(super) const STALE_COORDINATOR: Entry = Entry {
     name: "stale-coordinator",
-    says: "A producer or partition leader contacts the deposed coordinator although its peers know the new one.",
+    description: "A producer or partition leader contacts the deposed coordinator although its peers know the new one.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S2, S4, S7, L1]), (Tv2, &[S7])],
     build: Build::Coded(|_| {
@@ -61,7 +61,7 @@ pub(super) const STALE_COORDINATOR: Entry = Entry {
 
 pub(super) const MIX: Entry = Entry {
     name: "mix",
-    says: "Two instances of one transactional ID, a retried request, and a coordinator failover.",
+    description: "Two instances of one transactional ID, a retried request, and a coordinator failover.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -75,7 +75,7 @@ pub(super) const MIX: Entry = Entry {
 
 pub(super) const ABANDONED: Entry = Entry {
     name: "abandoned",
-    says: "A producer crashes in a transaction, which must time out despite a coordinator failover and a failed append.",
+    description: "A producer crashes in a transaction, which must time out despite a coordinator failover and a failed append.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {

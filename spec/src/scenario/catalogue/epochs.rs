@@ -11,7 +11,7 @@ use crate::scenario::seed::Seed;
 
 pub(super) const EXHAUSTION: Entry = Entry {
     name: "exhaustion",
-    says: "Two instances of one transactional ID start at epoch 32764, with a timeout, so the epoch overflows and NextProducerId takes over.",
+    description: "Two instances of one transactional ID start at epoch 32764, with a timeout, so the epoch overflows and NextProducerId takes over.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -28,7 +28,7 @@ pub(super) const EXHAUSTION: Entry = Entry {
 
 pub(super) const ROTATION: Entry = Entry {
     name: "rotation",
-    says: "One producer at the last epoch retries InitProducerId and EndTxn. After the overflow, PrevProducerId identifies a retry.",
+    description: "One producer at the last epoch retries InitProducerId and EndTxn. After the overflow, PrevProducerId identifies a retry.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S2, S4, S7]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -40,7 +40,7 @@ pub(super) const ROTATION: Entry = Entry {
 
 pub(super) const ROTATION_RESTART: Entry = Entry {
     name: "rotation-restart",
-    says: "The coordinator restarts twice during an epoch overflow, and must load PrevProducerId and NextProducerId from the log.",
+    description: "The coordinator restarts twice during an epoch overflow, and must load PrevProducerId and NextProducerId from the log.",
     profile: Profile::Named,
     runs: &[(Tv2, &[])],
     build: Build::Coded(|_| {
@@ -53,7 +53,7 @@ pub(super) const ROTATION_RESTART: Entry = Entry {
 
 pub(super) const ROTATION_DELETED_TOPIC: Entry = Entry {
     name: "rotation-deleted-topic",
-    says: "A topic is deleted while a transaction at the last epoch completes, so the next one, under a new producer ID, is aborted empty.",
+    description: "A topic is deleted while a transaction at the last epoch completes, so the next one, under a new producer ID, is aborted empty.",
     profile: Profile::Named,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -65,7 +65,7 @@ pub(super) const ROTATION_DELETED_TOPIC: Entry = Entry {
 
 pub(super) const TWO_PHASE: Entry = Entry {
     name: "two-phase",
-    says: "An external transaction manager decides a crashed instance's prepared transaction, and the next instance completes it.",
+    description: "An external transaction manager decides a crashed instance's prepared transaction, and the next instance completes it.",
     profile: Profile::Default,
     runs: &[(Tv2, &[S7])],
     build: Build::Coded(|_| {
@@ -85,7 +85,7 @@ pub(super) const TWO_PHASE: Entry = Entry {
 
 pub(super) const TWO_PHASE_ROTATION: Entry = Entry {
     name: "two-phase-rotation",
-    says: "A two-phase transaction at the last epoch; two instances crash before the third completes it under NextProducerId.",
+    description: "A two-phase transaction at the last epoch; two instances crash before the third completes it under NextProducerId.",
     profile: Profile::Default,
     runs: &[(Tv2, &[])],
     build: Build::Coded(|_| {
@@ -106,7 +106,7 @@ pub(super) const TWO_PHASE_ROTATION: Entry = Entry {
 
 pub(super) const TWO_PHASE_DOUBLE_OVERFLOW: Entry = Entry {
     name: "two-phase-double-overflow",
-    says: "Takeovers have exhausted the client's epoch too, so one EndTxn involves three producer IDs: ProducerId, PrevProducerId and NextProducerId.",
+    description: "Takeovers have exhausted the client's epoch too, so one EndTxn involves three producer IDs: ProducerId, PrevProducerId and NextProducerId.",
     profile: Profile::Default,
     runs: &[(Tv2, &[])],
     build: Build::Coded(|_| {
@@ -131,7 +131,7 @@ pub(super) const TWO_PHASE_DOUBLE_OVERFLOW: Entry = Entry {
 
 pub(super) const FAILED_FENCE: Entry = Entry {
     name: "failed-fence",
-    says: "Fencing appends fail repeatedly near the last epoch.",
+    description: "Fencing appends fail repeatedly near the last epoch.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {

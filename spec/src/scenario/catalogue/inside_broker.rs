@@ -10,7 +10,7 @@ use crate::scenario::Scenario;
 
 pub(super) const UNCOMMITTED_LOAD: Entry = Entry {
     name: "uncommitted-load",
-    says: "A new coordinator loads a decision above the high watermark, and a second election truncates it.",
+    description: "A new coordinator loads a decision above the high watermark, and a second election truncates it.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1, S3, S7, L1, L2]), (Tv2, &[S1, S3, S7, L1])],
     build: Build::Coded(|_| {
@@ -24,7 +24,7 @@ pub(super) const UNCOMMITTED_LOAD: Entry = Entry {
 
 pub(super) const UNCOMMITTED_ADD: Entry = Entry {
     name: "uncommitted-add",
-    says: "A new coordinator verifies a write with a record that a second election truncates, and another instance takes over.",
+    description: "A new coordinator verifies a write with a record that a second election truncates, and another instance takes over.",
     profile: Profile::Default,
     runs: &[(Tv2, &[S1, S2, S4, S5, S7, L1])],
     build: Build::Coded(|_| {
@@ -43,7 +43,7 @@ pub(super) const UNCOMMITTED_ADD: Entry = Entry {
 
 pub(super) const PAUSED_TIMEOUT: Entry = Entry {
     name: "paused-timeout",
-    says: "The timer pauses while it aborts a transaction, and the producer carries on.",
+    description: "The timer pauses while it aborts a transaction, and the producer carries on.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S7, L1, L2, L4, S15]), (Tv2, &[S7, S15])],
     build: Build::Coded(|_| {
@@ -56,7 +56,7 @@ pub(super) const PAUSED_TIMEOUT: Entry = Entry {
 
 pub(super) const PAUSED_FENCE: Entry = Entry {
     name: "paused-fence",
-    says: "InitProducerId pauses while it fences an older instance, which carries on.",
+    description: "InitProducerId pauses while it fences an older instance, which carries on.",
     profile: Profile::Default,
     runs: &[(Tv1, &[L1, L2, L4, S15]), (Tv2, &[S15])],
     build: Build::Coded(|_| {
@@ -71,7 +71,7 @@ pub(super) const PAUSED_FENCE: Entry = Entry {
 
 pub(super) const LOST_FENCE: Entry = Entry {
     name: "lost-fence",
-    says: "TV1: a paused timer aborts the next transaction without an epoch bump, and a restart sends its markers.",
+    description: "TV1: a paused timer aborts the next transaction without an epoch bump, and a restart sends its markers.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1, S3, S7, L1, L2, L4, S15])],
     build: Build::Coded(|_| {
@@ -85,7 +85,7 @@ pub(super) const LOST_FENCE: Entry = Entry {
 
 pub(super) const LATE_CALLBACK: Entry = Entry {
     name: "late-callback",
-    says: "A callback or load of one coordinator epoch runs in the next.",
+    description: "A callback or load of one coordinator epoch runs in the next.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S9, L1, L2, L4, S15]), (Tv2, &[S9, L1, L2, L4, S15])],
     build: Build::Coded(|_| {
@@ -98,7 +98,7 @@ pub(super) const LATE_CALLBACK: Entry = Entry {
 
 pub(super) const LATE_LOAD: Entry = Entry {
     name: "late-load",
-    says: "A load or callback of one coordinator epoch ends after two elections.",
+    description: "A load or callback of one coordinator epoch ends after two elections.",
     profile: Profile::Default,
     runs: &[(Tv2, &[L2])],
     build: Build::Coded(|_| {
@@ -111,7 +111,7 @@ pub(super) const LATE_LOAD: Entry = Entry {
 
 pub(super) const OFFSETS_FAIL_OVER: Entry = Entry {
     name: "offsets-fail-over",
-    says: "A member processes two inputs while the group coordinator moves.",
+    description: "A member processes two inputs while the group coordinator moves.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S6]), (Tv2, &[S6])],
     build: Build::Coded(|_| {
@@ -128,7 +128,7 @@ pub(super) const OFFSETS_FAIL_OVER: Entry = Entry {
 
 pub(super) const UNEXPECTED_ERROR: Entry = Entry {
     name: "unexpected-error",
-    says: "An append times out after it was written, or an append, a marker or a load fails with a rare error.",
+    description: "An append times out after it was written, or an append, a marker or a load fails with a rare error.",
     profile: Profile::Default,
     runs: &[
         (Tv1, &[S1, S7, S9, S12, L1, L2, L4, S15]),

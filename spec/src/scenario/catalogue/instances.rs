@@ -9,7 +9,7 @@ use crate::scenario::Scenario;
 
 pub(super) const ZOMBIE: Entry = Entry {
     name: "zombie",
-    says: "Two instances of one transactional ID that start at any time and run to the end, with a timeout.",
+    description: "Two instances of one transactional ID that start at any time and run to the end, with a timeout.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -22,7 +22,7 @@ pub(super) const ZOMBIE: Entry = Entry {
 
 pub(super) const EXPIRED_ID: Entry = Entry {
     name: "expired-id",
-    says: "A transactional ID expires between two instances, and the older one resumes.",
+    description: "A transactional ID expires between two instances, and the older one resumes.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -35,7 +35,7 @@ pub(super) const EXPIRED_ID: Entry = Entry {
 
 pub(super) const BUMP_RETRY: Entry = Entry {
     name: "bump-retry",
-    says: "A producer bumps its epoch after a batch expires, during a coordinator failover.",
+    description: "A producer bumps its epoch after a batch expires, during a coordinator failover.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S7]), (Tv2, &[S7])],
     build: Build::Coded(|_| {
@@ -48,7 +48,7 @@ pub(super) const BUMP_RETRY: Entry = Entry {
 
 pub(super) const UPGRADE_RETRY: Entry = Entry {
     name: "upgrade-retry",
-    says: "A producer bumps its epoch to switch to transaction.version 2, during a coordinator failover.",
+    description: "A producer bumps its epoch to switch to transaction.version 2, during a coordinator failover.",
     profile: Profile::Default,
     runs: &[(Upgrade, &[S7])],
     build: Build::Coded(|_| {
@@ -60,7 +60,7 @@ pub(super) const UPGRADE_RETRY: Entry = Entry {
 
 pub(super) const LATE_BUMP: Entry = Entry {
     name: "late-bump",
-    says: "An older instance's batch expires, and its epoch bump arrives after a newer instance has begun a transaction.",
+    description: "An older instance's batch expires, and its epoch bump arrives after a newer instance has begun a transaction.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S7]), (Tv2, &[])],
     build: Build::Coded(|_| {

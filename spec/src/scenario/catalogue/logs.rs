@@ -10,13 +10,13 @@ use crate::scenario::Scenario;
 
 pub(super) const READER: Entry = Entry {
     name: "reader",
-    says: "A read_committed and a read_uncommitted consumer fetch in steps while the high watermark lags.",
+    description: "A read_committed and a read_uncommitted consumer fetch in steps while the high watermark lags.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
         Scenario::plain(vec![Workload::sending(&[0], 2)], 1)
-            .reader(IsolationLevel::ReadCommitted)
-            .reader(IsolationLevel::ReadUncommitted)
+            .consumer(IsolationLevel::ReadCommitted)
+            .consumer(IsolationLevel::ReadUncommitted)
             .replica_behind()
             .eager()
     }),
@@ -24,12 +24,12 @@ pub(super) const READER: Entry = Entry {
 
 pub(super) const READER_ONCE: Entry = Entry {
     name: "reader-once",
-    says: "A read_committed consumer fetches in steps while one transaction ends and the producer state lags the log.",
+    description: "A read_committed consumer fetches in steps while one transaction ends and the producer state lags the log.",
     profile: Profile::Named,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
         Scenario::plain(vec![Workload::sending(&[0], 1)], 1)
-            .reader(IsolationLevel::ReadCommitted)
+            .consumer(IsolationLevel::ReadCommitted)
             .replica_behind()
             .apply_lag()
             .fault(Fault::FailOver, 1)
@@ -39,13 +39,13 @@ pub(super) const READER_ONCE: Entry = Entry {
 
 pub(super) const READER_FAIL_OVER: Entry = Entry {
     name: "reader-fail-over",
-    says: "Consumers fetch across a partition failover while the producer state lags the log.",
+    description: "Consumers fetch across a partition failover while the producer state lags the log.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
         Scenario::plain(vec![Workload::sending(&[0], 2)], 1)
-            .reader(IsolationLevel::ReadCommitted)
-            .reader(IsolationLevel::ReadUncommitted)
+            .consumer(IsolationLevel::ReadCommitted)
+            .consumer(IsolationLevel::ReadUncommitted)
             .replica_behind()
             .apply_lag()
             .fault(Fault::FailOver, 1)
@@ -55,7 +55,7 @@ pub(super) const READER_FAIL_OVER: Entry = Entry {
 
 pub(super) const STORAGE: Entry = Entry {
     name: "storage",
-    says: "Partition failover, restart and snapshot, with the high watermark behind the log end.",
+    description: "Partition failover, restart and snapshot, with the high watermark behind the log end.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -70,7 +70,7 @@ pub(super) const STORAGE: Entry = Entry {
 
 pub(super) const COMPACTION: Entry = Entry {
     name: "compaction",
-    says: "The cleaner removes an aborted transaction, and the broker restarts.",
+    description: "The cleaner removes an aborted transaction, and the broker restarts.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -84,7 +84,7 @@ pub(super) const COMPACTION: Entry = Entry {
 
 pub(super) const COMPACTION_REPLICA: Entry = Entry {
     name: "compaction-replica",
-    says: "The cleaner runs while a replica is offline. The replica then catches up and becomes the leader.",
+    description: "The cleaner runs while a replica is offline. The replica then catches up and becomes the leader.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S2, S4, S10, L1]), (Tv2, &[S2, S4, S10, L1])],
     build: Build::Coded(|_| {

@@ -9,14 +9,14 @@ use crate::scenario::Scenario;
 
 pub(super) const MARKERS: Entry = Entry {
     name: "markers",
-    says: "Markers are duplicated, lost or unacknowledged during a coordinator failover.",
+    description: "Markers are duplicated, lost or unacknowledged during a coordinator failover.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1, S2, S3, S4, S7]), (Tv2, &[])],
     build: Build::Coded(|_| {
         Scenario::plain(vec![Workload::sending(&[0, 1], 2)], 2)
             .fault(Fault::ResendMarker, 1)
             .fault(Fault::LoseMarker, 1)
-            .fault(Fault::LoseMarkerAnswer, 1)
+            .fault(Fault::LoseMarkerResponse, 1)
             .fault(Fault::Election, 1)
             .eager()
     }),
@@ -24,7 +24,7 @@ pub(super) const MARKERS: Entry = Entry {
 
 pub(super) const EVICTION: Entry = Entry {
     name: "eviction",
-    says: "A partition expires an idle producer while a new coordinator resends its markers.",
+    description: "A partition expires an idle producer while a new coordinator resends its markers.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -37,7 +37,7 @@ pub(super) const EVICTION: Entry = Entry {
 
 pub(super) const DELETED_TOPIC: Entry = Entry {
     name: "deleted-topic",
-    says: "A topic is deleted during PrepareCommit or PrepareAbort, and a batch for it is retried.",
+    description: "A topic is deleted during PrepareCommit or PrepareAbort, and a batch for it is retried.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -49,7 +49,7 @@ pub(super) const DELETED_TOPIC: Entry = Entry {
 
 pub(super) const OPERATOR: Entry = Entry {
     name: "operator",
-    says: "An operator aborts an open transaction on one partition (KIP-664).",
+    description: "An operator aborts an open transaction on one partition (KIP-664).",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1, S3]), (Tv2, &[S1, S3])],
     build: Build::Coded(|_| {
@@ -59,7 +59,7 @@ pub(super) const OPERATOR: Entry = Entry {
 
 pub(super) const MISSED_TEST: Entry = Entry {
     name: "missed-test",
-    says: "One producer, with each WriteTxnMarkers response as a separate step.",
+    description: "One producer, with each WriteTxnMarkers response as a separate step.",
     profile: Profile::Named,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -69,19 +69,19 @@ pub(super) const MISSED_TEST: Entry = Entry {
 
 pub(super) const LOST_MARKER: Entry = Entry {
     name: "lost-marker",
-    says: "WriteTxnMarkers requests or responses are lost in a disconnect.",
+    description: "WriteTxnMarkers requests or responses are lost in a disconnect.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
         Scenario::plain(vec![Workload::sending(&[0, 1], 1)], 2)
             .fault(Fault::LoseMarker, 1)
-            .fault(Fault::LoseMarkerAnswer, 1)
+            .fault(Fault::LoseMarkerResponse, 1)
     }),
 };
 
 pub(super) const LEADERLESS: Entry = Entry {
     name: "leaderless",
-    says: "A partition has no leader when its marker is to be sent: Kafka 4.4.0 drops the marker (KAFKA-20734).",
+    description: "A partition has no leader when its marker is to be sent: Kafka 4.4.0 drops the marker (KAFKA-20734).",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1, S2, S4, L1]), (Tv2, &[S1, S2, S4, L1])],
     build: Build::Coded(|_| {

@@ -9,7 +9,7 @@ use crate::scenario::Scenario;
 
 pub(super) const MIX_TIMER: Entry = Entry {
     name: "mix-timer",
-    says: "Two instances of one transactional ID, a retried request, a timeout, and a coordinator failover.",
+    description: "Two instances of one transactional ID, a retried request, a timeout, and a coordinator failover.",
     profile: Profile::Nightly,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -24,7 +24,7 @@ pub(super) const MIX_TIMER: Entry = Entry {
 
 pub(super) const MIX_TWO_PARTITIONS: Entry = Entry {
     name: "mix-two-partitions",
-    says: "Two instances of one transactional ID, two partitions, a retried request, and a coordinator failover.",
+    description: "Two instances of one transactional ID, two partitions, a retried request, and a coordinator failover.",
     profile: Profile::Nightly,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -38,7 +38,7 @@ pub(super) const MIX_TWO_PARTITIONS: Entry = Entry {
 
 pub(super) const MIX_EVERYTHING: Entry = Entry {
     name: "mix-everything",
-    says: "Two instances of one transactional ID, two partitions, a retried request, a timeout, and a coordinator failover.",
+    description: "Two instances of one transactional ID, two partitions, a retried request, a timeout, and a coordinator failover.",
     profile: Profile::Nightly,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -53,7 +53,7 @@ pub(super) const MIX_EVERYTHING: Entry = Entry {
 
 pub(super) const MIX_TWO_TRANSACTIONS: Entry = Entry {
     name: "mix-two-transactions",
-    says: "Two instances of one transactional ID, two transactions each, a retried request, a timeout, and a coordinator failover.",
+    description: "Two instances of one transactional ID, two transactions each, a retried request, a timeout, and a coordinator failover.",
     profile: Profile::Nightly,
     runs: &[(Tv2, &[])],
     build: Build::Coded(|_| {
@@ -68,7 +68,7 @@ pub(super) const MIX_TWO_TRANSACTIONS: Entry = Entry {
 
 pub(super) const THREE_INSTANCES_ELECTION: Entry = Entry {
     name: "three-instances-election",
-    says: "Three instances of one transactional ID, and a coordinator failover.",
+    description: "Three instances of one transactional ID, and a coordinator failover.",
     profile: Profile::Nightly,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -81,7 +81,7 @@ pub(super) const THREE_INSTANCES_ELECTION: Entry = Entry {
 
 pub(super) const THREE_INSTANCES: Entry = Entry {
     name: "three-instances",
-    says: "Three instances of one transactional ID on two partitions, with a timeout.",
+    description: "Three instances of one transactional ID on two partitions, with a timeout.",
     profile: Profile::Nightly,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -94,7 +94,7 @@ pub(super) const THREE_INSTANCES: Entry = Entry {
 
 pub(super) const ELECTION_TWO_TRANSACTIONS: Entry = Entry {
     name: "election-two-transactions",
-    says: "Two instances of one transactional ID, two transactions each on two partitions, and a coordinator failover.",
+    description: "Two instances of one transactional ID, two transactions each on two partitions, and a coordinator failover.",
     profile: Profile::Nightly,
     runs: &[(Tv1, &[S7]), (Tv2, &[])],
     build: Build::Coded(|_| {

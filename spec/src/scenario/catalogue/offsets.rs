@@ -10,7 +10,7 @@ use crate::scenario::Scenario;
 
 pub(super) const OFFSETS: Entry = Entry {
     name: "offsets",
-    says: "Two transactions each send a record and an offset, and TxnOffsetCommit is retried.",
+    description: "Two transactions each send a record and an offset, and TxnOffsetCommit is retried.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1, S2, S3, S4]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -24,7 +24,7 @@ pub(super) const OFFSETS: Entry = Entry {
 
 pub(super) const REBALANCE: Entry = Entry {
     name: "rebalance",
-    says: "Two members with separate transactional IDs process one input record across a rebalance.",
+    description: "Two members with separate transactional IDs process one input record across a rebalance.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -39,7 +39,7 @@ pub(super) const REBALANCE: Entry = Entry {
 
 pub(super) const INPUTS: Entry = Entry {
     name: "inputs",
-    says: "A member processes two inputs; after each transaction it reads the committed offset again.",
+    description: "A member processes two inputs; after each transaction it reads the committed offset again.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -56,7 +56,7 @@ pub(super) const INPUTS: Entry = Entry {
 
 pub(super) const INPUTS_CONTINUE: Entry = Entry {
     name: "inputs-continue",
-    says: "A member continues from its own position after a commit and rewinds after an abort, while a rebalance moves the input.",
+    description: "A member continues from its own position after a commit and rewinds after an abort, while a rebalance moves the input.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -71,7 +71,7 @@ pub(super) const INPUTS_CONTINUE: Entry = Entry {
 
 pub(super) const INPUTS_READ_ON: Entry = Entry {
     name: "inputs-read-on",
-    says: "A member does not rewind after an abort, so it skips an input record.",
+    description: "A member does not rewind after an abort, so it skips an input record.",
     profile: Profile::Named,
     runs: &[(Tv1, &[S6]), (Tv2, &[S6])],
     build: Build::Coded(|_| {
@@ -86,7 +86,7 @@ pub(super) const INPUTS_READ_ON: Entry = Entry {
 
 pub(super) const MEMBER_EXPIRY: Entry = Entry {
     name: "member-expiry",
-    says: "A member's session expires during processing, and another member takes over.",
+    description: "A member's session expires during processing, and another member takes over.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -101,7 +101,7 @@ pub(super) const MEMBER_EXPIRY: Entry = Entry {
 
 pub(super) const STATIC_MEMBER: Entry = Entry {
     name: "static-member",
-    says: "A static member replaces another that is still processing.",
+    description: "A static member replaces another that is still processing.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -117,7 +117,7 @@ pub(super) const STATIC_MEMBER: Entry = Entry {
 
 pub(super) const OFFSETS_RESTART: Entry = Entry {
     name: "offsets-restart",
-    says: "The broker of the offsets partition restarts while two members process one input through a rebalance.",
+    description: "The broker of the offsets partition restarts while two members process one input through a rebalance.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -133,7 +133,7 @@ pub(super) const OFFSETS_RESTART: Entry = Entry {
 
 pub(super) const OFFSETS_LATE: Entry = Entry {
     name: "offsets-late",
-    says: "A TxnOffsetCommit times out at the producer and arrives late, or its transaction times out.",
+    description: "A TxnOffsetCommit times out at the producer and arrives late, or its transaction times out.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -145,7 +145,7 @@ pub(super) const OFFSETS_LATE: Entry = Entry {
 
 pub(super) const OFFSETS_ONLY: Entry = Entry {
     name: "offsets-only",
-    says: "A transaction that contains only an offset.",
+    description: "A transaction that contains only an offset.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -158,7 +158,7 @@ pub(super) const OFFSETS_ONLY: Entry = Entry {
 
 pub(super) const OFFSETS_ELECTION: Entry = Entry {
     name: "offsets-election",
-    says: "A transaction with a record and an offset, across a coordinator failover.",
+    description: "A transaction with a record and an offset, across a coordinator failover.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {

@@ -11,7 +11,7 @@ use crate::scenario::entry::Producers;
 
 pub(super) const SMOKE: Entry = Entry {
     name: "smoke",
-    says: "One producer, two transactions on two partitions, no faults.",
+    description: "One producer, two transactions on two partitions, no faults.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| Scenario::plain(vec![Workload::sending(&[0, 1], 2)], 2)),
@@ -19,7 +19,7 @@ pub(super) const SMOKE: Entry = Entry {
 
 pub(super) const RETRY: Entry = Entry {
     name: "retry",
-    says: "One producer retries requests whose originals may still arrive.",
+    description: "One producer retries requests whose originals may still arrive.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1, S2, S3, S4, S7]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -29,7 +29,7 @@ pub(super) const RETRY: Entry = Entry {
 
 pub(super) const TIMER: Entry = Entry {
     name: "timer",
-    says: "One producer retries EndTxn, and a transaction times out.",
+    description: "One producer retries EndTxn, and a transaction times out.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1, S2, S3, S7]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -42,7 +42,7 @@ pub(super) const TIMER: Entry = Entry {
 
 pub(super) const FAILED_APPEND: Entry = Entry {
     name: "failed-append",
-    says: "Two instances of one transactional ID while appends to the transaction log fail.",
+    description: "Two instances of one transactional ID while appends to the transaction log fail.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -56,18 +56,18 @@ pub(super) const FAILED_APPEND: Entry = Entry {
 
 pub(super) const ANSWERS: Entry = Entry {
     name: "answers",
-    says: "Two instances of one transactional ID, with retriable errors returned instead of delaying the request.",
+    description: "Two instances of one transactional ID, with retriable errors returned instead of delaying the request.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
         let p = Workload::sending(&[0], 1);
-        Scenario::plain(vec![p.clone(), p], 1).answering()
+        Scenario::plain(vec![p.clone(), p], 1).sending_retriable_errors()
     }),
 };
 
 pub(super) const CLOCK: Entry = Entry {
     name: "clock",
-    says: "The coordinator's clock steps back.",
+    description: "The coordinator's clock steps back.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -77,7 +77,7 @@ pub(super) const CLOCK: Entry = Entry {
 
 pub(super) const RETRY_EAGER: Entry = Entry {
     name: "retry-eager",
-    says: "One producer retries EndTxn and receives only the response to the retry.",
+    description: "One producer retries EndTxn and receives only the response to the retry.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1, S2, S3, S7]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -91,7 +91,7 @@ pub(super) const RETRY_EAGER: Entry = Entry {
 
 pub(super) const RETRY_ONCE: Entry = Entry {
     name: "retry-once",
-    says: "One transaction whose EndTxn is retried, across a coordinator failover.",
+    description: "One transaction whose EndTxn is retried, across a coordinator failover.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -105,7 +105,7 @@ pub(super) const RETRY_ONCE: Entry = Entry {
 
 pub(super) const TIMER_ONCE: Entry = Entry {
     name: "timer-once",
-    says: "One transaction on one partition that times out.",
+    description: "One transaction on one partition that times out.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -115,7 +115,7 @@ pub(super) const TIMER_ONCE: Entry = Entry {
 
 pub(super) const SENDER_RACE: Entry = Entry {
     name: "sender-race",
-    says: "The producer's sender thread pauses while the application sends a record and ends its transaction.",
+    description: "The producer's sender thread pauses while the application sends a record and ends its transaction.",
     profile: Profile::Default,
     runs: &[(Tv2, &[S1, S2, S4, S7])],
     build: Build::With(

@@ -8,7 +8,7 @@ use crate::scenario::Scenario;
 
 pub(super) const ZOMBIE: Entry = Entry {
     name: "zombie-unverified",
-    says: "Without verification, two instances of one transactional ID each write a record and an offset.",
+    description: "Without verification, two instances of one transactional ID each write a record and an offset.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -19,7 +19,7 @@ pub(super) const ZOMBIE: Entry = Entry {
 
 pub(super) const TIMER: Entry = Entry {
     name: "timer-unverified",
-    says: "Without verification, a transaction with a record and an offset times out, and a marker is duplicated.",
+    description: "Without verification, a transaction with a record and an offset times out, and a marker is duplicated.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {

@@ -48,7 +48,7 @@ impl ClientSet {
     }
 
     /// Its description, as the beginning of a sentence.
-    pub fn says(self) -> &'static str {
+    pub fn description(self) -> &'static str {
         match self {
             Self::Alone => "One producer with two transactions",
             Self::Gone => "One producer that may crash",
@@ -63,7 +63,7 @@ impl ClientSet {
             || faults.has(Fault::OffsetsFailOver);
         // A fault inside a broker multiplies the state space, so its pairs get the larger sets only if they need them.
         let is_large = faults.has_variation() && faults.count() > 1;
-        let anybody = faults.has(Fault::Stranger);
+        let anybody = faults.has(Fault::ArbitraryClient);
         match self {
             Self::Alone => !of_group,
 
@@ -80,7 +80,7 @@ impl ClientSet {
     pub(super) fn scenario(self, faults: Faults) -> Scenario {
         let p = Workload::sending(&[0], 1);
         match self {
-            Self::Alone if needs_new_leader(faults) && faults.has(Fault::Stranger) => {
+            Self::Alone if needs_new_leader(faults) && faults.has(Fault::ArbitraryClient) => {
                 Scenario::plain(vec![p], 1)
             }
             Self::Group if needs_new_leader(faults) => {

@@ -45,7 +45,7 @@ impl FaultCombination {
     /// the state space stays small enough.
     fn has_late_responses(self) -> bool {
         let by_cast = match self.cast {
-            ClientSet::Alone => !self.faults.has(Fault::Stranger),
+            ClientSet::Alone => !self.faults.has(Fault::ArbitraryClient),
             ClientSet::Gone => true,
             ClientSet::Two => self.faults.has(Fault::Upgrade),
             ClientSet::Group => false,

@@ -29,7 +29,7 @@ pub(super) fn within(scenario: &Scenario, purpose: Purpose) -> Result<(), Beyond
         brokers,
         partitions,
         offsets,
-        readers,
+        consumers,
         budgets,
         seed,
         ..
@@ -135,7 +135,7 @@ pub(super) fn within(scenario: &Scenario, purpose: Purpose) -> Result<(), Beyond
         )?;
     }
     // The last producer index is reserved for the arbitrary client.
-    let most = if budgets.left(Fault::Stranger) > 0 {
+    let most = if budgets.left(Fault::ArbitraryClient) > 0 {
         3
     } else {
         4
@@ -146,9 +146,9 @@ pub(super) fn within(scenario: &Scenario, purpose: Purpose) -> Result<(), Beyond
         "too many producers",
         "at most 4, or 3 with the fault `stranger`",
     )?;
-    let read = readers.iter().all(|(p, _)| p.0 < *partitions);
+    let read = consumers.iter().all(|(p, _)| p.0 < *partitions);
     check(
-        read && readers.len() <= 4,
+        read && consumers.len() <= 4,
         &["reader"],
         "too many consumers, or a consumer of a partition that does not exist",
         "at most 4, each of an existing partition",
@@ -204,7 +204,7 @@ pub(super) fn within(scenario: &Scenario, purpose: Purpose) -> Result<(), Beyond
 /// The maximum budget of a fault, since epochs, copies and rounds have narrow counters.
 fn most_of(fault: Fault) -> u8 {
     match fault {
-        Fault::Stranger => 255,
+        Fault::ArbitraryClient => 255,
         Fault::Timer => 200,
         Fault::Election => 120,
         Fault::CoordinatorCrash
@@ -213,7 +213,7 @@ fn most_of(fault: Fault) -> u8 {
         | Fault::ResendMarker
         | Fault::LoseMarker
         | Fault::Restart => 100,
-        Fault::FailedVerification | Fault::LoseMarkerAnswer | Fault::Eviction => 50,
+        Fault::FailedVerification | Fault::LoseMarkerResponse | Fault::Eviction => 50,
         Fault::ResendBatch | Fault::FailOver => 20,
         // The records of appends that time out must fit a mask of 8 bits.
         _ if fault.is_variation() => 4,

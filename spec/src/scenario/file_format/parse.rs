@@ -27,7 +27,7 @@ impl Definition {
             .map(|(set, _)| (*set, entry.known_violations(*set)));
         Self {
             name: entry.name.to_owned(),
-            description: entry.says.to_owned(),
+            description: entry.description.to_owned(),
             runs: runs.collect(),
             // The rule set that adds nothing to it.
             scenario: entry.scenario(RuleSet::Tv2),
@@ -244,7 +244,7 @@ impl Definition {
             "brokers" => scenario.brokers = number(value)?,
             "partitions" => scenario.partitions = number(value)?,
             "group" => scenario.offsets = one_of(value, &[("yes", true), ("no", false)])?,
-            "reader" => self.reader(value)?,
+            "reader" => self.consumer(value)?,
             "start" => scenario.seed = clauses::start(value)?,
             "faults" => self.faults(value)?,
             "resend" => scenario.resend_only = clauses::resend(value)?,
@@ -307,7 +307,7 @@ impl Definition {
         Ok(())
     }
 
-    fn reader(&mut self, value: &str) -> Result<(), Wrong> {
+    fn consumer(&mut self, value: &str) -> Result<(), Wrong> {
         let (p, level) = value
             .split_once(char::is_whitespace)
             .unwrap_or((value, "read_committed"));
@@ -315,8 +315,8 @@ impl Definition {
             ("read_committed", IsolationLevel::ReadCommitted),
             ("read_uncommitted", IsolationLevel::ReadUncommitted),
         ];
-        let reader = (partition(p)?, one_of(level.trim(), &levels)?);
-        self.scenario.readers.push(reader);
+        let consumer = (partition(p)?, one_of(level.trim(), &levels)?);
+        self.scenario.consumers.push(consumer);
         Ok(())
     }
 

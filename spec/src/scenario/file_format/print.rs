@@ -21,7 +21,7 @@ impl Entry {
         // The rule set that adds nothing to it.
         let scenario = self.scenario(RuleSet::Tv2);
         writeln!(text, "scenario: {}", self.name)?;
-        writeln!(text, "says: {}", self.says.replace(';', ","))?;
+        writeln!(text, "says: {}", self.description.replace(';', ","))?;
         let sets: Vec<_> = self
             .runs
             .iter()
@@ -78,7 +78,7 @@ fn body(text: &mut String, scenario: &Scenario) -> fmt::Result {
             if scenario.offsets { "yes" } else { "no" }
         )?;
     }
-    for (p, level) in &scenario.readers {
+    for (p, level) in &scenario.consumers {
         let level = match level {
             IsolationLevel::ReadCommitted => "read_committed",
             IsolationLevel::ReadUncommitted => "read_uncommitted",
@@ -121,9 +121,9 @@ mod tests {
                 let sets = |entry: &super::Entry| entry.runs.to_vec();
                 assert_eq!(sets(read), sets(entry), "{file}");
                 for (set, _) in entry.runs {
-                    let says = entry.says.replace(';', ",").leak();
+                    let description = entry.description.replace(';', ",").leak();
                     let expected = super::Scenario {
-                        says,
+                        description,
                         ..entry.scenario(*set)
                     };
                     assert_eq!(read.scenario(*set), expected, "{file}");

@@ -29,7 +29,7 @@ pub struct News {
 
 impl News {
     /// Its run, for the faults of its square.
-    pub fn strike(&self, faults: Faults) -> FaultCombination {
+    pub fn combination(&self, faults: Faults) -> FaultCombination {
         let cast = self.cast;
         FaultCombination { cast, faults }
     }

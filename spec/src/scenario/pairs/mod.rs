@@ -31,7 +31,7 @@ impl FaultCombination {
         let definition = Definition {
             key: self.to_string(),
             name: self.to_string(),
-            description: format!("{}: {}.", self.cast.says(), faults.join(" and ")),
+            description: format!("{}: {}.", self.cast.description(), faults.join(" and ")),
             runs: self.rules().iter().map(run).collect(),
             scenario: self.scenario(),
             variant: super::fixes::Variant::Release,

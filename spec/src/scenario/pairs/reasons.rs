@@ -20,7 +20,7 @@ pub struct Reason {
     /// The violated properties.
     pub breaks: &'static [Id],
     /// Why, in a sentence.
-    pub says: &'static str,
+    pub description: &'static str,
     /// The upstream issue or proposal, as in `KAFKA-17754`.
     pub reported: Option<&'static str>,
 }
@@ -46,7 +46,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[],
         rules: ANY,
         breaks: &[S1, S2, S3, S4, S5, S6, S7, L1, L3, L4],
-        says: "a marker is dropped while its partition has no leader",
+        description: "a marker is dropped while its partition has no leader",
         reported: Some("KAFKA-20734"),
     },
     Reason {
@@ -54,7 +54,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[],
         rules: ANY,
         breaks: &[S2, S3, S4, S6, S7, S10, L1],
-        says: MARKER_COMPACTED,
+        description: MARKER_COMPACTED,
         reported: None,
     },
     Reason {
@@ -62,15 +62,15 @@ pub const REASONS: &[Reason] = &[
         casts: &[],
         rules: ANY,
         breaks: &[S1, S2, S3, S4, S6, L1],
-        says: "an operator's abort marker bypasses a coordinator that commits",
+        description: "an operator's abort marker bypasses a coordinator that commits",
         reported: Some("KIP-664"),
     },
     Reason {
-        faults: &[Fault::Stranger],
+        faults: &[Fault::ArbitraryClient],
         casts: &[],
         rules: ANY,
         breaks: &[S1, S2, S3, S4, S6, S7, L1, L2, L3, L4],
-        says: "another client with the same transactional ID ends or joins its transactions",
+        description: "another client with the same transactional ID ends or joins its transactions",
         reported: None,
     },
     Reason {
@@ -78,7 +78,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[],
         rules: OLD,
         breaks: &[S1, S2, S3, S4, S6, S7],
-        says: "a late request ends or joins the next transaction",
+        description: "a late request ends or joins the next transaction",
         reported: Some("KAFKA-17754"),
     },
     Reason {
@@ -86,7 +86,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[],
         rules: OLD,
         breaks: &[S1, S2, S3, S4, S6, S7],
-        says: "a late marker ends the next transaction",
+        description: "a late marker ends the next transaction",
         reported: None,
     },
     Reason {
@@ -94,7 +94,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[ClientSet::Two],
         rules: &[Tv2],
         breaks: &[S7],
-        says: "a duplicate fencing marker clears the new instance's verification guard",
+        description: "a duplicate fencing marker clears the new instance's verification guard",
         reported: None,
     },
     Reason {
@@ -102,7 +102,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[],
         rules: OLD,
         breaks: &[S7],
-        says: "a late duplicate makes the next first batch out of order",
+        description: "a late duplicate makes the next first batch out of order",
         reported: None,
     },
     Reason {
@@ -110,7 +110,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[],
         rules: OLD,
         breaks: &[L1],
-        says: SWAPPED,
+        description: SWAPPED,
         reported: None,
     },
     Reason {
@@ -118,7 +118,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[ClientSet::Group],
         rules: OLD,
         breaks: &[L1, L3, L4],
-        says: SWAPPED,
+        description: SWAPPED,
         reported: None,
     },
     Reason {
@@ -126,7 +126,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[],
         rules: OLD,
         breaks: &[S2, S4, S5, S6, L1],
-        says: SWAPPED,
+        description: SWAPPED,
         reported: None,
     },
     Reason {
@@ -134,7 +134,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[],
         rules: OLD,
         breaks: &[S7],
-        says: RETRY_AFTER_FAIL_OVER,
+        description: RETRY_AFTER_FAIL_OVER,
         reported: Some("KAFKA-20357"),
     },
     Reason {
@@ -142,7 +142,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[],
         rules: OLD,
         breaks: &[S7],
-        says: RETRY_AFTER_FAIL_OVER,
+        description: RETRY_AFTER_FAIL_OVER,
         reported: Some("KAFKA-20357"),
     },
     Reason {
@@ -150,7 +150,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[ClientSet::Alone, ClientSet::Group],
         rules: &[Upgrade],
         breaks: &[S7],
-        says: RETRY_AFTER_FAIL_OVER,
+        description: RETRY_AFTER_FAIL_OVER,
         reported: Some("KAFKA-20357"),
     },
     Reason {
@@ -158,7 +158,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[ClientSet::Alone, ClientSet::Group],
         rules: &[Upgrade],
         breaks: &[S7],
-        says: RETRY_AFTER_FAIL_OVER,
+        description: RETRY_AFTER_FAIL_OVER,
         reported: Some("KAFKA-20357"),
     },
     Reason {
@@ -166,7 +166,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[],
         rules: &[Tv2],
         breaks: &[S7],
-        says: DEPOSED_FENCES,
+        description: DEPOSED_FENCES,
         reported: None,
     },
     Reason {
@@ -174,7 +174,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[],
         rules: &[Tv2],
         breaks: &[S7],
-        says: DEPOSED_FENCES,
+        description: DEPOSED_FENCES,
         reported: None,
     },
     Reason {
@@ -182,7 +182,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[ClientSet::Two],
         rules: &[Upgrade],
         breaks: &[S8],
-        says: "a fenced instance's EndTxn v5 passes as a retry of its successor's v4, and returns the successor's producer ID and epoch",
+        description: "a fenced instance's EndTxn v5 passes as a retry of its successor's v4, and returns the successor's producer ID and epoch",
         reported: None,
     },
     Reason {
@@ -190,7 +190,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[ClientSet::Two],
         rules: &[Upgrade],
         breaks: &[L1],
-        says: "a fenced instance's TV2 verification entry lets its successor's TV1 guard survive a marker",
+        description: "a fenced instance's TV2 verification entry lets its successor's TV1 guard survive a marker",
         reported: None,
     },
     Reason {
@@ -198,7 +198,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[],
         rules: ANY,
         breaks: &[S6],
-        says: "the offsets of an active group without a subscription expire, and its input is processed again",
+        description: "the offsets of an active group without a subscription expire, and its input is processed again",
         reported: Some("KIP-211"),
     },
 ];
@@ -211,7 +211,7 @@ pub const CROWDED: &[Reason] = &[
         casts: &[],
         rules: &[Upgrade],
         breaks: &[S7],
-        says: "a delayed copy of an epoch bump aborts its sender's next transaction",
+        description: "a delayed copy of an epoch bump aborts its sender's next transaction",
         reported: None,
     },
     Reason {
@@ -219,7 +219,7 @@ pub const CROWDED: &[Reason] = &[
         casts: &[],
         rules: OLD,
         breaks: &[S7],
-        says: "an older instance's delayed epoch bump fences the newest",
+        description: "an older instance's delayed epoch bump fences the newest",
         reported: None,
     },
     Reason {
@@ -227,7 +227,7 @@ pub const CROWDED: &[Reason] = &[
         casts: &[],
         rules: OLD,
         breaks: &[S5],
-        says: "after its transactional ID expires, an older instance's epoch bump fences the newest",
+        description: "after its transactional ID expires, an older instance's epoch bump fences the newest",
         reported: None,
     },
     Reason {
@@ -235,7 +235,7 @@ pub const CROWDED: &[Reason] = &[
         casts: &[],
         rules: &[Upgrade],
         breaks: &[S5],
-        says: "after its transactional ID expires, an older instance's bump for the upgrade fences the newest",
+        description: "after its transactional ID expires, an older instance's bump for the upgrade fences the newest",
         reported: None,
     },
 ];
@@ -244,8 +244,8 @@ impl Reason {
     /// The scenario lines that remove this cause.
     fn remedy(&self) -> &'static [&'static str] {
         use Fault::{
-            Compaction, CoordinatorCrash, Election, GiveUp, IdExpiry, Leaderless, OffsetExpiry,
-            OperatorMarker, Promotion, ResendBatch, ResendMarker, ResendRequest, Stranger,
+            ArbitraryClient, Compaction, CoordinatorCrash, Election, GiveUp, IdExpiry, Leaderless,
+            OffsetExpiry, OperatorMarker, Promotion, ResendBatch, ResendMarker, ResendRequest,
             TopicDeletion, Upgrade,
         };
         const LATE_WRITE: &str = "rule: assume.no_late_write=on";
@@ -253,7 +253,7 @@ impl Reason {
             ([Leaderless], _) => &["rule: markers.drop_leaderless=off"],
             ([Promotion, Compaction], _) => &["rule: storage.compact_after_replicas=on"],
             ([OperatorMarker], _) => &["faults: operator-marker 0"],
-            ([Stranger], _) => &["faults: stranger 0"],
+            ([ArbitraryClient], _) => &["faults: stranger 0"],
             ([OffsetExpiry], _) => &["faults: offset-expiry 0"],
             ([ResendRequest], _) => &["rule: assume.no_late_coordinator_request=on", LATE_WRITE],
             ([ResendMarker], [Tv2]) => &["rule: repair.guard_only_for_tv1=on"],
@@ -364,7 +364,7 @@ pub fn cause(
         .chain(combination.faults.members());
     let all = Faults::from_iter(all.filter(|fault| !fault.is_variation()));
     if let Some(reason) = listed(all) {
-        return Some((reason.says, reason.reported));
+        return Some((reason.description, reason.reported));
     }
     let suffices = |fault: &Fault| {
         let faults = Faults::from_iter([*fault]);

@@ -27,7 +27,9 @@ fn larger_fault_combinations_are_built_on_demand() {
 /// Every run that has been searched.
 fn searched() -> impl Iterator<Item = (FaultCombination, RuleSet, &'static found::Found)> {
     scenarios().flat_map(|entry| {
-        let combination = entry.strike().expect("the scenario is a fault combination");
+        let combination = entry
+            .combination()
+            .expect("the scenario is a fault combination");
         entry.runs.iter().map(move |(rules, _)| {
             let found = found::recorded(combination, *rules);
             (
@@ -55,7 +57,7 @@ fn every_pair_has_a_recorded_result_and_every_violation_a_reason() {
     for reason in reasons::REASONS {
         for id in reason.breaks {
             let is_needed = needed.contains(&(place(reason), *id));
-            assert!(is_needed, "{}: {}", reason.says, id.name());
+            assert!(is_needed, "{}: {}", reason.description, id.name());
         }
     }
 }

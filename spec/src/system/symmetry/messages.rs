@@ -31,60 +31,62 @@ impl Renaming {
             }),
             Message::WriteTxnMarkers(m) => Message::WriteTxnMarkers(self.marker(m)),
             Message::AppendTxnRecord(m) => Message::AppendTxnRecord(self.append(m)),
-            Message::CoordinatorAnswer(m) => Message::CoordinatorAnswer(CoordinatorAnswer {
+            Message::CoordinatorResponse(m) => Message::CoordinatorResponse(CoordinatorResponse {
                 correlation: self.correlation(m.correlation),
                 ..m
             }),
-            Message::ProduceAnswer {
+            Message::ProduceResponse {
                 correlation,
                 identity,
                 partition,
                 sequence,
                 error,
-            } => Message::ProduceAnswer {
+            } => Message::ProduceResponse {
                 correlation: self.correlation(correlation),
                 identity,
                 partition: self.partition(partition),
                 sequence,
                 error,
             },
-            Message::TxnOffsetCommitAnswer { correlation, error } => {
-                Message::TxnOffsetCommitAnswer {
+            Message::TxnOffsetCommitResponse { correlation, error } => {
+                Message::TxnOffsetCommitResponse {
                     correlation: self.correlation(correlation),
                     error,
                 }
             }
-            Message::OffsetFetchAnswer {
+            Message::OffsetFetchResponse {
                 correlation,
                 error,
                 offset,
                 generation,
-            } => Message::OffsetFetchAnswer {
+            } => Message::OffsetFetchResponse {
                 correlation: self.correlation(correlation),
                 error,
                 offset,
                 generation,
             },
-            Message::VerifyAnswer {
+            Message::VerifyResponse {
                 partition,
                 identity,
                 sequence,
                 error,
                 coordinator_epoch,
-            } => Message::VerifyAnswer {
+            } => Message::VerifyResponse {
                 partition: self.partition(partition),
                 identity,
                 sequence,
                 error,
                 coordinator_epoch,
             },
-            Message::WriteTxnMarkersAnswer(m) => Message::WriteTxnMarkersAnswer(MarkerAnswer {
-                transactional_id: self.id(m.transactional_id),
-                partition: self.partition(m.partition),
-                ..m
-            }),
-            Message::AppendTxnRecordAnswer(m) => {
-                Message::AppendTxnRecordAnswer(AppendTxnRecordAnswer {
+            Message::WriteTxnMarkersResponse(m) => {
+                Message::WriteTxnMarkersResponse(MarkerResponse {
+                    transactional_id: self.id(m.transactional_id),
+                    partition: self.partition(m.partition),
+                    ..m
+                })
+            }
+            Message::AppendTxnRecordResponse(m) => {
+                Message::AppendTxnRecordResponse(AppendTxnRecordResponse {
                     transactional_id: self.id(m.transactional_id),
                     value: m.value.map(|value| self.metadata(value)),
                     ..m

@@ -67,7 +67,7 @@ impl Scenario {
         let producers = orders(self.workloads.len() as u8, &|_| true);
         // The arbitrary client treats id 0 differently.
         let ids = orders(self.ids as u8, &|id| {
-            self.budgets.left(Fault::Stranger) == 0
+            self.budgets.left(Fault::ArbitraryClient) == 0
                 && workloads().any(|it| it.transactional_id == Some(TransactionalId(id)))
         });
         let data = orders(self.partitions, &|p| {
@@ -103,7 +103,7 @@ impl Renaming {
             .into_iter()
             .all(|(script, new)| self.script(script) == scenario.workloads[usize::from(*new)]);
         let keeps_readers = scenario
-            .readers
+            .consumers
             .iter()
             .all(|(partition, _)| self.partition(*partition) == *partition);
         keeps_scripts && keeps_readers
@@ -167,7 +167,7 @@ impl Renaming {
     }
 
     /// What is renamed, as in `P to Q, Q to P`.
-    pub fn says(&self) -> String {
+    pub fn description(&self) -> String {
         let renamed = |names: &[u8], name: fn(u8) -> String| {
             let changed = (0..).zip(names).filter(|(old, new)| old != *new);
             let renames = changed.map(|(old, new)| format!("{} to {}", name(old), name(*new)));
@@ -205,8 +205,8 @@ impl Renaming {
             state.partitions[at] = renamed.into();
         }
         state.group = old.group.as_ref().map(|group| self.group(group).into());
-        for reader in &mut state.readers {
-            reader.partition = self.partition(reader.partition);
+        for consumer in &mut state.consumers {
+            consumer.partition = self.partition(consumer.partition);
         }
         for message in &mut state.network {
             *message = self.message(*message);
@@ -278,33 +278,33 @@ impl Renaming {
 
     pub(crate) fn then(&self, old: Then) -> Then {
         match old {
-            Then::AnswerInit {
+            Then::RespondInit {
                 correlation,
                 ongoing,
-            } => Then::AnswerInit {
+            } => Then::RespondInit {
                 correlation: self.correlation(correlation),
                 ongoing,
             },
-            Then::AnswerAdd {
+            Then::RespondAdd {
                 correlation,
                 request,
-            } => Then::AnswerAdd {
+            } => Then::RespondAdd {
                 correlation: self.correlation(correlation),
                 request,
             },
-            Then::AnswerVerify {
+            Then::RespondVerify {
                 partition,
                 identity,
                 sequence,
-            } => Then::AnswerVerify {
+            } => Then::RespondVerify {
                 partition: self.partition(partition),
                 identity,
                 sequence,
             },
-            Then::AnswerEnd {
+            Then::RespondEnd {
                 correlation,
                 version,
-            } => Then::AnswerEnd {
+            } => Then::RespondEnd {
                 correlation: self.correlation(correlation),
                 version,
             },

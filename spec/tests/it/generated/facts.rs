@@ -133,23 +133,23 @@ impl FactGenerator<'_> {
         }
         let outcomes = [
             (
-                Outcome::CommitAsked,
+                Outcome::CommitRequested,
                 ["'s commit is requested", " asked to commit"],
             ),
             (
-                Outcome::AbortAsked,
+                Outcome::AbortRequested,
                 ["'s abort is requested", " asked to abort"],
             ),
             (
-                Outcome::CommitTold,
+                Outcome::CommitAcknowledged,
                 ["'s commit is acknowledged", " was told committed"],
             ),
             (
-                Outcome::AbortTold,
+                Outcome::AbortAcknowledged,
                 ["'s abort was acknowledged", " was told aborted"],
             ),
             (
-                Outcome::ErrorTold,
+                Outcome::DefiniteError,
                 [" has a definite error", " was told an error"],
             ),
             (
@@ -210,7 +210,7 @@ impl FactGenerator<'_> {
 
     fn consumer(&mut self) -> Option<Fact> {
         let (name, txn) = self.transaction()?;
-        let who = self.one_or_any(self.scenario.readers.len());
+        let who = self.one_or_any(self.scenario.consumers.len());
         let (verb, is_received) = *pick(self.random, &[("received", true), ("skipped", false)]);
         let consumer = who.map_or("a consumer".to_owned(), |it| format!("reader/{it}"));
         let text = format!("{consumer} {verb} {name}");
@@ -226,8 +226,9 @@ impl FactGenerator<'_> {
                 })
             };
             let by_its_own = run.path.states[..=at].windows(2).any(|step| {
-                let readers = selected(&step[0].readers, who).zip(selected(&step[1].readers, who));
-                readers.into_iter().any(|(old, new)| {
+                let consumers =
+                    selected(&step[0].consumers, who).zip(selected(&step[1].consumers, who));
+                consumers.into_iter().any(|(old, new)| {
                     let partition = &step[0].partitions[usize::from(old.partition.0)];
                     (who.is_some() || old.isolation == IsolationLevel::ReadCommitted)
                         && reads(partition, old.position..new.position, old.isolation)
@@ -406,9 +407,9 @@ impl FactGenerator<'_> {
                 }),
             ]);
         }
-        if let Some(at) = self.random.below(scenario.readers.len()) {
+        if let Some(at) = self.random.below(scenario.consumers.len()) {
             terms.push(term(format!("reader/{at} position"), move |s| {
-                Some(s.readers[at].position.0.into())
+                Some(s.consumers[at].position.0.into())
             }));
         }
         if scenario.offsets {
@@ -435,20 +436,20 @@ struct Response {
 
 fn response(message: &Message) -> Option<Response> {
     let (request, to, error) = match *message {
-        Message::CoordinatorAnswer(it) => {
+        Message::CoordinatorResponse(it) => {
             (format!("{:?}", it.request), Some(it.correlation), it.error)
         }
-        Message::ProduceAnswer {
+        Message::ProduceResponse {
             correlation, error, ..
         } => ("Produce".to_owned(), Some(correlation), error),
-        Message::TxnOffsetCommitAnswer { correlation, error } => {
+        Message::TxnOffsetCommitResponse { correlation, error } => {
             ("TxnOffsetCommit".to_owned(), Some(correlation), error)
         }
-        Message::OffsetFetchAnswer {
+        Message::OffsetFetchResponse {
             correlation, error, ..
         } => ("OffsetFetch".to_owned(), Some(correlation), error),
-        Message::WriteTxnMarkersAnswer(it) => ("WriteTxnMarkers".to_owned(), None, it.error),
-        Message::VerifyAnswer { error, .. } => ("VerifyPartition".to_owned(), None, error),
+        Message::WriteTxnMarkersResponse(it) => ("WriteTxnMarkers".to_owned(), None, it.error),
+        Message::VerifyResponse { error, .. } => ("VerifyPartition".to_owned(), None, error),
         _ => return None,
     };
     Some(Response {

@@ -139,7 +139,9 @@ impl ScenarioText {
             "send p0, two-phase",
         ];
         // An arbitrary client has too many requests for a search to get deep.
-        let faults = Fault::ALL.iter().filter(|it| **it != Fault::Stranger);
+        let faults = Fault::ALL
+            .iter()
+            .filter(|it| **it != Fault::ArbitraryClient);
         faults.flat_map(move |fault| {
             SCRIPTS.map(|script| {
                 let mut lines = vec![

@@ -73,7 +73,7 @@ fn violated(world: &System, states: u64) -> u32 {
 
 fn holds_unless_waived(world: System, states: u64) -> Result<(), String> {
     let in_states = Id::in_mask(violated(&world, states));
-    let retrying = System::new(world.scenario.answering(), world.rules);
+    let retrying = System::new(world.scenario.sending_retriable_errors(), world.rules);
     let lassos = run_liveness(&retrying, &fair(), &limit(states / 2)).violations;
     let on_cycles = lassos.iter().filter_map(|it| Id::parse(&it.property));
     let ids = in_states.chain(on_cycles);

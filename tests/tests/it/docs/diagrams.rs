@@ -53,9 +53,9 @@ pub(crate) fn coordinator_states() -> String {
 fn cause(state: &State) -> &'static str {
     let pending = state.coordinators[0].slots[0].pending;
     match pending.expect("a transition is pending").stage {
-        Stage::Appending(Then::AnswerInit { .. } | Then::Fence { .. }) => "InitProducerId",
-        Stage::Appending(Then::AnswerVerify { .. }) => "first write",
-        Stage::Appending(Then::AnswerEnd { .. }) => "EndTxn",
+        Stage::Appending(Then::RespondInit { .. } | Then::Fence { .. }) => "InitProducerId",
+        Stage::Appending(Then::RespondVerify { .. }) => "first write",
+        Stage::Appending(Then::RespondEnd { .. }) => "EndTxn",
         Stage::Appending(Then::Timeout) => "timeout",
         Stage::Appending(Then::Complete) => "markers written",
         stage => panic!("no label for {stage:?}"),

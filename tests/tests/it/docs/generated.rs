@@ -110,7 +110,7 @@ fn generate(name: &str, page: &Page) -> String {
             ["ID", "Name", "Statement", "Source"],
             PROPERTIES
                 .iter()
-                .map(|it| [it.id.name(), it.name, it.says, it.source].map(str::to_owned)),
+                .map(|it| [it.id.name(), it.name, it.description, it.source].map(str::to_owned)),
         ),
         "rust-example" => fenced("rust", include_str!("example.rs")),
         "scenario-keys" => table(

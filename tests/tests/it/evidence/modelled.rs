@@ -325,12 +325,12 @@ fn request(message: &Message) -> Option<(Key, Value)> {
 fn response(message: &Message, state: &State) -> Option<(Key, Value)> {
     use fencepost_spec::message::RequestKind::{EndTxn, InitProducerId};
     let (correlation, error) = match *message {
-        Message::CoordinatorAnswer(it) if matches!(it.request, InitProducerId | EndTxn) => {
+        Message::CoordinatorResponse(it) if matches!(it.request, InitProducerId | EndTxn) => {
             let producer = it.identity.map_or((-1, -1), pair);
             let response = json!({"kind": "identity", "error": it.error.number(), "producer": producer, "ongoing": it.ongoing.map(pair)});
             return Some(((it.correlation, None), response));
         }
-        Message::ProduceAnswer {
+        Message::ProduceResponse {
             correlation,
             identity,
             partition,
@@ -348,8 +348,8 @@ fn response(message: &Message, state: &State) -> Option<(Key, Value)> {
                 response,
             ));
         }
-        Message::CoordinatorAnswer(it) => (it.correlation, it.error),
-        Message::TxnOffsetCommitAnswer { correlation, error } => (correlation, error),
+        Message::CoordinatorResponse(it) => (it.correlation, it.error),
+        Message::TxnOffsetCommitResponse { correlation, error } => (correlation, error),
         _ => return None,
     };
     Some((

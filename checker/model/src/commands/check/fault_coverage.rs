@@ -9,7 +9,7 @@ use std::fmt::Write;
 pub(super) fn summary(report: &Report) -> String {
     let mut sets: BTreeMap<Faults, bool> = BTreeMap::new();
     for run in &report.runs {
-        if let Some(combination) = run.target.scenario.entry().and_then(|it| it.strike()) {
+        if let Some(combination) = run.target.scenario.entry().and_then(|it| it.combination()) {
             let met = run.met.as_ref().is_some_and(|met| met.states > 0);
             *sets.entry(combination.faults).or_default() |= met;
         }

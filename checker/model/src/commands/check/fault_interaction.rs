@@ -20,7 +20,7 @@ pub(super) struct Interaction {
 impl Interaction {
     /// There is no expectation under rules other than Kafka's.
     pub(super) fn of((entry, rules): Run, changed: bool, met: &FaultInteraction) -> Option<Self> {
-        let known = found::recorded(entry.strike()?, rules);
+        let known = found::recorded(entry.combination()?, rules);
         let states = met.mattered;
         let expected = match known.filter(|_| !changed) {
             Some(known) => known.meet,

@@ -58,7 +58,7 @@ pub(super) fn summary(sets: &[CombinationCoverage]) -> String {
 pub(super) fn is_known(run: Run, faults: Faults, property: Id) -> bool {
     // In a scenario with arbitrary clients, those clients cause the known violations.
     let budgets = run.0.scenario(run.1).budgets;
-    let inherits = budgets.left(Fault::Stranger) == 0 || faults.has(Fault::Stranger);
+    let inherits = budgets.left(Fault::ArbitraryClient) == 0 || faults.has(Fault::ArbitraryClient);
     reasons::known_violations(faults, run.1).contains(&property)
         || inherits && run.0.known_violations(run.1).contains(&property)
 }

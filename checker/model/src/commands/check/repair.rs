@@ -13,14 +13,14 @@ pub(super) fn apply(args: &Check, mut report: RunReport) -> RunReport {
     let Some(entry) = report.target.scenario.entry() else {
         return report;
     };
-    let says = entry.has_line("breaks");
+    let description = entry.has_line("breaks");
     // The known violations that `like` inherits need not occur with other actors or faults.
     let keeps_model = |key: &str| ["scenario", "says", "like", "rules", "rule"].contains(&key);
     let is_edited = KEYS
         .iter()
         .any(|(key, _)| !keeps_model(key) && entry.has_line(key));
     // Nor need those that a file declares for 4.4.0 occur on trunk, and then no rule change has repaired them.
-    let is_optional = if says {
+    let is_optional = if description {
         args.rules == RulesArg::Trunk || args.rules.variant().is_some() && entry.is_on_fencepost()
     } else {
         is_edited
@@ -31,7 +31,7 @@ pub(super) fn apply(args: &Check, mut report: RunReport) -> RunReport {
     }
     let changed = !args.inputs.changes.is_empty()
         || (!entry.settings().is_empty() || entry.is_on_trunk() || entry.is_on_fencepost())
-            && !says;
+            && !description;
     if !changed || report.stats.incomplete.is_some() {
         return report;
     }

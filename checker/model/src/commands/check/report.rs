@@ -192,7 +192,7 @@ impl Report {
 
 /// Whether it combines more than two faults. No search of those is recorded, so their known violations are those of their pairs.
 fn has_estimated_result(target: Target) -> bool {
-    let combination = target.scenario.entry().and_then(|it| it.strike());
+    let combination = target.scenario.entry().and_then(|it| it.combination());
     combination.is_some_and(|it| it.faults.members().count() > 2)
 }
 

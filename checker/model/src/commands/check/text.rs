@@ -115,7 +115,7 @@ pub(super) fn counterexample(
     let (trace, id) = (&violation.found.trace, violation.found.property);
     let (run, row, steps) = (replay(trace)?.execution, id.row(), violation.path.steps);
     let title = bold(&crate::output::violation_title(id));
-    let mut out = format!("{title}\n{}", wrap::after("  Property: ", row.says));
+    let mut out = format!("{title}\n{}", wrap::after("  Property: ", row.description));
     let waiver = trace
         .target
         .entry()

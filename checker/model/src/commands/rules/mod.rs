@@ -25,7 +25,8 @@ struct Row {
     /// The alternative values.
     choices: Vec<String>,
     source: &'static str,
-    says: &'static str,
+    #[serde(rename = "says")]
+    description: &'static str,
     evidence: Evidence,
 }
 
@@ -42,7 +43,7 @@ pub(super) fn run(args: &RulesArgs, json: bool) -> Result<Exit, Failure> {
             value,
             choices,
             source: rule.source,
-            says: rule.says(),
+            description: rule.description(),
         }
     };
     let all = || Rule::all();
@@ -68,7 +69,7 @@ pub(super) fn run(args: &RulesArgs, json: bool) -> Result<Exit, Failure> {
 /// Whether the rule's key, source or description contains the word.
 fn mentions(rule: &Rule, word: &str) -> bool {
     let word = word.to_lowercase();
-    let texts = [rule.key, rule.source, rule.says()];
+    let texts = [rule.key, rule.source, rule.description()];
     texts.iter().any(|text| text.to_lowercase().contains(&word))
 }
 
@@ -88,7 +89,7 @@ fn text(rules: &[Row]) -> String {
                 bold(row.key),
                 row.value,
                 row.choices.join(", "),
-                row.says,
+                row.description,
                 row.source,
                 evidence_text(&row.evidence)
             );

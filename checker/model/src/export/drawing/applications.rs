@@ -138,7 +138,7 @@ fn transaction(frame: &Frame<'_>, producer: &Producer, number: u8, all: &[Write<
         return html! {};
     }
     let mut missing = Vec::new();
-    if told == Outcome::CommitTold && frame.violates(Id::S1) {
+    if told == Outcome::CommitAcknowledged && frame.violates(Id::S1) {
         let workload = frame.workload(producer.index);
         for partition in frame.state.partitions.iter().filter(|it| !it.deleted) {
             let name = frame.world.partition(partition.index);
@@ -159,12 +159,14 @@ fn transaction(frame: &Frame<'_>, producer: &Producer, number: u8, all: &[Write<
     }
     let (class, told) = match told {
         Outcome::Open => ("open", "nothing yet: still open"),
-        Outcome::AbortAsked if producer.phase == Phase::Fatal => ("skipped", "✗ the abort failed"),
-        Outcome::CommitAsked => ("open", "nothing yet: it asked to commit"),
-        Outcome::AbortAsked => ("open", "nothing yet: it asked to abort"),
-        Outcome::CommitTold => ("delivered", "✓ committed"),
-        Outcome::AbortTold => ("skipped", "✗ aborted"),
-        Outcome::ErrorTold => ("skipped", "✗ the commit failed"),
+        Outcome::AbortRequested if producer.phase == Phase::Fatal => {
+            ("skipped", "✗ the abort failed")
+        }
+        Outcome::CommitRequested => ("open", "nothing yet: it asked to commit"),
+        Outcome::AbortRequested => ("open", "nothing yet: it asked to abort"),
+        Outcome::CommitAcknowledged => ("delivered", "✓ committed"),
+        Outcome::AbortAcknowledged => ("skipped", "✗ aborted"),
+        Outcome::DefiniteError => ("skipped", "✗ the commit failed"),
         Outcome::Unknown => ("open", "? the outcome is unknown"),
     };
     let name = html! { (palette::badge(frame.world, ghost)) " " (frame.world.transaction(ghost)) };

@@ -23,7 +23,7 @@ pub(super) fn partition(frame: &Frame<'_>, index: usize) -> Markup {
                 @if let Some(group) = group { small { "committed offset " b { (group.committed.0) } } }
                 @if partition.deleted { small { "topic deleted" } }
                 @if partition.recovering { small { "leader is recovering" } }
-                @for consumer in frame.state.readers.iter().filter(|it| it.partition == partition.index) {
+                @for consumer in frame.state.consumers.iter().filter(|it| it.partition == partition.index) {
                     small { "consumer at offset " (consumer.position.0) }
                 }
             }

@@ -194,13 +194,15 @@ fn contradicts(frame: &Frame<'_>, write: &Write<'_>, all: &[Write<'_>]) -> bool 
         Fate::Delivered | Fate::Committed => {
             is_split
                 || write.lacks_marker()
-                || told == Outcome::ErrorTold
+                || told == Outcome::DefiniteError
                 || !commit_requested(frame.world, frame.state, producer, number)
         }
-        Fate::Skipped => is_lost(write, all) && (is_split || told == Outcome::CommitTold),
+        Fate::Skipped => is_lost(write, all) && (is_split || told == Outcome::CommitAcknowledged),
         Fate::Open if write.lacks_marker() && is_awaiting_marker(frame, write) => false,
         Fate::Open | Fate::Hanging | Fate::Gone => {
-            told == Outcome::CommitTold && frame.violates(Id::S1) && !write.partition.deleted
+            told == Outcome::CommitAcknowledged
+                && frame.violates(Id::S1)
+                && !write.partition.deleted
         }
     }
 }

@@ -86,7 +86,7 @@ impl Image<'_> {
         for message in &state.network {
             match message {
                 Message::TxnOffsetCommit(request) => self.offset_commit(request),
-                Message::OffsetFetchAnswer {
+                Message::OffsetFetchResponse {
                     correlation,
                     error: ErrorCode::None,
                     offset,

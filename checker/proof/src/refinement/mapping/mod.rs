@@ -18,7 +18,7 @@ use fencepost_spec::actors::partition::{Partition, Record, RecordKind};
 use fencepost_spec::actors::producer::{Phase, Producer};
 use fencepost_spec::actors::{Context, Out};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::message::{AppendTxnRecordAnswer, CoordinatorAnswer, Message, RequestKind};
+use fencepost_spec::message::{AppendTxnRecordResponse, CoordinatorResponse, Message, RequestKind};
 use fencepost_spec::scenario::Seed;
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::*;
@@ -290,7 +290,7 @@ impl<'a> Image<'a> {
     fn message(&mut self, message: &Message) {
         let world = self.of.world;
         match message {
-            Message::CoordinatorAnswer(response) => {
+            Message::CoordinatorResponse(response) => {
                 let index = response.correlation.producer;
                 let recipient = self.producers().find(|it| it.index == index);
                 let recipient = recipient.filter(|it| it.awaits(message));
@@ -298,7 +298,7 @@ impl<'a> Image<'a> {
                     self.response(recipient, response);
                 }
             }
-            Message::VerifyAnswer {
+            Message::VerifyResponse {
                 partition,
                 identity,
                 sequence,
@@ -315,7 +315,7 @@ impl<'a> Image<'a> {
                 let marker = (marker, it.ghost, of_result(it.result));
                 self.marker(it.partition.0.into(), marker, it.coordinator_epoch);
             }
-            Message::AppendTxnRecordAnswer(it)
+            Message::AppendTxnRecordResponse(it)
                 if it.transactional_id == self.of.id && it.error == ErrorCode::None =>
             {
                 self.replicated_record(it);
@@ -324,7 +324,7 @@ impl<'a> Image<'a> {
         }
     }
 
-    fn response(&mut self, recipient: &Producer, response: &CoordinatorAnswer) {
+    fn response(&mut self, recipient: &Producer, response: &CoordinatorResponse) {
         let txn = current_txn(self.of.world, self.state, recipient);
         let x = response
             .identity
@@ -345,7 +345,7 @@ impl<'a> Image<'a> {
     }
 
     /// The abstract action took place at replication, so what the coordinator will do on learning of it counts as done.
-    fn replicated_record(&mut self, response: &AppendTxnRecordAnswer) {
+    fn replicated_record(&mut self, response: &AppendTxnRecordResponse) {
         let context = Context::new(
             &self.of.world.rules,
             self.state.version,
@@ -425,7 +425,7 @@ impl<'a> Image<'a> {
         };
         let slot = &leader.slots[self.of.index()];
         let is_response = |message: &Message| {
-            matches!(message, Message::WriteTxnMarkersAnswer(it) if it.error == ErrorCode::None
+            matches!(message, Message::WriteTxnMarkersResponse(it) if it.error == ErrorCode::None
                 && (it.transactional_id, it.partition) == (self.of.id, partition)
                 && (it.coordinator_epoch, it.round) == (leader.epoch, slot.round))
         };

@@ -82,7 +82,7 @@ impl Image<'_> {
             let delivered = read_committed_view(fetched, &partition.aborted);
             self.consumed(partition, Offset(0)..bound.upper, &delivered);
         }
-        for reader in &self.state.readers {
+        for reader in &self.state.consumers {
             let mut after = reader.clone();
             if (reader.partition, reader.isolation)
                 == (partition.index, IsolationLevel::ReadCommitted)
@@ -143,7 +143,7 @@ impl Image<'_> {
         }
         let is_commit = !matches!(
             outcome,
-            Outcome::Open | Outcome::AbortAsked | Outcome::AbortTold
+            Outcome::Open | Outcome::AbortRequested | Outcome::AbortAcknowledged
         );
         let (flushed, commit_requested, key) = if is_tv1(world) {
             self.set(ENDING, &[txn], (outcome != Outcome::Open).into());
@@ -157,7 +157,7 @@ impl Image<'_> {
         self.set(
             ACKNOWLEDGED,
             &[txn],
-            (outcome == Outcome::CommitTold).into(),
+            (outcome == Outcome::CommitAcknowledged).into(),
         );
     }
 

@@ -66,8 +66,8 @@ impl Running {
         output: &mut ClientOutput,
     ) -> Result<(), Difference> {
         let (call, requested) = match result {
-            TransactionResult::Commit => (Call::CommitTransaction, Outcome::CommitAsked),
-            TransactionResult::Abort => (Call::AbortTransaction, Outcome::AbortAsked),
+            TransactionResult::Commit => (Call::CommitTransaction, Outcome::CommitRequested),
+            TransactionResult::Abort => (Call::AbortTransaction, Outcome::AbortRequested),
         };
         self.ending = true;
         self.item = 0;
@@ -147,7 +147,7 @@ impl Running {
     /// Whether the application has just committed its position, and continues from there.
     fn skips_fetch(&self, workload: &Workload) -> bool {
         let previous = self.outcome.iter().take(self.txn.into()).next_back();
-        workload.keeps_position() && previous == Some(&Outcome::CommitTold)
+        workload.keeps_position() && previous == Some(&Outcome::CommitAcknowledged)
     }
 
     /// Records that the transaction ended with the requested result.
@@ -155,8 +155,8 @@ impl Running {
         self.ending = false;
         let is_own = !self.is_taking_over();
         let reported = match self.current_outcome() {
-            Some(Outcome::CommitAsked) => Outcome::CommitTold,
-            Some(_) | None => Outcome::AbortTold,
+            Some(Outcome::CommitRequested) => Outcome::CommitAcknowledged,
+            Some(_) | None => Outcome::AbortAcknowledged,
         };
         self.report(reported);
         self.txn += u8::from(is_own);
@@ -164,9 +164,9 @@ impl Running {
 
     /// Records the outcome of a requested commit after the producer has failed.
     fn failed(&mut self) {
-        if self.ending && self.current_outcome() == Some(&mut Outcome::CommitAsked) {
+        if self.ending && self.current_outcome() == Some(&mut Outcome::CommitRequested) {
             self.report(if self.is_definite() {
-                Outcome::ErrorTold
+                Outcome::DefiniteError
             } else {
                 Outcome::Unknown
             });

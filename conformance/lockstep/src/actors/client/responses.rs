@@ -21,7 +21,7 @@ impl Running {
         output: &mut ClientOutput,
     ) -> Result<(), Difference> {
         match reply {
-            Message::CoordinatorAnswer(m) => {
+            Message::CoordinatorResponse(m) => {
                 if !self.awaits(m.request, m.correlation) {
                     return Ok(());
                 }
@@ -35,7 +35,7 @@ impl Running {
                 self.on_request_response(context, response, output)?;
                 self.skip_seeded_records(context)
             }
-            Message::TxnOffsetCommitAnswer { correlation, error } => {
+            Message::TxnOffsetCommitResponse { correlation, error } => {
                 if !self.awaits(RequestKind::TxnOffsetCommit, *correlation) {
                     return Ok(());
                 }
@@ -45,7 +45,7 @@ impl Running {
                 let lines = vec![(input(), impl_error(*error)?)];
                 self.on_request_response(context, Response::Partitions(lines), output)
             }
-            Message::OffsetFetchAnswer {
+            Message::OffsetFetchResponse {
                 correlation,
                 error,
                 offset,
@@ -68,7 +68,7 @@ impl Running {
                 self.item += 1;
                 Ok(())
             }
-            Message::ProduceAnswer {
+            Message::ProduceResponse {
                 correlation,
                 identity,
                 partition,
@@ -91,9 +91,9 @@ impl Running {
             | Message::VerifyPartition(_)
             | Message::WriteTxnMarkers(_)
             | Message::AppendTxnRecord(_)
-            | Message::VerifyAnswer { .. }
-            | Message::WriteTxnMarkersAnswer(_)
-            | Message::AppendTxnRecordAnswer(_) => {
+            | Message::VerifyResponse { .. }
+            | Message::WriteTxnMarkersResponse(_)
+            | Message::AppendTxnRecordResponse(_) => {
                 Err(Difference::Missing("response to a producer".to_owned()))
             }
         }
@@ -132,7 +132,7 @@ impl Running {
         Ok(None)
     }
 
-    fn response(&self, response: &CoordinatorAnswer) -> Result<Response, Difference> {
+    fn response(&self, response: &CoordinatorResponse) -> Result<Response, Difference> {
         let code = impl_error(response.error)?;
         Ok(match (self.core.in_flight(), response.identity) {
             (Some(Request::AddPartitionsToTxn { partitions, .. }), _) => {

@@ -39,14 +39,17 @@ impl Running {
         self.drive_any(context, complete, output)?;
         self.ending = true;
         self.takeover = match self.core.state() {
-            State::CommittingTransaction => Outcome::CommitAsked,
-            _ => Outcome::AbortAsked,
+            State::CommittingTransaction => Outcome::CommitRequested,
+            _ => Outcome::AbortRequested,
         };
         Ok(())
     }
 
     /// Whether it is ending an earlier instance's transaction.
     pub(super) fn is_taking_over(&self) -> bool {
-        matches!(self.takeover, Outcome::CommitAsked | Outcome::AbortAsked)
+        matches!(
+            self.takeover,
+            Outcome::CommitRequested | Outcome::AbortRequested
+        )
     }
 }

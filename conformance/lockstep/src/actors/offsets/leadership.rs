@@ -11,7 +11,7 @@ use fencepost::types::{LeaderEpoch, Offset as ImplOffset};
 use fencepost_spec::actors::group::GroupState;
 use fencepost_spec::actors::partition::Record;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::message::{MarkerAnswer, Message};
+use fencepost_spec::message::{MarkerResponse, Message};
 use fencepost_spec::types::{List, Offset};
 
 impl Offsets {
@@ -180,7 +180,7 @@ fn no_follower() -> Difference {
 /// The error that the sender receives in place of an acknowledgement that the broker never sent.
 fn lost(response: Message) -> Message {
     match response {
-        Message::WriteTxnMarkersAnswer(m) => Message::WriteTxnMarkersAnswer(MarkerAnswer {
+        Message::WriteTxnMarkersResponse(m) => Message::WriteTxnMarkersResponse(MarkerResponse {
             error: ErrorCode::NotLeaderOrFollower,
             ..m
         }),

@@ -440,7 +440,7 @@ fn is_marker(request: RequestId) -> bool {
 
 fn is_acknowledgement(response: &Message) -> bool {
     match response {
-        Message::WriteTxnMarkersAnswer(m) => m.error == ErrorCode::None,
+        Message::WriteTxnMarkersResponse(m) => m.error == ErrorCode::None,
         Message::InitProducerId(_)
         | Message::AddPartitionsToTxn(_)
         | Message::AddOffsetsToTxn(_)
@@ -451,11 +451,11 @@ fn is_acknowledgement(response: &Message) -> bool {
         | Message::VerifyPartition(_)
         | Message::WriteTxnMarkers(_)
         | Message::AppendTxnRecord(_)
-        | Message::CoordinatorAnswer(_)
-        | Message::ProduceAnswer { .. }
-        | Message::TxnOffsetCommitAnswer { .. }
-        | Message::OffsetFetchAnswer { .. }
-        | Message::VerifyAnswer { .. }
-        | Message::AppendTxnRecordAnswer(_) => false,
+        | Message::CoordinatorResponse(_)
+        | Message::ProduceResponse { .. }
+        | Message::TxnOffsetCommitResponse { .. }
+        | Message::OffsetFetchResponse { .. }
+        | Message::VerifyResponse { .. }
+        | Message::AppendTxnRecordResponse(_) => false,
     }
 }

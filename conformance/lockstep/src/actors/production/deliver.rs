@@ -35,14 +35,14 @@ impl Production {
                 let when = |clock: Clock| clock.end_txn(stored.as_ref());
                 self.request(frame, message, broker, when, &mut out)?;
             }
-            Message::WriteTxnMarkersAnswer(m) => {
+            Message::WriteTxnMarkersResponse(m) => {
                 let broker = self.broker(m.broker)?;
                 // The marker sender correlates responses with its requests.
                 if is_current(frame.before, m) {
                     broker.marker_answered(m, &mut out)?;
                 }
             }
-            Message::AppendTxnRecordAnswer(m) => {
+            Message::AppendTxnRecordResponse(m) => {
                 self.broker(m.broker)?
                     .append_finished(m, frame.blocking, &mut out)?;
             }
@@ -58,7 +58,7 @@ impl Production {
                         .write_txn_marker(frame, m, &mut out)?;
                 }
             },
-            Message::VerifyAnswer { error, .. } => {
+            Message::VerifyResponse { error, .. } => {
                 let response = match impl_error(*error)? {
                     ImplError::None => Ok(()),
                     error => Err(error),
@@ -67,10 +67,10 @@ impl Production {
             }
             Message::TxnOffsetCommit(m) => self.offsets_mut()?.txn_offset_commit(m, &mut out)?,
             Message::OffsetFetch(m) => self.offsets_mut()?.offset_fetch(m, &mut out)?,
-            Message::CoordinatorAnswer(CoordinatorAnswer { correlation, .. })
-            | Message::ProduceAnswer { correlation, .. }
-            | Message::TxnOffsetCommitAnswer { correlation, .. }
-            | Message::OffsetFetchAnswer { correlation, .. } => {
+            Message::CoordinatorResponse(CoordinatorResponse { correlation, .. })
+            | Message::ProduceResponse { correlation, .. }
+            | Message::TxnOffsetCommitResponse { correlation, .. }
+            | Message::OffsetFetchResponse { correlation, .. } => {
                 let input = ClientInput::Answer(*message);
                 return self.client(frame, correlation.producer, &input);
             }
@@ -118,7 +118,7 @@ impl Production {
         response: Result<(), ImplError>,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
-        let Message::VerifyAnswer {
+        let Message::VerifyResponse {
             partition,
             identity,
             sequence,
@@ -173,8 +173,8 @@ impl Production {
     }
 }
 
-fn response_to(marker: &WriteTxnMarkers) -> MarkerAnswer {
-    MarkerAnswer {
+fn response_to(marker: &WriteTxnMarkers) -> MarkerResponse {
+    MarkerResponse {
         broker: marker.broker,
         coordinator_epoch: marker.coordinator_epoch,
         transactional_id: marker.transactional_id,

@@ -31,7 +31,7 @@ impl Production {
                 self.verified(frame, &message, lost, &mut out)?;
             }
             Action::LoseMarker(marker) => self.marker_lost(frame, &marker, &mut out)?,
-            Action::LoseMarkerAnswer(marker) => {
+            Action::LoseMarkerResponse(marker) => {
                 let replica = self.replica(marker.partition)?;
                 replica.write_txn_marker(frame, &marker, &mut out)?;
                 replica.disconnect(&marker)?;
@@ -93,7 +93,7 @@ impl Production {
             Action::FollowerFetch(p) => self.replica(p)?.follow(partition(frame.before, p))?,
             Action::Promote(p) => self.replica(p)?.promote(&mut out)?,
             Action::OperatorMarker(p) => self.replica(p)?.abort_as_operator(frame, &mut out)?,
-            Action::Stranger { message, broker } => {
+            Action::ArbitraryRequest { message, broker } => {
                 return self.deliver(frame, &message, broker, out);
             }
             Action::FindNoLeader(marker) => self.no_leader(frame, &marker, &mut out)?,

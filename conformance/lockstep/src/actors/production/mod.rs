@@ -257,7 +257,7 @@ fn names_generations(scenario: &Scenario) -> bool {
         .iter()
         .any(|workload| workload.items.contains(&Item::FetchOffset));
     let faults = [
-        Fault::Stranger,
+        Fault::ArbitraryClient,
         Fault::Rebalance,
         Fault::MemberExpiry,
         Fault::StaticReplacement,

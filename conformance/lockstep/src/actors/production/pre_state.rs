@@ -32,12 +32,12 @@ pub(super) fn round(before: &Actors, broker: BrokerId, id: TransactionalId) -> u
 }
 
 /// Whether a marker response belongs to the coordinator's current completion.
-pub(super) fn is_current(before: &Actors, response: &MarkerAnswer) -> bool {
+pub(super) fn is_current(before: &Actors, response: &MarkerResponse) -> bool {
     awaiting(before, response).is_some()
 }
 
 /// The partitions whose markers are outstanding, if the response belongs to the coordinator's current completion.
-pub(super) fn awaiting(before: &Actors, response: &MarkerAnswer) -> Option<PartitionSet> {
+pub(super) fn awaiting(before: &Actors, response: &MarkerResponse) -> Option<PartitionSet> {
     let coordinator = &before.coordinators[usize::from(response.broker.0)];
     let slot = &coordinator.slots[usize::from(response.transactional_id.0)];
     let current = coordinator.epoch == response.coordinator_epoch && slot.round == response.round;

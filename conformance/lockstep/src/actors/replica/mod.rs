@@ -190,7 +190,7 @@ impl Replica {
         out: &mut Outbox,
     ) -> Result<(), Difference> {
         if self.is_deleted() {
-            out.push(Message::ProduceAnswer {
+            out.push(Message::ProduceResponse {
                 correlation: request.correlation,
                 identity: request.identity,
                 partition: self.index,
@@ -224,7 +224,7 @@ impl Replica {
         out: &mut Outbox,
     ) -> Result<(), Difference> {
         if self.is_deleted() {
-            out.push(Message::WriteTxnMarkersAnswer(MarkerAnswer {
+            out.push(Message::WriteTxnMarkersResponse(MarkerResponse {
                 broker: marker.broker,
                 coordinator_epoch: marker.coordinator_epoch,
                 transactional_id: marker.transactional_id,

@@ -46,7 +46,7 @@ pub(super) fn check(
                 if let Some(earlier) = earlier.filter(|it| *it > offset) {
                     found.push(Violation {
                         property: Property::OffsetWentBack,
-                        says: format!(
+                        description: format!(
                             "OffsetFetch returned {earlier} for {key}, and later {offset} to {who}"
                         ),
                     });
@@ -74,7 +74,7 @@ fn processed(committed: &[&Transaction<'_>], log: &Log, found: &mut Vec<Violatio
                 if !done.entry(key).or_default().insert(*offset) {
                     found.push(Violation {
                         property: Property::Duplicate,
-                        says: format!(
+                        description: format!(
                             "record {value} at offset {offset} of {key} was processed again by {}",
                             name(transaction.process)
                         ),
@@ -94,7 +94,7 @@ fn processed(committed: &[&Transaction<'_>], log: &Log, found: &mut Vec<Violatio
         for offset in committed.filter(|it| !done.contains(it)) {
             found.push(Violation {
                 property: Property::LostWrite,
-                says: format!(
+                description: format!(
                     "offset {offset} of {key} was never processed, but the committed offset is {end}"
                 ),
             });
@@ -117,7 +117,9 @@ fn went_back(
         if let Some(earlier) = earlier.max().filter(|it| *it > offset) {
             found.push(Violation {
                 property: Property::OffsetWentBack,
-                says: format!("{who} used offset {offset} of {key} after {earlier} was committed"),
+                description: format!(
+                    "{who} used offset {offset} of {key} after {earlier} was committed"
+                ),
             });
         }
     }
@@ -135,7 +137,7 @@ fn nobody_has(
         if !committed.iter().any(has) {
             found.push(Violation {
                 property: Property::AbortedRead,
-                says: format!(
+                description: format!(
                     "{who} resumed at offset {offset} of {key}, which no transaction committed"
                 ),
             });

@@ -45,7 +45,7 @@ impl Log {
         if before != value {
             found.push(Violation {
                 property: Property::InconsistentOffset,
-                says: format!(
+                description: format!(
                     "offset {offset} of {key} held record {before}, and later record {value}"
                 ),
             });
@@ -56,7 +56,7 @@ impl Log {
             let (other, at) = first.clone();
             found.push(Violation {
                 property: Property::Duplicate,
-                says: format!(
+                description: format!(
                     "record {value} is at both offset {at} of {other} and offset {offset} of {key}"
                 ),
             });

@@ -40,7 +40,7 @@ fn identities(history: &[Event], found: &mut Vec<Violation>) {
             let (first, second) = (name(before), name(event.process));
             found.push(Violation {
                 property: Property::IdentityGivenTwice,
-                says: format!(
+                description: format!(
                     "producer ID {producer_id} with epoch {epoch} was issued to both {first} and {second}"
                 ),
             });
@@ -58,7 +58,7 @@ fn leaderships(history: &[Event], found: &mut Vec<Violation>) {
         if let Some(before) = last.replace(leader_epoch).filter(|it| *it >= leader_epoch) {
             found.push(Violation {
                 property: Property::LeaderEpochReused,
-                says: format!("leader epoch {leader_epoch} follows leader epoch {before}"),
+                description: format!("leader epoch {leader_epoch} follows leader epoch {before}"),
             });
         }
     }

@@ -24,7 +24,7 @@ pub(super) fn check(history: &[Event], log: &Log, found: &mut Vec<Violation>) {
                 if *offset < *position {
                     found.push(Violation {
                         property: Property::Reordered,
-                        says: format!(
+                        description: format!(
                             "{who} was at offset {position} of {key} and consumed record {value} at {offset}"
                         ),
                     });
@@ -35,7 +35,7 @@ pub(super) fn check(history: &[Event], log: &Log, found: &mut Vec<Violation>) {
                 if let Some(passed) = passed {
                     found.push(Violation {
                         property: Property::LostWrite,
-                        says: format!(
+                        description: format!(
                             "{who} was at offset {position} of {key} and consumed record {value} at {offset}, \
                              skipping the committed record at {passed}"
                         ),

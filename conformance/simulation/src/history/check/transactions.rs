@@ -87,7 +87,7 @@ impl<'a> Transactions<'a> {
                 if let Some(other) = other {
                     found.push(Violation {
                         property: Property::InconsistentOffset,
-                        says: format!(
+                        description: format!(
                             "record {value} was acknowledged at offset {offset} of {key}, which holds record {other}"
                         ),
                     });
@@ -95,7 +95,7 @@ impl<'a> Transactions<'a> {
                 if let Some(before) = last.insert(key, offset).filter(|it| *it > offset) {
                     found.push(Violation {
                         property: Property::Reordered,
-                        says: format!(
+                        description: format!(
                             "{} sent record {value} to {key} after the record at offset {before}, but it is at {offset}",
                             name(transaction.process)
                         ),
@@ -108,15 +108,15 @@ impl<'a> Transactions<'a> {
     pub(super) fn check(&self, log: &Log, found: &mut Vec<Violation>) {
         for (value, (key, offset)) in log.values() {
             let sender = self.senders.get(&value).map(|it| &self.all[*it]);
-            let says = match sender {
+            let description = match sender {
                 Some(it) if it.is_committed => continue,
                 Some(it) => format!("{} aborted", name(it.process)),
                 None => "no producer sent".to_owned(),
             };
             found.push(Violation {
                 property: Property::AbortedRead,
-                says: format!(
-                    "a consumer read record {value} at offset {offset} of {key}, which {says}"
+                description: format!(
+                    "a consumer read record {value} at offset {offset} of {key}, which {description}"
                 ),
             });
         }
@@ -133,7 +133,7 @@ impl<'a> Transactions<'a> {
                 };
                 found.push(Violation {
                     property,
-                    says: format!(
+                    description: format!(
                         "{} committed record {value} at offset {offset} of {key}, but {how}",
                         name(transaction.process)
                     ),

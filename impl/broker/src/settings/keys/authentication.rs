@@ -37,11 +37,11 @@ const URL: Domain = Domain {
 };
 
 macro_rules! key {
-    ($name:literal, $domain:expr, $default:literal, $says:literal) => {
+    ($name:literal, $domain:expr, $default:literal, $description:literal) => {
         setting!(
             $name,
             $domain,
-            $says,
+            $description,
             |it, value| it.security.set($name, Some(&value), "settings"),
             |it| it
                 .security

@@ -17,7 +17,7 @@ pub(super) const ALL: &[Definition] = &[
     Key {
         name: "authorizer.class.name",
         expected: "org.apache.kafka.metadata.authorizer.StandardAuthorizer, or nothing",
-        says: "enables ACLs; without it every client may do everything",
+        description: "enables ACLs; without it every client may do everything",
         set: |settings, text| {
             matches!(text, "" | STANDARD).then(|| settings.authorizer.is_enabled = text == STANDARD)
         },
@@ -34,7 +34,7 @@ pub(super) const ALL: &[Definition] = &[
     Key {
         name: "super.users",
         expected: "principals such as User:admin, separated by semicolons",
-        says: "the principals that ACLs do not restrict",
+        description: "the principals that ACLs do not restrict",
         set: |settings, text| {
             let users = text.split(';').map(str::trim).filter(|it| !it.is_empty());
             settings.authorizer.super_users = users

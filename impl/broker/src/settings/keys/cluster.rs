@@ -9,7 +9,7 @@ pub(super) const ALL: &[Definition] = &[
     Key {
         name: "cluster.controllers",
         expected: "ID@HOST:PORT,...",
-        says: "the peer addresses at which a shard looks for shard 0 after both have moved; if empty, those from cluster init",
+        description: "the peer addresses at which a shard looks for shard 0 after both have moved; if empty, those from cluster init",
         set: |settings, text| (text.is_empty() || fencepost_cluster::parse_members(text).is_ok()).then(|| text.clone_into(&mut settings.cluster.controllers)),
         get: |settings| settings.cluster.controllers.clone(),
     }.of_type(Type::String),
@@ -18,7 +18,7 @@ pub(super) const ALL: &[Definition] = &[
     Key {
         name: "cluster.listen",
         expected: "HOST:PORT",
-        says: "where a cluster member listens for peers; if empty, at its address from cluster init. If set, the data directory must be a member's",
+        description: "where a cluster member listens for peers; if empty, at its address from cluster init. If set, the data directory must be a member's",
         set: |settings, text| (text.is_empty() || host_and_port(text).is_ok()).then(|| text.clone_into(&mut settings.cluster.listen)),
         get: |settings| settings.cluster.listen.clone(),
     }.of_type(Type::String),

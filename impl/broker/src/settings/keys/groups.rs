@@ -10,7 +10,7 @@ pub(super) const ALL: &[Definition] = &[
     Key {
         name: "group.consumer.assignors",
         expected: "uniform, range or both",
-        says: "the server-side assignors of KIP-848 groups; the first is the default",
+        description: "the server-side assignors of KIP-848 groups; the first is the default",
         set: |settings, text| {
             let assignors = text.split(',').map(|it| Assignor::of(it.trim()));
             settings.consumer_groups.assignors = assignors.collect::<Option<_>>()?;
@@ -27,7 +27,7 @@ pub(super) const ALL: &[Definition] = &[
     Key {
         name: "group.consumer.migration.policy",
         expected: "bidirectional, upgrade, downgrade or disabled",
-        says: "the directions in which a non-empty group may migrate between the classic protocol and KIP-848",
+        description: "the directions in which a non-empty group may migrate between the classic protocol and KIP-848",
         set: |settings, text| {
             settings.consumer_groups.migration = MigrationPolicy::of(&text.to_ascii_lowercase())?;
             Some(())

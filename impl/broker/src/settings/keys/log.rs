@@ -13,7 +13,7 @@ pub(super) const ALL: &[Definition] = &[
     Key {
         name: "fsync",
         expected: "group or never",
-        says: "group: respond after fsync, using group commit; never: respond after the write, as Kafka does by default",
+        description: "group: respond after fsync, using group commit; never: respond after the write, as Kafka does by default",
         set: set_fsync,
         get: |settings| match settings.fsync {
             Fsync::Group => "group".to_owned(),
@@ -26,7 +26,7 @@ pub(super) const ALL: &[Definition] = &[
     Key {
         name: "log.cleaner.io.max.bytes.per.second",
         expected: "a positive number",
-        says: "limit on the average rate of compaction's reads and writes",
+        description: "limit on the average rate of compaction's reads and writes",
         set: |settings, text| {
             settings.cleaner_io_limit = text.parse().ok().filter(|it| *it > 0.0)?;
             Some(())
@@ -36,21 +36,21 @@ pub(super) const ALL: &[Definition] = &[
     Key {
         name: "log.dir",
         expected: "one directory",
-        says: "the data directory, unless log.dirs is set",
+        description: "the data directory, unless log.dirs is set",
         set: set_data_dir,
         get: data_dir,
     }.of_type(Type::List),
     Key {
         name: "log.dirs",
         expected: "one directory",
-        says: "the data directory",
+        description: "the data directory",
         set: set_data_dir,
         get: data_dir,
     }.of_type(Type::List),
     Key {
         name: "log.retention.check.interval.ms",
         expected: LONG_FROM_1.expected,
-        says: "interval between checks for segments past retention",
+        description: "interval between checks for segments past retention",
         set: |settings, text| {
             settings.retention_check = Duration::from_millis(text.parse().ok().filter(|it| *it > 0)?);
             Some(())

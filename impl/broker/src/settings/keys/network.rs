@@ -20,7 +20,7 @@ pub(super) const ALL: &[Definition] = &[
     Key {
         name: "advertised.listeners",
         expected: "a comma-separated list of NAME://HOST:PORT",
-        says: "the address that the clients of each listener are told to connect to; defaults to the listener's address",
+        description: "the address that the clients of each listener are told to connect to; defaults to the listener's address",
         set: |settings, text| {
             settings.advertised = Some(settings.listeners.set_advertised(text).ok()?);
             Some(())
@@ -33,7 +33,7 @@ pub(super) const ALL: &[Definition] = &[
     Key {
         name: "connections.max.idle.ms",
         expected: "a number of at least 1, or -1 for no limit",
-        says: "idle connections are closed after this time",
+        description: "idle connections are closed after this time",
         set: |settings, text| {
             settings.max_idle = match text {
                 "-1" => NEVER,
@@ -49,7 +49,7 @@ pub(super) const ALL: &[Definition] = &[
     Key {
         name: "controller.listener.names",
         expected: "a comma-separated list of names",
-        says: "Kafka's controller listeners, which are skipped in listener lists, as CONTROLLER always is",
+        description: "Kafka's controller listeners, which are skipped in listener lists, as CONTROLLER always is",
         set: |settings, text| {
             settings.listeners.set_controllers(text);
             Some(())
@@ -60,14 +60,14 @@ pub(super) const ALL: &[Definition] = &[
     Key {
         name: "listener.security.protocol.map",
         expected: "a comma-separated list of NAME:PROTOCOL, with PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
-        says: "the security protocol of each named listener",
+        description: "the security protocol of each named listener",
         set: |settings, text| settings.listeners.set_protocols(text),
         get: |settings| settings.listeners.protocols(),
     }.of_type(Type::String),
     Key {
         name: "listeners",
         expected: "a comma-separated list of NAME://HOST:PORT, or HOST:PORT to move the first listener",
-        says: "the addresses to listen on; port 0 picks a free port; an empty host binds all interfaces and requires advertised.listeners",
+        description: "the addresses to listen on; port 0 picks a free port; an empty host binds all interfaces and requires advertised.listeners",
         set: |settings, text| {
             settings.listen = settings.listeners.set_bound(text).ok()?;
             Some(())
@@ -81,7 +81,7 @@ pub(super) const ALL: &[Definition] = &[
     Key {
         name: "max.connections.per.ip.overrides",
         expected: "a comma-separated list of HOST:COUNT",
-        says: "replaces max.connections.per.ip for the listed hosts",
+        description: "replaces max.connections.per.ip for the listed hosts",
         set: |settings, text| settings.sockets.set_overrides(text),
         get: |settings| settings.sockets.overrides(),
     }.of_type(Type::String),
@@ -89,7 +89,7 @@ pub(super) const ALL: &[Definition] = &[
     Key {
         name: "metrics.listener",
         expected: "HOST:PORT, or PORT for the loopback interface",
-        says: "the address that serves Prometheus metrics at /metrics; disabled if empty",
+        description: "the address that serves Prometheus metrics at /metrics; disabled if empty",
         set: |settings, text| {
             settings.metrics = match text.rsplit_once(':') {
                 None if text.is_empty() => None,
