@@ -36,7 +36,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The semver part reads the last release from the history.
+          # The upgrade part builds earlier releases from the history.
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/toolchains

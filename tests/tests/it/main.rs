@@ -41,6 +41,7 @@ mod prove;
 mod queries;
 mod recordings;
 mod release;
+mod released_programs;
 mod saved_traces;
 mod serve;
 mod shards;
