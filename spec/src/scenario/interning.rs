@@ -1,4 +1,4 @@
-//! Converts an owned [`Definition`] to the released [`Entry`], whose public fields are `&'static`.
+//! Converts an owned [`Definition`] to an [`Entry`], whose public fields are `&'static`.
 //!
 //! Entries are interned for the life of the process, once per distinct scenario. No other module extends the lifetime of
 //! a user's input.

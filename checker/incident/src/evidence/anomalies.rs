@@ -79,7 +79,7 @@ impl Anomalies {
         self.findings.push(Anomaly {
             partition: log.partition.clone(),
             kind: finding.flaw.name(),
-            description: description,
+            description,
             first_offset: written.first_offset.get(),
             last_offset: written.last_offset.get(),
             producer_id: written.producer_id.get(),

@@ -54,7 +54,7 @@ pub struct Scenario {
     pub name: &'static str,
     pub description: &'static str,
     pub profile: Profile,
-    /// The rule sets that it runs under, each with the known violations of released properties.
+    /// The rule sets that it runs under, each with its known violations.
     pub runs: &'static [(RuleSet, &'static [properties::Id])],
     pub kind: Kind,
     pub source: Source,
@@ -123,9 +123,7 @@ impl Scenario {
             return entry.known_violations(rules);
         }
         let run = self.runs.iter().filter(|(set, _)| *set == rules);
-        run.flat_map(|(_, ids)| *ids)
-            .map(|id| (*id).into())
-            .collect()
+        run.flat_map(|(_, ids)| *ids).copied().collect()
     }
 
     /// Its entry if it belongs to the protocol model, the only one with scenario files and rule changes.

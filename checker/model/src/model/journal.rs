@@ -34,12 +34,12 @@ impl Catalogued for Node {
             rules: plan.rules,
             fair: false,
             expected: match plan.expect {
-                Expect::Killed(id) => Expected::Killed(id.into()),
+                Expect::Killed(id) => Expected::Killed(id),
                 Expect::Equivalent {
                     masked_by,
                     pair_breaks,
                     ..
-                } => Expected::Equivalent(pair_breaks.into(), masked_by),
+                } => Expected::Equivalent(pair_breaks, masked_by),
             },
         };
         let describe = |it: &mutants::Mutant| {
