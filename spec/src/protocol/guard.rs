@@ -67,7 +67,7 @@ pub(crate) const ADD_GUARDS_BEFORE_KAFKA_18660: [AddGuard; 6] = [
     AddGuard::NothingDecided,
 ];
 
-/// A check that can reject EndTxn. [`crate::rules::EndTxnRules`] has their order.
+/// A check that can reject EndTxn. [`crate::rules::groups::EndTxnRules`] has their order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum EndTxnGuard {
     /// No mapping: INVALID_PRODUCER_ID_MAPPING.
