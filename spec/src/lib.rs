@@ -61,16 +61,15 @@
 //! | [`rules`], [`mutants`] | Kafka's behaviour as a value, and edits of it that inject bugs |
 //! | [`scenario`] | The actors and fault budgets of a run |
 //! | [`types`], [`error_code`], [`message`] | The values that actors exchange |
-//! | [`trace`], [`query`], [`spelling`] | A path as text, a description of the states to search for, and corrections of names |
-//! | [`models`] | Seven other models, such as those of Fencepost's journal and of Kafka's replication |
+//! | [`trace`], [`spelling`] | A path as text, and corrections of names |
+//!
+//! The crate `fencepost-spec-models` has seven other models, such as those of Fencepost's journal and of Kafka's replication.
 
 pub mod actor_model;
 pub mod actors;
-pub mod models;
 pub mod mutants;
 pub mod properties;
 mod protocol;
-pub mod query;
 pub mod rules;
 pub mod scenario;
 pub mod spelling;

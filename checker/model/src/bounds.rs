@@ -1,11 +1,11 @@
 //! The bounds that a verdict holds for.
 
 use fencepost_spec::actors::producer::{Item, Workload};
-use fencepost_spec::models::journal::{self, Fsync};
-use fencepost_spec::models::replicas::{self, Topic};
-use fencepost_spec::models::{cluster, connections, consumer_group, offsets, shards};
 use fencepost_spec::scenario::{Granularity, Scenario, Seed};
 use fencepost_spec::types::ProducerIndex;
+use fencepost_spec_models::journal::{self, Fsync};
+use fencepost_spec_models::replicas::{self, Topic};
+use fencepost_spec_models::{cluster, connections, consumer_group, offsets, shards};
 use serde::Serialize;
 use std::collections::BTreeMap;
 

@@ -4,12 +4,12 @@ use crate::args::RulesArg;
 use crate::exit::Failure;
 use crate::file_kind::{is_scenario, scenario_hint};
 use crate::input;
-use fencepost_spec::models::{
-    cluster, connections, consumer_group, journal, offsets, replicas, shards,
-};
 use fencepost_spec::properties;
 use fencepost_spec::properties::{Id, PROPERTIES};
 use fencepost_spec::scenario::{self, Entry, RuleSet, overflow, pairs};
+use fencepost_spec_models::{
+    cluster, connections, consumer_group, journal, offsets, replicas, shards,
+};
 use std::path::Path;
 
 /// One run: a scenario under rules.

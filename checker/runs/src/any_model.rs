@@ -9,7 +9,7 @@ use fencepost_search::{
     run_bfs, run_bfs_within, run_dfs, run_simulation,
 };
 use fencepost_spec::coverage::Cell;
-use fencepost_spec::query::{Fact, Observable, QueryModel, Term, Txn};
+use fencepost_spec_models::query::{Fact, Observable, QueryModel, Term, Txn};
 use stateright::Model;
 use std::any::Any;
 use std::hash::{Hash, Hasher};
@@ -73,13 +73,13 @@ macro_rules! variants {
 
 variants! {
     Protocol(fencepost_spec::system::System),
-    Journal(fencepost_spec::models::journal::Node),
-    Offsets(fencepost_spec::models::offsets::Group),
-    Cluster(fencepost_spec::models::cluster::Cluster),
-    Replicas(fencepost_spec::models::replicas::Replicas),
-    ConsumerGroup(fencepost_spec::models::consumer_group::ConsumerGroup),
-    Shards(fencepost_spec::models::shards::Shards),
-    Connections(fencepost_spec::models::connections::Connections),
+    Journal(fencepost_spec_models::journal::Node),
+    Offsets(fencepost_spec_models::offsets::Group),
+    Cluster(fencepost_spec_models::cluster::Cluster),
+    Replicas(fencepost_spec_models::replicas::Replicas),
+    ConsumerGroup(fencepost_spec_models::consumer_group::ConsumerGroup),
+    Shards(fencepost_spec_models::shards::Shards),
+    Connections(fencepost_spec_models::connections::Connections),
 }
 
 /// Matches on an enum that has a variant for each model. The closure's parameters are the variant's content and, optionally, the model's type.
@@ -92,13 +92,13 @@ macro_rules! dispatch {
     ($enum:ident, $value:expr, |$content:pat_param, $model:ident| $body:expr) => {
         $crate::dispatch!(@arms $enum, $value, $content, $model, $body;
             Protocol(fencepost_spec::system::System),
-            Journal(fencepost_spec::models::journal::Node),
-            Offsets(fencepost_spec::models::offsets::Group),
-            Cluster(fencepost_spec::models::cluster::Cluster),
-            Replicas(fencepost_spec::models::replicas::Replicas),
-            ConsumerGroup(fencepost_spec::models::consumer_group::ConsumerGroup),
-            Shards(fencepost_spec::models::shards::Shards),
-            Connections(fencepost_spec::models::connections::Connections),
+            Journal(fencepost_spec_models::journal::Node),
+            Offsets(fencepost_spec_models::offsets::Group),
+            Cluster(fencepost_spec_models::cluster::Cluster),
+            Replicas(fencepost_spec_models::replicas::Replicas),
+            ConsumerGroup(fencepost_spec_models::consumer_group::ConsumerGroup),
+            Shards(fencepost_spec_models::shards::Shards),
+            Connections(fencepost_spec_models::connections::Connections),
         )
     };
     (@arms $enum:ident, $value:expr, $content:pat_param, $model:ident, $body:expr; $($variant:ident($type:ty),)+) => {

@@ -3,8 +3,8 @@
 use fencepost_search::{Goal, Liveness, LivenessOutcome, Options, Strength, run_liveness};
 use fencepost_spec::properties::WITH_LASSOS;
 use fencepost_spec::properties::fair::{FAIR_CLASSES, fair_class};
-use fencepost_spec::query::{QueryModel, QueryState};
 use fencepost_spec::system::{Action, State, System};
+use fencepost_spec_models::query::{QueryModel, QueryState};
 use stateright::Model;
 
 /// Looks for a fair run that violates each liveness property, or the liveness clause of S1.

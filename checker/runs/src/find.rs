@@ -1,7 +1,7 @@
 //! Reachability queries.
 
 use fencepost_search::{Checks, Options, Reason, SearchModel, TooManyProperties, run_bfs};
-use fencepost_spec::query::{Observable, QueryModel};
+use fencepost_spec_models::query::{Observable, QueryModel};
 
 /// The result of a search for a condition.
 pub struct QueryResult<S, A> {

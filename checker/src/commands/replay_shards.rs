@@ -8,7 +8,7 @@ use fencepost_model::model::{Catalogued, Model};
 use fencepost_model::output::bold;
 use fencepost_model::reports::{self, Destination};
 use fencepost_model::traces::{self, NotEnabled, Trace};
-use fencepost_spec::models::shards::{Action, Entry, Shards};
+use fencepost_spec_models::shards::{Action, Entry, Shards};
 use serde::Serialize;
 use std::path::Path;
 

@@ -2,8 +2,8 @@
 
 use fencepost::fault::{self, Fault};
 use fencepost_conformance::journal_replay::{replay, replay_cluster};
-use fencepost_spec::models::cluster::Entry;
-use fencepost_spec::models::journal::catalogue::find;
+use fencepost_spec_models::cluster::Entry;
+use fencepost_spec_models::journal::catalogue::find;
 use fencepost_spec::scenario::RuleSet;
 
 #[test]

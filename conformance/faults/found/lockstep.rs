@@ -3,7 +3,7 @@
 use Fault::*;
 use fencepost::fault::{self, Fault};
 use fencepost_lockstep::{Options, ReplayError, Run, replay, run_case, run_offsets_case};
-use fencepost_spec::models::offsets::catalogue;
+use fencepost_spec_models::offsets::catalogue;
 use fencepost_spec::scenario::RuleSet::{self, Tv1, Tv2, Upgrade};
 use fencepost_spec::scenario::find;
 use fencepost_spec::trace::TraceFile;

@@ -8,9 +8,9 @@ use fencepost_spec::system::Actors;
 use std::io;
 use std::time::Duration;
 
-use fencepost_spec::models::cluster::{Action, Election, State};
-use fencepost_spec::models::journal::{self, Node};
 use fencepost_spec::types::PartitionIndex;
+use fencepost_spec_models::cluster::{Action, Election, State};
+use fencepost_spec_models::journal::{self, Node};
 use fencepost_storage::replica::{EncodedGroup, LeaderState};
 use fencepost_storage::{Group, Position};
 

@@ -20,11 +20,11 @@ use std::hash::Hash;
 use std::time::Instant;
 
 use fencepost_lockstep::{Deviation, enable_default_fixes};
-use fencepost_spec::models::cluster::{Cluster, Entry as ClusterEntry};
-use fencepost_spec::models::journal::Node;
-use fencepost_spec::models::journal::catalogue::Entry;
-use fencepost_spec::models::shards::{Action as ShardsAction, Entry as ShardsEntry, Shards};
 use fencepost_spec::scenario::RuleSet;
+use fencepost_spec_models::cluster::{Cluster, Entry as ClusterEntry};
+use fencepost_spec_models::journal::Node;
+use fencepost_spec_models::journal::catalogue::Entry;
+use fencepost_spec_models::shards::{Action as ShardsAction, Entry as ShardsEntry, Shards};
 use fencepost_storage::Random;
 use serde::Serialize;
 use stateright::Model;

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, VecDeque};
 use fencepost_broker::node::{ConnectionId, NodeConfig, Position};
 use fencepost_lockstep::map;
 use fencepost_spec::message::Message;
-use fencepost_spec::models::journal::{Action, Node, Record, State};
 use fencepost_spec::types::ProducerId;
+use fencepost_spec_models::journal::{Action, Node, Record, State};
 use serde::Serialize;
 
 use super::broker::{Broker, Kind, text};

@@ -1,6 +1,6 @@
 //! The journal model and a single node, side by side on one path.
 
-use fencepost_spec::models::journal::{Action, Fsync, Node, State};
+use fencepost_spec_models::journal::{Action, Fsync, Node, State};
 use fencepost_storage::{self as storage, Options, Position, SimDisk};
 
 use super::broker::{Broker, START};

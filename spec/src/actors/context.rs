@@ -16,7 +16,6 @@ pub enum Step {
 
 /// What every step reads.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Context<'a> {
     /// The rules of the run.
     pub rules: &'a ProtocolRules,

@@ -184,7 +184,7 @@ impl Action {
 
     /// The faults whose budgets it spends: its own, and that of the step which it varies.
     #[inline]
-    pub(crate) fn faults(&self) -> [Option<Fault>; 2] {
+    pub fn faults(&self) -> [Option<Fault>; 2] {
         match self {
             Self::Varied(Variation::ElectWithTail(..) | Variation::ElectInPlace(_)) => {
                 [self.fault(), Some(Fault::Election)]
@@ -207,7 +207,7 @@ impl Action {
 
     /// Its own fault, if it is one.
     #[inline]
-    pub(crate) fn fault(&self) -> Option<Fault> {
+    pub fn fault(&self) -> Option<Fault> {
         Some(match self {
             Self::FailAppend(..) => Fault::FailedAppend,
             Self::FailVerification(..) => Fault::FailedVerification,

@@ -5,6 +5,7 @@ use crate::protocol::types::List;
 
 /// Implements `Clone` for a struct. Every field must be listed: plain values, lists of plain values and, optionally,
 /// lists of items with their own `Clone`, other such fields, and options that are nearly always `None`.
+#[macro_export]
 macro_rules! clone_in_place {
     ($name:ident {
         values: [$($value:ident),* $(,)?],
@@ -17,7 +18,7 @@ macro_rules! clone_in_place {
             fn clone(&self) -> Self {
                 Self {
                     $($value: self.$value,)*
-                    $($list: $crate::protocol::types::List::from_slice(&self.$list),)*
+                    $($list: $crate::types::List::from_slice(&self.$list),)*
                     $($($item: self.$item.clone(),)*)?
                     $($($other: self.$other.clone(),)*)?
                     $($($option: self.$option.clone(),)*)?
@@ -26,8 +27,8 @@ macro_rules! clone_in_place {
 
             fn clone_from(&mut self, source: &Self) {
                 $(self.$value = source.$value;)*
-                $($crate::protocol::clone_in_place::write_over(&mut self.$list, &source.$list);)*
-                $($($crate::protocol::clone_in_place::write_over(&mut self.$item, &source.$item);)*)?
+                $($crate::types::write_over(&mut self.$list, &source.$list);)*
+                $($($crate::types::write_over(&mut self.$item, &source.$item);)*)?
                 $($(self.$other.clone_from(&source.$other);)*)?
                 $($(if self.$option.is_some() || source.$option.is_some() {
                     self.$option.clone_from(&source.$option);
@@ -37,11 +38,9 @@ macro_rules! clone_in_place {
     };
 }
 
-pub(crate) use clone_in_place;
-
 /// Copies a list over another, element by element: lists are short, and their length rarely changes.
 #[inline]
-pub(crate) fn write_over<T: Clone, const N: usize>(list: &mut List<T, N>, source: &[T]) {
+pub fn write_over<T: Clone, const N: usize>(list: &mut List<T, N>, source: &[T]) {
     let older = list.as_mut_slice();
     if older.len() == source.len() {
         for (value, source) in older.iter_mut().zip(source) {

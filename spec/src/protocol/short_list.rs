@@ -5,13 +5,16 @@
 use std::cmp::Ordering;
 
 /// A stable insertion sort.
-pub(crate) trait ShortList<T> {
+pub trait ShortList<T> {
+    /// Sorts by a comparison.
     fn sort_short_by(&mut self, compare: impl FnMut(&T, &T) -> Ordering);
 
+    /// Sorts by a key.
     fn sort_short_by_key<K: Ord>(&mut self, key: impl Fn(&T) -> K) {
         self.sort_short_by(|one, other| key(one).cmp(&key(other)));
     }
 
+    /// Sorts in ascending order.
     fn sort_short(&mut self)
     where
         T: Ord,

@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 use std::fmt;
 
+pub use super::clone_in_place::write_over;
+pub use super::short_list::ShortList;
+
 /// A short inline list: spills to the heap only past `N` elements, never panics.
 pub type List<T, const N: usize> = SmallVec<[T; N]>;
 

@@ -9,7 +9,7 @@ use crate::actors::group::Group;
 use crate::actors::manager::Manager;
 use crate::actors::partition::Partition;
 use crate::actors::producer::Producer;
-use crate::protocol::clone_in_place::clone_in_place;
+use crate::clone_in_place;
 use crate::protocol::fault::Budgets;
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
@@ -180,7 +180,7 @@ impl Actors {
     }
 
     /// Computes the digests that are not known. Every state of a run is sealed, so that none is computed twice.
-    pub(crate) fn seal(&mut self) {
+    pub fn seal(&mut self) {
         self.producers.iter_mut().for_each(Part::seal);
         self.coordinators.iter_mut().for_each(Part::seal);
         self.log.seal();

@@ -36,7 +36,7 @@ impl System {
     }
 
     /// The deliveries, then each actor's timers.
-    pub(crate) fn offer_ordinary(&self, world: &Actors, offer: &mut impl FnMut(Action)) {
+    pub fn offer_ordinary(&self, world: &Actors, offer: &mut impl FnMut(Action)) {
         let budgets = &world.budgets;
         for message in world.network.iter().dedup() {
             self.offer_deliveries(world, *message, offer);

@@ -150,11 +150,13 @@ impl Actors {
     }
 }
 
-pub(crate) fn put(value: &impl Serialize, bytes: &mut Vec<u8>) {
+/// Appends the encoding of a value.
+pub fn put(value: &impl Serialize, bytes: &mut Vec<u8>) {
     *bytes = postcard::to_extend(value, std::mem::take(bytes)).expect("memory is writable");
 }
 
-pub(crate) fn take<T: DeserializeOwned>(bytes: &mut &[u8]) -> Option<T> {
+/// Decodes a value, and advances past it. `None` if the bytes are not one.
+pub fn take<T: DeserializeOwned>(bytes: &mut &[u8]) -> Option<T> {
     let (value, rest) = postcard::take_from_bytes(bytes).ok()?;
     *bytes = rest;
     Some(value)

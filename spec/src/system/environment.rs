@@ -149,7 +149,7 @@ impl System {
         }
     }
 
-    /// Whether `repair.first_batch_goes_first` holds a batch back. [`crate::models::connections`] shows how a broker achieves that with
+    /// Whether `repair.first_batch_goes_first` holds a batch back. `fencepost_spec_models::connections` shows how a broker achieves that with
     /// a retriable error.
     fn awaits_first_batch(&self, world: &Actors, message: &Message) -> bool {
         let (true, Message::Produce(batch)) = (self.rules.repair.first_batch_goes_first, message)

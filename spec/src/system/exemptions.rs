@@ -8,11 +8,7 @@ use crate::protocol::fault::Fault;
 use crate::protocol::types::*;
 
 /// S7: whether the producer got a fatal or abortable error without a cause.
-pub(crate) fn is_rejected_without_cause(
-    world: &System,
-    state: &Actors,
-    producer: &Producer,
-) -> bool {
+pub fn is_rejected_without_cause(world: &System, state: &Actors, producer: &Producer) -> bool {
     // A partition that evicted the producer may reject its next batch, but not with a fatal error.
     let may_reject = producer.ghost_gave_up || spent(world, state, Fault::Eviction);
     let rejected = (0..8)

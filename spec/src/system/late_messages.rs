@@ -9,14 +9,17 @@ use crate::protocol::types::{Ghost, Identity, TransactionResult};
 
 /// A kind of late message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Late {
+pub enum Late {
+    /// An EndTxn, or a request that adds a partition, of a transaction that is over.
     CoordinatorRequest,
+    /// A Produce or TxnOffsetCommit of a transaction that the application has ended.
     Write,
+    /// A marker of a transaction that has completed.
     Marker,
 }
 
 impl System {
-    /// Whether `repair.connection_fence` drops the message. This is what [`crate::models::connections`] shows that the fence achieves.
+    /// Whether `repair.connection_fence` drops the message. This is what `fencepost_spec_models::connections` shows that the fence achieves.
     pub(super) fn is_fenced(&self, state: &Actors, message: &Message) -> bool {
         let sender =
             |correlation: Correlation| state.producers.get(usize::from(correlation.producer.0));
@@ -76,7 +79,7 @@ impl System {
     }
 
     /// `None` if the message is in time.
-    pub(crate) fn lateness(&self, state: &Actors, message: &Message) -> Option<Late> {
+    pub fn lateness(&self, state: &Actors, message: &Message) -> Option<Late> {
         let sender = |ghost: Ghost| {
             let (producer, txn) = ghost.ghost_reveal(self.scenario.ghost_key)?;
             Some((state.producers.get(usize::from(producer.0))?, txn))

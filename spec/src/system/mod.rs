@@ -14,9 +14,9 @@ mod assumptions;
 mod callback;
 mod candidates;
 mod digest;
-pub(crate) mod encoding;
+pub mod encoding;
 mod environment;
-pub(crate) mod exemptions;
+pub mod exemptions;
 mod late_messages;
 mod monitor;
 mod normalise;
@@ -42,8 +42,9 @@ pub use actor_states::Actors;
 pub use callback::Callback;
 pub(crate) use candidates::delivery_variations;
 pub(crate) use environment::Admission;
+pub use late_messages::Late;
 pub use part::Part;
-pub(crate) use routing::is_to_coordinator_role;
+pub use routing::is_to_coordinator_role;
 pub(crate) use state::FaultEffects;
 pub use state::State;
 
@@ -135,7 +136,8 @@ impl System {
         }
     }
 
-    pub(crate) fn workload(&self, producer: ProducerIndex) -> &Workload {
+    /// What this producer's application does.
+    pub fn workload(&self, producer: ProducerIndex) -> &Workload {
         &self.scenario.workloads[usize::from(producer.0)]
     }
 

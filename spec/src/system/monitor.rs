@@ -52,7 +52,7 @@ impl System {
 
     /// The part of [`System::violated_by_step`] that does not depend on the action.
     #[inline]
-    pub(crate) fn violated_between(&self, before: &Actors, after: &Actors) -> u32 {
+    pub fn violated_between(&self, before: &Actors, after: &Actors) -> u32 {
         let mut broken = 0;
         for (old, new) in before.partitions.iter().zip(&after.partitions) {
             if !new.may_differ(old) {

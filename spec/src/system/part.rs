@@ -40,7 +40,7 @@ pub struct Part<T> {
 
 impl<T: Hash> Part<T> {
     /// Computes the digest, if it is not known.
-    pub(crate) fn seal(&mut self) {
+    pub fn seal(&mut self) {
         if self.digest == Digest::UNKNOWN {
             self.digest = Digest::of(&self.value);
         }

@@ -109,7 +109,7 @@ impl System {
 
 /// Whether the request is for the transaction coordinator. Any broker that considers itself the coordinator may receive
 /// it.
-pub(crate) fn is_to_coordinator_role(message: &Message) -> bool {
+pub fn is_to_coordinator_role(message: &Message) -> bool {
     matches!(
         message,
         Message::InitProducerId(_)

@@ -4,7 +4,7 @@ use super::actor_states::Actors;
 use crate::actors::coordinator::broker::{Thread, Work};
 use crate::actors::group::fail_over::DeposedGroup;
 use crate::actors::transaction_log::tail::TimedOut;
-use crate::protocol::clone_in_place::clone_in_place;
+use crate::clone_in_place;
 use crate::protocol::types::BrokerId;
 use serde::{Deserialize, Serialize};
 use std::ops::{Deref, DerefMut};

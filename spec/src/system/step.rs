@@ -51,12 +51,7 @@ impl System {
     }
 
     /// [`Self::take_into`] without assuming that a broker handles a connection's batches one at a time, for a model that checks this.
-    pub(crate) fn take_unordered_into(
-        &self,
-        state: &State,
-        action: &Action,
-        next: &mut State,
-    ) -> bool {
+    pub fn take_unordered_into(&self, state: &State, action: &Action, next: &mut State) -> bool {
         let Some(admission) = self.admit_unordered(&state.world, &state.effects, action) else {
             return false;
         };

@@ -38,7 +38,8 @@ pub fn facts(state: &Actors) -> Vec<Fact> {
     fact_list(state).facts
 }
 
-pub(crate) fn fact_list(state: &Actors) -> FactList {
+/// As [`facts`], for a model that adds facts of its own.
+pub fn fact_list(state: &Actors) -> FactList {
     let mut list = FactList::default();
     for producer in &state.producers {
         list.producer(producer);
@@ -72,13 +73,14 @@ pub(crate) fn fact_list(state: &Actors) -> FactList {
 
 /// Collects the facts of actors.
 #[derive(Default)]
-pub(crate) struct FactList {
-    pub(crate) facts: Vec<Fact>,
+pub struct FactList {
+    /// The facts so far.
+    pub facts: Vec<Fact>,
 }
 
 impl FactList {
     /// Adds a fact. Facts with the same name are merged, because a step's changes are matched by name.
-    pub(crate) fn add(&mut self, actor: impl Display, field: impl Display, value: impl Display) {
+    pub fn add(&mut self, actor: impl Display, field: impl Display, value: impl Display) {
         self.merge(&actor, &field, &value);
     }
 

@@ -1,10 +1,10 @@
 //! The cluster model: pinned state counts and verdicts. `fencepost mutants` checks its mutants.
 
 use fencepost_search::{Checks, Options, Outcome, run_bfs};
-use fencepost_spec::models::cluster::{Action, CATALOGUE, Cluster, Entry, MUTANTS, State};
-use fencepost_spec::models::journal::Node;
 use fencepost_spec::properties::{self, Id};
 use fencepost_spec::scenario::{Profile, RuleSet};
+use fencepost_spec_models::cluster::{Action, CATALOGUE, Cluster, Entry, MUTANTS, State};
+use fencepost_spec_models::journal::Node;
 
 fn search(cluster: &Cluster) -> Outcome<State, Action> {
     let checks = Checks::new(

@@ -3,15 +3,15 @@
 
 use super::search::search as search_world;
 use fencepost_search::{Checks, Observer, Options, Outcome, run_bfs, run_bfs_observed};
-use fencepost_spec::models::journal::catalogue::{CATALOGUE, find};
-use fencepost_spec::models::journal::mutants::{Expect, MUTANTS, Plan};
-use fencepost_spec::models::journal::trace::TraceFile;
-use fencepost_spec::models::journal::{Action, Node, Rules, Scenario, State};
 use fencepost_spec::properties::{self, Id};
 use fencepost_spec::scenario::{Profile, RuleSet};
 use fencepost_spec::system::{self, System};
 use fencepost_spec::trace;
 use fencepost_spec::types::TransactionVersion;
+use fencepost_spec_models::journal::catalogue::{CATALOGUE, find};
+use fencepost_spec_models::journal::mutants::{Expect, MUTANTS, Plan};
+use fencepost_spec_models::journal::trace::TraceFile;
+use fencepost_spec_models::journal::{Action, Node, Rules, Scenario, State};
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
@@ -217,7 +217,7 @@ fn a_failure_free_node_has_the_terminal_states_of_the_protocol_model() {
 
 #[test]
 fn a_counterexample_is_written_read_and_replayed() {
-    let mutant = fencepost_spec::models::journal::mutants::find("j05").expect("a mutant");
+    let mutant = fencepost_spec_models::journal::mutants::find("j05").expect("a mutant");
     let entry = find("power-cut-reader").expect("a scenario of the catalogue");
     let found = search(&entry.model(RuleSet::Tv2, Some(mutant)));
     let hit = found.violation("S10").expect("the mutant violates S10");

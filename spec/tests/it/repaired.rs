@@ -2,10 +2,10 @@
 
 use super::search::{broken, search, world};
 use fencepost_search::{Checks, Options, run_bfs};
-use fencepost_spec::query::QueryModel;
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::{RuleSet, find};
 use fencepost_spec::system::System;
+use fencepost_spec_models::query::QueryModel;
 
 fn breaks(name: &str, set: RuleSet, repair: fn(&mut ProtocolRules)) -> Vec<String> {
     let entry = find(name).expect("a scenario of the catalogue");

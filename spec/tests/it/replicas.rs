@@ -3,8 +3,8 @@
 use fencepost_search::{Checks, Options, run_bfs};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
-use fencepost_spec::models::replicas::{CATALOGUE, Replicas};
 use fencepost_spec::properties::{self, Id};
+use fencepost_spec_models::replicas::{CATALOGUE, Replicas};
 
 /// This includes the `-fixed` scenarios, which the default profile leaves out.
 #[test]

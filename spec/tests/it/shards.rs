@@ -1,9 +1,9 @@
 //! The shards model: every property holds, and every run ends. `fencepost mutants` checks its mutants.
 
 use fencepost_search::Fingerprint;
-use fencepost_spec::models::shards::{CATALOGUE, Shards, State};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet::{Tv1, Tv2};
+use fencepost_spec_models::shards::{CATALOGUE, Shards, State};
 use stateright::Model;
 use std::collections::HashMap;
 

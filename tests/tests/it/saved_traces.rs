@@ -1,7 +1,7 @@
 //! Each saved trace replays with the outcome that its header expects.
 
 use crate::support::{code, fencepost, json, root, stderr};
-use fencepost_spec::models::shards;
+use fencepost_spec_models::shards;
 use fencepost_tests::cpu;
 use std::collections::BTreeSet;
 use std::fs;

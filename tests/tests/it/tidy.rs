@@ -32,7 +32,7 @@ fn text(path: &Path) -> String {
 
 #[test]
 fn spec_and_impl_never_import_each_other() {
-    for path in sources("spec/src") {
+    for path in ["spec/src", "spec/models/src"].map(sources).concat() {
         let text = text(&path);
         assert!(!text.contains("use fencepost::"), "{}", path.display());
     }
@@ -43,7 +43,11 @@ fn spec_and_impl_never_import_each_other() {
             path.display()
         );
     }
-    for manifest in ["spec/Cargo.toml", "impl/Cargo.toml"] {
+    for manifest in [
+        "spec/Cargo.toml",
+        "spec/models/Cargo.toml",
+        "impl/Cargo.toml",
+    ] {
         let text = text(&root().join(manifest));
         let names_other =
             text.contains("\nfencepost.workspace") || text.contains("\nfencepost-spec.workspace");

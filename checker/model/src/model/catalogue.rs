@@ -1,11 +1,11 @@
 //! Scenarios and mutants, described in the same way for every model.
 
-use fencepost_spec::models::{
-    cluster, connections, consumer_group, journal, offsets, replicas, shards,
-};
 use fencepost_spec::properties;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{Entry, Profile, RuleSet};
+use fencepost_spec_models::{
+    cluster, connections, consumer_group, journal, offsets, replicas, shards,
+};
 
 /// The models, in the order in which reports list them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

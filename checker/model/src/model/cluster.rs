@@ -9,15 +9,15 @@ use crate::harm::{self, Harm, History};
 use crate::modes::Codec;
 use crate::notation::{self, Actor, Event, Meaning, Row};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::models::cluster::{
-    self, Action, CATALOGUE, Cluster, Election, Entry, MUTANTS, State,
-};
-use fencepost_spec::models::journal::Node;
 use fencepost_spec::properties::{Id, Place};
-use fencepost_spec::query::Condition;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::Actors;
 use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec_models::cluster::{
+    self, Action, CATALOGUE, Cluster, Election, Entry, MUTANTS, State,
+};
+use fencepost_spec_models::journal::Node;
+use fencepost_spec_models::query::Condition;
 
 impl Catalogued for Cluster {
     type Entry = Entry;

@@ -6,14 +6,14 @@ use super::target::Target;
 use crate::bounds::Bounds;
 use crate::harm::{Harm, History};
 use crate::notation::{Actor, Event, Meaning, Row, nth_transaction};
-use fencepost_spec::models::connections::{
-    self, Action, Api, CATALOGUE, Connections, Entry, Log, MAX_BATCHES, MUTANTS, Request, Response,
-    State, record,
-};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec::types::ProducerIndex;
+use fencepost_spec_models::connections::{
+    self, Action, Api, CATALOGUE, Connections, Entry, Log, MAX_BATCHES, MUTANTS, Request, Response,
+    State, record,
+};
 
 const PRODUCER: ProducerIndex = ProducerIndex(0);
 

@@ -6,13 +6,13 @@ use super::target::Target;
 use crate::bounds::Bounds;
 use crate::harm::{Harm, History};
 use crate::notation::{self, Actor, Meaning, Row};
-use fencepost_spec::models::consumer_group::{
-    self, Action, CATALOGUE, ConsumerGroup, Entry, Event, MUTANTS, Partitions, State,
-};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec::types::ProducerIndex;
+use fencepost_spec_models::consumer_group::{
+    self, Action, CATALOGUE, ConsumerGroup, Entry, Event, MUTANTS, Partitions, State,
+};
 
 impl Catalogued for ConsumerGroup {
     type Entry = Entry;

@@ -10,14 +10,14 @@ use crate::modes::Codec;
 use crate::notation::{self, Actor, Event, Meaning, Names, Row};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
-use fencepost_spec::models::journal::catalogue::{CATALOGUE, Entry};
-use fencepost_spec::models::journal::mutants::{self, Expect, MUTANTS};
-use fencepost_spec::models::journal::{Action, Node, Record, State, facts};
 use fencepost_spec::properties::{Id, Place, evidence};
-use fencepost_spec::query::Condition;
 use fencepost_spec::system;
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec_models::journal::catalogue::{CATALOGUE, Entry};
+use fencepost_spec_models::journal::mutants::{self, Expect, MUTANTS};
+use fencepost_spec_models::journal::{Action, Node, Record, State, facts};
+use fencepost_spec_models::query::Condition;
 
 impl Catalogued for Node {
     type Entry = Entry;

@@ -6,12 +6,12 @@ use super::target::Target;
 use crate::bounds::Bounds;
 use crate::harm::{Harm, History};
 use crate::notation::{Actor, Event, Meaning, Row};
-use fencepost_spec::models::offsets::catalogue::{CATALOGUE, Entry};
-use fencepost_spec::models::offsets::mutants::{self, MUTANTS};
-use fencepost_spec::models::offsets::{Action, Group, Phase, State, violated};
 use fencepost_spec::properties::Id;
 use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec::types::ProducerIndex;
+use fencepost_spec_models::offsets::catalogue::{CATALOGUE, Entry};
+use fencepost_spec_models::offsets::mutants::{self, MUTANTS};
+use fencepost_spec_models::offsets::{Action, Group, Phase, State, violated};
 
 const MEMBER: Actor = Actor::Producer(ProducerIndex(0));
 

@@ -6,15 +6,15 @@ use super::target::Target;
 use crate::args::RulesArg;
 use crate::exit::Failure;
 use crate::select;
-use fencepost_spec::models::cluster::Cluster;
-use fencepost_spec::models::connections::Connections;
-use fencepost_spec::models::consumer_group::ConsumerGroup;
-use fencepost_spec::models::journal::Node;
-use fencepost_spec::models::offsets::Group;
-use fencepost_spec::models::replicas::Replicas;
-use fencepost_spec::models::shards::Shards;
 use fencepost_spec::scenario::Entry;
 use fencepost_spec::system::System;
+use fencepost_spec_models::cluster::Cluster;
+use fencepost_spec_models::connections::Connections;
+use fencepost_spec_models::consumer_group::ConsumerGroup;
+use fencepost_spec_models::journal::Node;
+use fencepost_spec_models::offsets::Group;
+use fencepost_spec_models::replicas::Replicas;
+use fencepost_spec_models::shards::Shards;
 use std::sync::LazyLock;
 
 /// How to list one model's scenarios and mutants.

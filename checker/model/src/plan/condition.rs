@@ -5,8 +5,8 @@
 use super::{has_cycle_search, is_small, may_retry_for_ever};
 use crate::exit::Failure;
 use crate::model::{Catalogued, Kind, Model, Target};
-use fencepost_spec::query::{Condition, QueryModel};
 use fencepost_spec::system::System;
+use fencepost_spec_models::query::{Condition, QueryModel};
 
 /// The default state limit of a search without the scenario's reductions, where nobody has asked for that scenario.
 const UNNAMED_LIMIT: u64 = 20_000;

@@ -5,8 +5,8 @@ use std::hash::Hash;
 use super::fingerprint_map::FingerprintSet;
 use crate::deviations::implemented_model;
 use fencepost_search::Fingerprint;
-use fencepost_spec::models::offsets::catalogue as offsets;
 use fencepost_spec::scenario::{Entry, RuleSet};
+use fencepost_spec_models::offsets::catalogue as offsets;
 use stateright::Model;
 
 /// The number of reachable states of a protocol scenario under Fencepost's [rules](crate::deviations()).

@@ -5,8 +5,8 @@ use fencepost::types::TopicPartition;
 use fencepost_broker::node::NodeConfig;
 use fencepost_broker::protocol::producer::topic_name;
 use fencepost_lockstep::map::{self, GROUP};
-use fencepost_spec::models::shards::{Shards, State};
 use fencepost_spec::types::{PartitionIndex, TransactionalId};
+use fencepost_spec_models::shards::{Shards, State};
 use kafka_protocol::messages::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
 use kafka_protocol::messages::{BrokerId, CreateTopicsRequest, DeleteTopicsRequest};
 

@@ -21,8 +21,8 @@ use fencepost_lockstep::map;
 use fencepost_spec::actors::coordinator::TransactionState::{PrepareAbort, PrepareCommit};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{CoordinatorResponse, Correlation, Message, RequestKind};
-use fencepost_spec::models::shards::{Action, Event, Shards, State};
 use fencepost_spec::types::{PartitionIndex, Sequence};
+use fencepost_spec_models::shards::{Action, Event, Shards, State};
 use kafka_protocol::protocol::Request;
 use stateright::Model;
 

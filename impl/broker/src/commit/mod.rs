@@ -1,7 +1,7 @@
 //! The commit gate: a response leaves the broker only when the journal position it depends on is committed.
 //!
 //! The state machines treat an append as done once it has a position, so they never wait for the disk. This is safe because
-//! nothing they decide is visible before it has passed the gate. The rule is model-checked in `fencepost_spec::models::journal`.
+//! nothing they decide is visible before it has passed the gate. The rule is model-checked in `fencepost_spec_models::journal`.
 //!
 //! The gate does no I/O. The server and the simulator both run it, each with its own [`Journal`].
 

@@ -1,4 +1,4 @@
-//! What a shard's leader does for the other shards. The rules are model-checked in `fencepost_spec::models::shards`.
+//! What a shard's leader does for the other shards. The rules are model-checked in `fencepost_spec_models::shards`.
 //!
 //! | module | job |
 //! |---|---|

@@ -28,7 +28,7 @@ pub(crate) use load::reject_then;
 
 use crate::actors::producer::{ErrorClass, classify};
 use crate::actors::{Context, Out, Step};
-use crate::protocol::clone_in_place::clone_in_place;
+use crate::clone_in_place;
 use crate::protocol::coverage::{Cell, CellRequest, CellState};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::*;

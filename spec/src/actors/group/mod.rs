@@ -13,7 +13,7 @@ mod txn_offset_commit;
 pub use crate::protocol::guard::StagingGuard;
 pub use membership::MemberSet;
 
-use crate::protocol::clone_in_place::clone_in_place;
+use crate::clone_in_place;
 use crate::protocol::message::WriteTxnMarkers;
 use crate::protocol::types::*;
 use crate::rules::groups::GroupRules;

@@ -1,5 +1,5 @@
 //! Compaction of a finished abort: first its data, then its marker. Kafka's cleaner does not know which replicas have
-//! the marker. [`crate::models::replicas`] has the cleaner in full, on every replica.
+//! the marker. `fencepost_spec_models::replicas` has the cleaner in full, on every replica.
 //!
 //! SOURCE: KIP-534 (delete horizon); KAFKA-14055, KAFKA-8351 (data first).
 

@@ -25,7 +25,7 @@ pub use verification::{Parked, ParkedRequest, VerificationEntry};
 pub(crate) use write_txn_markers::marker_response;
 
 use crate::actors::{Context, Step};
-use crate::protocol::clone_in_place::clone_in_place;
+use crate::clone_in_place;
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
 use serde::{Deserialize, Serialize};

@@ -4,7 +4,7 @@
 //! SOURCE: KIP-98 (idempotence); KIP-360; KIP-890 (an epoch change clears the batches).
 
 use super::{Partition, Record, RecordKind};
-use crate::protocol::clone_in_place::clone_in_place;
+use crate::clone_in_place;
 use crate::protocol::types::*;
 use crate::rules::{OpenRule, ProtocolRules};
 use serde::{Deserialize, Serialize};
@@ -81,7 +81,7 @@ impl Partition {
     }
 
     /// Applies a log record to the producer state, at append and again during recovery.
-    pub(crate) fn remember(&mut self, rules: &ProtocolRules, record: &Record) {
+    pub fn remember(&mut self, rules: &ProtocolRules, record: &Record) {
         let window = usize::from(rules.produce.window);
         let entry = self.producer_mut(record.identity.producer_id, record.identity.producer_epoch);
         if entry.epoch != record.identity.producer_epoch {

@@ -5,7 +5,7 @@
 
 use super::{Parked, ParkedRequest, Partition, ProducerEntry, produce};
 use crate::actors::{Out, Step};
-use crate::protocol::clone_in_place::clone_in_place;
+use crate::clone_in_place;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::Message;
 use crate::protocol::types::*;

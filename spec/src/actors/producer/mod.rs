@@ -18,7 +18,7 @@ pub use errors::{ErrorClass, classify};
 pub(crate) use workload::misuse_of_offsets;
 pub use workload::{Item, Workload};
 
-use crate::protocol::clone_in_place::clone_in_place;
+use crate::clone_in_place;
 use crate::protocol::message::{Correlation, RequestKind};
 use crate::protocol::types::*;
 use crate::rules::{Client, ProtocolRules};

@@ -7,7 +7,7 @@ pub(crate) mod actor;
 pub(crate) mod tail;
 
 use crate::actors::{LoadedLog, Out, Step};
-use crate::protocol::clone_in_place::clone_in_place;
+use crate::clone_in_place;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{AppendTxnRecord, AppendTxnRecordResponse, Message};
 use crate::protocol::transaction_metadata::TransactionMetadata;

@@ -3,10 +3,10 @@
 use crate::model::AnyState;
 use crate::traces::{Replay, Step, Trace};
 use fencepost_spec::actors::producer::Workload;
-use fencepost_spec::models::replicas;
 use fencepost_spec::properties::{Id, Kind};
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::{Ghost, ProducerIndex};
+use fencepost_spec_models::replicas;
 use maud::{Markup, html};
 
 pub(super) struct Frame<'a> {

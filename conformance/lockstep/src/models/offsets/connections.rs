@@ -11,10 +11,10 @@ use fencepost::types::{
     TransactionResult, TransactionalId,
 };
 use fencepost_search::Fingerprint;
-use fencepost_spec::models::connections::{
+use fencepost_spec::types::TransactionResult::{Abort, Commit};
+use fencepost_spec_models::connections::{
     Action, Api, Connections, Node, Request, Response, State,
 };
-use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
@@ -238,8 +238,8 @@ impl Production<Connections> for Fences {
 mod tests {
     use super::super::search;
     use super::*;
-    use fencepost_spec::models::connections::{Entry, MUTANTS};
     use fencepost_spec::scenario::RuleSet;
+    use fencepost_spec_models::connections::{Entry, MUTANTS};
 
     /// N11 and N12 change only what a cluster member does around the fence, which the tests of a real cluster cover.
     #[test]

@@ -14,8 +14,8 @@ use fencepost::types::{
     CoordinatorEpoch, Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, TopicPartition,
 };
 use fencepost_search::Fingerprint;
-use fencepost_spec::models::offsets::{Action, Commit, Group, State, TOPICS, violated};
 use fencepost_spec::types::TransactionVersion;
+use fencepost_spec_models::offsets::{Action, Commit, Group, State, TOPICS, violated};
 
 /// A group coordinator whose appends and verifications succeed at once.
 #[derive(Clone, Hash)]

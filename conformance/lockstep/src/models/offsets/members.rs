@@ -19,10 +19,10 @@ use fencepost::types::{
     ProducerIdAndEpoch, TopicPartition,
 };
 use fencepost_search::Fingerprint;
-use fencepost_spec::models::consumer_group::{
+use fencepost_spec::types::{TransactionResult, TransactionVersion};
+use fencepost_spec_models::consumer_group::{
     self as spec, Action, ConsumerGroup, GroupError, MEMBERS, PARTITIONS, Partitions, State,
 };
-use fencepost_spec::types::{TransactionResult, TransactionVersion};
 use std::array::from_fn;
 use std::collections::BTreeSet;
 

@@ -13,11 +13,11 @@ use crate::search::reachable::{count, reachable_offsets_states};
 use crate::{ReplayError, Run};
 use connections::Fences;
 use coordinator::Coordinator;
-use fencepost_spec::models::connections::{self as connections_model, Connections};
-use fencepost_spec::models::consumer_group::{self, ConsumerGroup};
-use fencepost_spec::models::offsets::catalogue::{CATALOGUE, Entry};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
+use fencepost_spec_models::connections::{self as connections_model, Connections};
+use fencepost_spec_models::consumer_group::{self, ConsumerGroup};
+use fencepost_spec_models::offsets::catalogue::{CATALOGUE, Entry};
 use members::Members;
 
 /// Runs a scenario of the offsets model under one rule set. The trace of a divergence lists the model's actions.

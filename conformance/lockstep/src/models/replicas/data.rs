@@ -7,7 +7,7 @@ use crate::step::compacted::align;
 use crate::step::compare::rejected;
 use fencepost::types::LeaderEpoch;
 use fencepost_spec::actors::partition::RecordKind;
-use fencepost_spec::models::replicas::{Event, State};
+use fencepost_spec_models::replicas::{Event, State};
 use std::collections::BTreeMap;
 
 /// By replica number.

@@ -12,8 +12,8 @@ use crate::deviations::{COMPACTION, Deviation, UNCLEAN_ELECTION};
 use crate::search::path_replay::replay_path;
 use crate::search::reachable::count;
 use crate::{Options, ReplayError, Run};
-use fencepost_spec::models::replicas::{Entry, Replicas};
 use fencepost_spec::scenario::RuleSet;
+use fencepost_spec_models::replicas::{Entry, Replicas};
 
 /// Runs a scenario of the replicas model under one rule set. The trace of a divergence lists the model's actions.
 pub fn run_replicas_case(entry: &Entry, rules: RuleSet, options: Options) -> Run {
@@ -72,7 +72,7 @@ fn implemented(entry: &Entry, rules: RuleSet) -> Replicas {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use fencepost_spec::models::replicas::MUTANTS;
+    use fencepost_spec_models::replicas::MUTANTS;
 
     /// I03 and I04 change what a follower does. The others change when it may, which the harness takes from the model.
     #[test]

@@ -9,8 +9,8 @@ use fencepost::coordinator::LogRecord;
 use fencepost::partition::{self, Partition, PartitionConfig};
 use fencepost::types::Offset;
 use fencepost_spec::actors::coordinator::TransactionMetadata;
-use fencepost_spec::models::replicas::{Event, State, TxnLog};
 use fencepost_spec::types::{self as model, Ghost, TransactionalId};
+use fencepost_spec_models::replicas::{Event, State, TxnLog};
 use std::collections::BTreeMap;
 
 type Record = (model::Offset, TransactionalId, Option<TransactionMetadata>);

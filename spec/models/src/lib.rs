@@ -1,0 +1,23 @@
+//! The models beside the protocol model of [`fencepost_spec`], and the conditions that `fencepost find` searches for in any of them.
+//!
+//! Each model has its own state, rules, scenarios and mutants.
+//!
+//! | Module | Subject |
+//! |---|---|
+//! | [`journal`] | The protocol's actors on one broker whose journal can lose unflushed records |
+//! | [`cluster`] | That journal, replicated by one Raft group |
+//! | [`shards`] | Transactions across two such groups |
+//! | [`connections`] | The connection fence, which stops late requests under TV1 |
+//! | [`replicas`] | The protocol's actors with Kafka's followers: the ISR, elections and compaction |
+//! | [`offsets`] | One group's committed offsets, in more detail than [`group`](fencepost_spec::actors::group) |
+//! | [`consumer_group`] | KIP-848 member epochs, which fence transactional offset commits |
+//! | [`query`] | Conditions: descriptions of the states to search for |
+
+pub mod cluster;
+pub mod connections;
+pub mod consumer_group;
+pub mod journal;
+pub mod offsets;
+pub mod query;
+pub mod replicas;
+pub mod shards;
