@@ -1,6 +1,7 @@
 //! The inputs and outputs of a pure step function.
 
 use crate::protocol::coverage::Cell;
+use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::Message;
 use crate::protocol::types::{CoordinatorEpoch, List, TransactionVersion};
 use crate::rules::ProtocolRules;
@@ -51,5 +52,12 @@ impl Out {
     /// Sends a message.
     pub fn send(&mut self, message: Message) {
         self.messages.push(message);
+    }
+
+    /// Records the error that the current request gets, whether or not its response is sent.
+    pub(crate) fn note_error(&mut self, error: ErrorCode) {
+        if let Some(cell) = &mut self.cell {
+            cell.answer = error;
+        }
     }
 }

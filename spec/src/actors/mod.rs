@@ -5,6 +5,10 @@
 //! and the [stateright actors](crate::actor_model) both call that `match`.
 //!
 //! A handler is pure: it reads a [`Context`], changes its own actor and adds messages to an [`Out`].
+//!
+//! Handlers do what Apache Kafka 4.4.0 does. Each departure from that is a call into the folder's `deviations.rs`: `bug::` is an
+//! injected bug, `repair::` is a repair of one of Kafka's defects, and `trunk::` is a change after 4.4.0. To read Kafka's behaviour,
+//! take each such call as false, or skip it.
 
 pub mod consumer;
 mod context;

@@ -213,7 +213,7 @@ impl TransactionMetadata {
     }
 
     /// Complete* (prepareComplete): `next`, if set, becomes the stored producer ID and epoch.
-    pub fn completed(&self, result: TransactionResult, clear_partitions: bool) -> Self {
+    pub fn completed(&self, result: TransactionResult) -> Self {
         let identity = self.next.unwrap_or_else(|| self.identity());
         Self {
             state: match result {
@@ -223,11 +223,7 @@ impl TransactionMetadata {
             producer_id: identity.producer_id,
             producer_epoch: identity.producer_epoch,
             next: None,
-            partitions: if clear_partitions {
-                PartitionSet::EMPTY
-            } else {
-                self.partitions
-            },
+            partitions: PartitionSet::EMPTY,
             ghost: Ghost::NONE,
             ..*self
         }

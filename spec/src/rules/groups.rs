@@ -1,6 +1,6 @@
 //! Every rule of the protocol model. An entry gives the rule's description, its type, its value in Apache Kafka 4.4.0 and its source.
 //!
-//! A handler reads the rule `overflow.log_prev_producer_id` as `ctx.rules.overflow.log_prev_producer_id`.
+//! An actor's `deviations.rs` reads the rule `overflow.log_prev_producer_id` as `rules.overflow.log_prev_producer_id`.
 
 use super::choices::{EpochRule, OpenRule};
 use super::clients::Clients;

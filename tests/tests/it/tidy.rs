@@ -3,6 +3,7 @@
 mod imports;
 
 use crate::support::root;
+use fencepost_spec::rules::Rule;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -355,6 +356,36 @@ fn transactional_decisions_have_no_wildcard() {
                 let wild = line.trim_start().starts_with("_ =>");
                 assert!(!wild, "{}:{}", path.display(), number + 1);
             }
+        }
+    }
+}
+
+/// A handler that read a rule itself would hide an injected bug or a repair among Kafka's behaviour.
+#[test]
+fn only_deviations_read_the_rules_that_depart_from_kafka() {
+    let kafkas_own = [
+        "verification",
+        "two_phase",
+        "end_txn.guards_tv1",
+        "end_txn.guards_tv2",
+        "produce.window",
+        "client.end_waits_for_registration",
+        "allow.abort_in_flight",
+    ];
+    let rules = Rule::all().filter(|rule| !kafkas_own.contains(&rule.key));
+    let fields = BTreeSet::from_iter(rules.filter_map(|rule| rule.key.rsplit('.').next()));
+    for path in sources("spec/src/actors") {
+        if path.ends_with("deviations.rs") {
+            continue;
+        }
+        // The cell of the coverage table has the name of a rule.
+        let text = text(&path).replace("out.cell", "").replace("self.cell", "");
+        let code = text.lines().filter(|line| !line.trim().starts_with("//"));
+        for after_dot in code.flat_map(|line| line.split('.').skip(1)) {
+            let end = after_dot.find(|it: char| it != '_' && !it.is_alphanumeric());
+            let (name, rest) = after_dot.split_at(end.unwrap_or(after_dot.len()));
+            let reads_rule = fields.contains(name) && !rest.starts_with('(');
+            assert!(!reads_rule, "{} reads {name}", path.display());
         }
     }
 }

@@ -4,11 +4,13 @@
 //! KAFKA-9807 for races between the steps.
 
 pub(crate) mod actor;
+mod deviations;
 
 use crate::actors::Step;
 use crate::actors::partition::{Bound, Partition, Record, read_committed_view};
 use crate::protocol::types::*;
 use crate::rules::groups::FetchRules;
+use deviations::bug;
 use serde::{Deserialize, Serialize};
 
 /// The phase of a fetch.
@@ -87,14 +89,11 @@ impl Consumer {
         let FetchStage::Bounded { bound, delayed } = self.stage else {
             return Step::NotEnabled;
         };
-        if partition.recovering && rules.serve_after_recovery {
+        if !partition.serves_fetches(rules) {
             return Step::NotEnabled;
         }
-        let upper = if bound.at_high_watermark && !rules.single_bound {
-            partition.high_watermark
-        } else {
-            bound.upper.min(partition.log_end)
-        };
+        let mut upper = bound.upper.min(partition.log_end);
+        bug::read_bound_again(rules, partition, bound, &mut upper);
         self.stage = FetchStage::HasData { upper, delayed };
         Step::Handled
     }
@@ -108,16 +107,18 @@ impl Consumer {
         let FetchStage::HasData { upper, delayed } = self.stage else {
             return None;
         };
-        if partition.recovering && rules.serve_after_recovery {
+        if !partition.serves_fetches(rules) {
             return None;
         }
         let from = self.position;
         let listed = match self.isolation {
             IsolationLevel::ReadUncommitted => List::new(),
-            IsolationLevel::ReadCommitted if delayed && !rules.aborted_list_when_delayed => {
+            IsolationLevel::ReadCommitted
+                if delayed && bug::delayed_fetch_lists_no_aborts(rules) =>
+            {
                 List::new()
             }
-            IsolationLevel::ReadCommitted if !rules.aborted_list_full_range => {
+            IsolationLevel::ReadCommitted if bug::lists_only_earlier_aborts(rules) => {
                 partition.aborted_in(from, from)
             }
             IsolationLevel::ReadCommitted => partition.aborted_in(from, upper),

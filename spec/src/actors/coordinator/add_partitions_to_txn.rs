@@ -5,9 +5,9 @@
 //! SOURCE: KIP-98; KIP-890 parts 1 and 2; KAFKA-18660 (check for a pending transition before the producer ID and
 //! epoch).
 
+use super::deviations::bug;
 use super::{Coordinator, Slot, Then, TransactionState};
 use crate::actors::{Context, Out, Step};
-use crate::protocol::coverage::{Cell, CellRequest};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::guard::AddGuard;
 use crate::protocol::message::{AddPartitionsToTxn, Message, RequestKind, VerifyPartition};
@@ -33,24 +33,11 @@ impl Coordinator {
         out: &mut Out,
     ) -> Step {
         let id = request.transactional_id;
-        let cell = match kind {
-            RequestKind::AddOffsetsToTxn => CellRequest::AddOffsetsToTxn,
-            RequestKind::InitProducerId
-            | RequestKind::AddPartitionsToTxn
-            | RequestKind::TxnOffsetCommit
-            | RequestKind::EndTxn
-            | RequestKind::OffsetFetch => CellRequest::AddPartitionsToTxn,
-        };
-        let row = if kind == RequestKind::AddOffsetsToTxn && !ctx.rules.add.add_offsets_opens {
+        let row = if bug::adds_nothing(ctx.rules, kind) {
             Row::AlreadyThere
         } else {
             self.add_row(ctx, id, request.identity, request.partition)
         };
-        out.cell = Some(Cell {
-            request: cell,
-            state: self.cell_state(id),
-            answer: row_error(&row),
-        });
         match row {
             Row::Reject(error) => self.conclude(ctx, kind, request.correlation, error, None, out),
             Row::AlreadyThere => {
@@ -82,22 +69,11 @@ impl Coordinator {
         out: &mut Out,
     ) -> Step {
         let id = request.transactional_id;
-        let (cell, row) = if request.verify_only {
-            (
-                CellRequest::VerifyPartition,
-                self.verify_row(ctx, id, request.identity, request.partition),
-            )
+        let row = if request.verify_only {
+            self.verify_row(ctx, id, request.identity, request.partition)
         } else {
-            (
-                CellRequest::AddPartitionByBroker,
-                self.add_row(ctx, id, request.identity, request.partition),
-            )
+            self.add_row(ctx, id, request.identity, request.partition)
         };
-        out.cell = Some(Cell {
-            request: cell,
-            state: self.cell_state(id),
-            answer: row_error(&row),
-        });
         let error = match row {
             Row::Add => {
                 let then = Then::RespondVerify {
@@ -118,6 +94,7 @@ impl Coordinator {
             Row::AlreadyThere => ErrorCode::None,
             Row::Reject(error) => error,
         };
+        out.note_error(error);
         if ctx.blocking && error.is_retriable() {
             return Step::NotEnabled;
         }
@@ -151,14 +128,12 @@ impl Coordinator {
         match metadata.state {
             PrepareCommit | PrepareAbort => Row::Reject(ErrorCode::ConcurrentTransactions),
             Ongoing if there => Row::AlreadyThere,
-            Ongoing => Row::Add,
-            Empty | CompleteCommit | CompleteAbort => {
-                if there && !ctx.rules.add.shortcut_only_in_ongoing {
-                    Row::AlreadyThere
-                } else {
-                    Row::Add
-                }
+            Empty | CompleteCommit | CompleteAbort
+                if there && bug::trusts_old_partitions(ctx.rules) =>
+            {
+                Row::AlreadyThere
             }
+            Ongoing | Empty | CompleteCommit | CompleteAbort => Row::Add,
         }
     }
 
@@ -187,23 +162,18 @@ impl Coordinator {
         ctx: &Context<'_>,
         id: TransactionalId,
         (partition, version, ghost): (PartitionIndex, TransactionVersion, Ghost),
-        then: Then,
+        mut then: Then,
         out: &mut Out,
     ) {
         let Some(metadata) = self.slot(id).metadata else {
             return;
         };
         let to = metadata.with_partition(partition, version, ghost);
-        if !ctx.rules.add.ongoing_is_logged {
-            self.slot(id).metadata = Some(to);
-            self.respond_then(ctx, then, &to, out);
-        } else if !ctx.rules.add.answer_after_durable {
-            self.slot(id).metadata = Some(to);
-            self.respond_then(ctx, then, &to, out);
-            self.begin_append(ctx, id, Some(to), Then::Nothing, out);
-        } else {
-            self.begin_append(ctx, id, Some(to), then, out);
+        if bug::adds_without_append(self, ctx, (id, to), then, out) {
+            return;
         }
+        bug::respond_to_add_before_append(self, ctx, (id, to), &mut then, out);
+        self.begin_append(ctx, id, Some(to), then, out);
     }
 }
 
@@ -261,12 +231,5 @@ fn rejection(guard: AddGuard, slot: &Slot, identity: Identity) -> Option<ErrorCo
             matches!(m.state, PrepareCommit | PrepareAbort),
             ErrorCode::ConcurrentTransactions,
         ),
-    }
-}
-
-fn row_error(row: &Row) -> ErrorCode {
-    match row {
-        Row::AlreadyThere | Row::Add => ErrorCode::None,
-        Row::Reject(error) => *error,
     }
 }

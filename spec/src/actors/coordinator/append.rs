@@ -4,6 +4,7 @@
 //! WHO: the log to the coordinator. SOURCE: KIP-98; KAFKA-5351 and KAFKA-5416 (the pending flag);
 //! KAFKA-9666 and KAFKA-19367 (a failed fence).
 
+use super::deviations::{bug, repair, trunk};
 use super::load::reject_then;
 use super::{Coordinator, Pending, Stage, Then, TransactionMetadata};
 use crate::actors::{Context, Out, Step};
@@ -26,16 +27,12 @@ impl Coordinator {
         }
         let id = response.transactional_id;
         if self.slot(id).pending.is_none() {
-            return self.retried_completion_finished(ctx, id, response.error, out);
+            return self.retried_completion_finished(ctx, id, response.error);
         }
         let Some((pending, then)) = self.awaiting(ctx, response) else {
             return Step::Handled;
         };
-        if response.error == ErrorCode::None
-            && !ctx.rules.log.tolerate_clock_back
-            && self.clock_back
-        {
-            // The bug of KAFKA-5415: the assertion on timestamps fails and the callback is lost.
+        if bug::loses_callback(self, ctx.rules, response) {
             return Step::Handled;
         }
         if response.error == ErrorCode::None {
@@ -45,9 +42,7 @@ impl Coordinator {
             }
         } else {
             self.append_failed(ctx, id, &pending, then, append_error(response.error), out);
-            if response.error == ErrorCode::NotLeaderOrFollower
-                && ctx.rules.later.follower_rejects_requests
-            {
+            if trunk::resigns_at_append(ctx.rules, response) {
                 self.on_resignation(ctx, out);
             }
         }
@@ -144,11 +139,9 @@ impl Coordinator {
                 correlation,
                 version,
             } => {
-                let after = if ctx.rules.end_txn.answer_next_identity {
-                    to.next.unwrap_or_else(|| to.identity())
-                } else {
-                    to.identity()
-                };
+                // After an overflow, this is NextProducerId.
+                let mut after = to.next.unwrap_or_else(|| to.identity());
+                bug::respond_with_old_producer_id(ctx.rules, to, &mut after);
                 out.send(Message::CoordinatorResponse(CoordinatorResponse {
                     correlation,
                     request: RequestKind::EndTxn,
@@ -186,12 +179,12 @@ impl Coordinator {
     ) {
         match then {
             Then::Complete if error == ErrorCode::CoordinatorNotAvailable => {
-                if !ctx.rules.log.completion_stays_pending {
-                    self.slot(id).pending = None;
-                }
+                bug::clear_retried_completion(ctx.rules, self.slot(id));
                 self.send_append(ctx, id, pending.to, out);
             }
-            Then::Complete if !ctx.rules.log.refused_completion_clears_pending => self.abandon(id),
+            Then::Complete if repair::failed_completion_stays_pending(ctx.rules) => {
+                self.abandon(id)
+            }
             Then::Complete => self.give_up(ctx, id, then, error, out),
             Then::Fence { .. } | Then::Timeout => {
                 self.fence_failed(ctx, id, pending);
@@ -214,10 +207,10 @@ impl Coordinator {
         error: ErrorCode,
         out: &mut Out,
     ) {
-        if ctx.rules.log.failure_clears_pending {
-            self.slot(id).pending = None;
-        } else {
+        if bug::failed_append_stays_pending(ctx.rules) {
             self.abandon(id);
+        } else {
+            self.slot(id).pending = None;
         }
         reject_then(then, error, out);
     }
@@ -235,15 +228,15 @@ impl Coordinator {
         ctx: &Context<'_>,
         id: TransactionalId,
         error: ErrorCode,
-        _out: &mut Out,
     ) -> Step {
-        let clear = ctx.rules.markers.completion_clears_partitions;
         let slot = self.slot(id);
         if error == ErrorCode::None
             && let Some(metadata) = slot.metadata
             && let Some(result) = metadata.state.prepared()
         {
-            slot.metadata = Some(metadata.completed(result, clear));
+            let mut to = metadata.completed(result);
+            bug::keep_partitions(ctx.rules, &metadata, &mut to);
+            slot.metadata = Some(to);
         }
         Step::Handled
     }
@@ -269,17 +262,10 @@ pub(super) fn logged(
     value: Option<TransactionMetadata>,
 ) -> Option<TransactionMetadata> {
     let mut record = value?;
-    if !ctx.rules.log.log_last_epoch {
+    if !repair::logs_last_epoch(ctx.rules) {
         record.last_producer_epoch = None;
     }
-    let overflow = &ctx.rules.overflow;
-    if !overflow.log_prev_producer_id {
-        // The model has no -1. The current ID likewise matches no request from before an overflow.
-        record.prev_producer_id = record.producer_id;
-    }
-    if !overflow.log_next_producer_id {
-        record.next = None;
-    }
+    bug::omit_overflow_fields(ctx.rules, &mut record);
     Some(record)
 }
 

@@ -4,55 +4,39 @@
 //! SOURCE: KIP-98; KIP-890 part 2 (v5: bump at the decision, retry recognition, empty abort);
 //! KAFKA-18464 and KAFKA-18660 (order of the guards); KIP-939 (the client's producer ID and epoch).
 
+use super::deviations::{bug, follows_tv1_end, repair, trunk};
 use super::{Coordinator, Prepared, Role, Slot, Then, TransactionMetadata, TransactionState};
 use crate::actors::{Context, Out, Step};
-use crate::protocol::coverage::{Cell, CellRequest};
 use crate::protocol::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::guard::EndTxnGuard;
 use crate::protocol::message::{Correlation, EndTxn, RequestKind};
 use crate::protocol::types::*;
-use crate::rules::{EpochRule, ProtocolRules};
+use crate::rules::ProtocolRules;
 
 impl Coordinator {
     /// Handles EndTxn.
     pub fn handle_end_txn(&mut self, ctx: &Context<'_>, request: &EndTxn, out: &mut Out) -> Step {
-        let id = request.transactional_id;
-        let slot = *self.slot(id);
-        let row = end_txn_row(ctx, request, &slot);
-        out.cell = Some(Cell {
-            request: request_cell(request),
-            state: self.cell_state(id),
-            answer: match row {
-                EndTxnRow::Begin | EndTxnRow::BeginEmpty | EndTxnRow::AlreadyDone => {
-                    ErrorCode::None
-                }
-                EndTxnRow::Refuse(error) => error,
-            },
-        });
-        let kind = RequestKind::EndTxn;
-        match (row, slot.metadata) {
+        let slot = *self.slot(request.transactional_id);
+        let (kind, correlation) = (RequestKind::EndTxn, request.correlation);
+        match (end_txn_row(ctx, request, &slot), slot.metadata) {
             (EndTxnRow::Refuse(error), _) => {
-                self.conclude(ctx, kind, request.correlation, error, None, out)
+                self.conclude(ctx, kind, correlation, error, None, out)
             }
+            // A retry. Under TV2 it gets the current producer ID and epoch, which after an overflow are the new ones.
             (EndTxnRow::AlreadyDone, metadata) => {
-                let identity = metadata
-                    .filter(|_| request.version == TransactionVersion::Tv2)
-                    .map(|m| m.identity());
-                self.conclude(
-                    ctx,
-                    kind,
-                    request.correlation,
-                    ErrorCode::None,
-                    identity,
-                    out,
-                )
+                let identity = match request.version {
+                    TransactionVersion::Tv1 => None,
+                    TransactionVersion::Tv2 => metadata.map(|m| m.identity()),
+                };
+                self.conclude(ctx, kind, correlation, ErrorCode::None, identity, out)
             }
             (EndTxnRow::Begin | EndTxnRow::BeginEmpty, None) => Step::NotEnabled,
-            (EndTxnRow::Begin | EndTxnRow::BeginEmpty, Some(metadata)) => {
+            (row @ (EndTxnRow::Begin | EndTxnRow::BeginEmpty), Some(metadata)) => {
+                let version = request.version;
                 let then = Then::RespondEnd {
-                    correlation: request.correlation,
-                    version: request.version,
+                    correlation,
+                    version,
                 };
                 self.begin_end(ctx, request, &metadata, (row, then), out);
                 Step::Handled
@@ -107,17 +91,19 @@ impl Coordinator {
     }
 
     /// Whether these rules take the request for a retry, and `repair.retry_needs_tv2` would reject it.
-    #[doc(hidden)]
     pub fn mistakes_for_retry(&self, rules: &ProtocolRules, request: &EndTxn) -> bool {
         let slot = &self.slots[usize::from(request.transactional_id.0)];
         let is_served = self.role == Role::Leader && slot.pending.is_none();
         let is_mistaken = |metadata: TransactionMetadata| {
             wrong_producer_id(rules, request, &metadata).is_none()
-                && is_false_retry(&metadata, request)
+                && is_retry(&metadata, request.identity)
+                && follows_tv1_end(request, &metadata)
+                && !repair::rejects_false_retry(rules, request, &metadata)
         };
-        is_served && slot.metadata.is_some_and(is_mistaken) && !rules.repair.retry_needs_tv2
+        is_served && slot.metadata.is_some_and(is_mistaken)
     }
 
+    /// Appends PrepareCommit or PrepareAbort. The response and the markers follow once it is replicated.
     fn begin_end(
         &mut self,
         ctx: &Context<'_>,
@@ -135,8 +121,9 @@ impl Coordinator {
                 version: TransactionVersion::Tv1,
             },
             TransactionVersion::Tv2 => {
-                let bumps = ctx.rules.end_txn.bump_epoch_at_prepare;
-                self.prepare_tv2(metadata, bumps, true)
+                let mut end = self.prepare_tv2(metadata);
+                bug::end_without_bump(ctx.rules, metadata, &mut end);
+                end
             }
         };
         let ghost = if row == EndTxnRow::BeginEmpty {
@@ -148,38 +135,26 @@ impl Coordinator {
             ghost,
             ..metadata.prepared(request.result, end)
         };
-        if let Some(next) = to.next
-            && !ctx.rules.overflow.defer_next_producer_id
-        {
-            // The injected bug: the markers will carry a producer ID that has written no record.
-            to.producer_id = next.producer_id;
-            to.producer_epoch = next.producer_epoch;
-        }
+        bug::rotate_before_markers(ctx.rules, &mut to);
         self.begin_append(ctx, request.transactional_id, Some(to), then, out);
     }
 
     /// TV2: markers carry the bumped epoch. After completion the client gets a new producer ID if its epoch is
     /// exhausted, or its own next epoch if it took the transaction over (KIP-939).
-    pub(super) fn prepare_tv2(
-        &mut self,
-        metadata: &TransactionMetadata,
-        bumps: bool,
-        rotate: bool,
-    ) -> Prepared {
+    pub(super) fn prepare_tv2(&mut self, metadata: &TransactionMetadata) -> Prepared {
         let client = metadata.client_identity();
         let taken_over = client != metadata.identity();
-        let exhausted = client.producer_epoch.is_exhausted();
-        let next = if taken_over || (exhausted && rotate) {
-            Some(self.identity_after(client, rotate))
+        let next = if taken_over || client.producer_epoch.is_exhausted() {
+            Some(self.identity_after(client))
         } else {
             None
         };
         let at_max = metadata.producer_epoch == ProducerEpoch::MAX;
         Prepared {
-            marker_epoch: if bumps && !at_max {
-                metadata.producer_epoch.next()
-            } else {
+            marker_epoch: if at_max {
                 metadata.producer_epoch
+            } else {
+                metadata.producer_epoch.next()
             },
             last_producer_epoch: Some(client.producer_epoch),
             prev_producer_id: client.producer_id,
@@ -219,39 +194,16 @@ fn end_txn_row(ctx: &Context<'_>, request: &EndTxn, slot: &Slot) -> EndTxnRow {
         // Observed on Kafka 4.4.0: there is no epoch left for the marker of a commit.
         return EndTxnRow::Refuse(ErrorCode::UnknownServerError);
     }
-    // A TV1 marker has no epoch of its own, so it could not tell the kept transaction from the next one.
-    let is_kept = metadata.state == TransactionState::Ongoing && metadata.next.is_some();
-    if is_kept
-        && request.version == TransactionVersion::Tv1
-        && ctx.rules.repair.keep_prepared_needs_tv2
-    {
+    if repair::rejects_tv1_end_of_kept_transaction(ctx.rules, request, &metadata) {
         return EndTxnRow::Refuse(ErrorCode::InvalidTxnState);
     }
-    let overridden = ctx.rules.end_txn.cell.get(&cell).copied();
-    overridden.unwrap_or_else(|| table_row(ctx, cell))
-}
-
-fn table_row(ctx: &Context<'_>, cell: EndTxnCell) -> EndTxnRow {
-    let complete = matches!(
-        cell.state,
-        TransactionState::CompleteCommit | TransactionState::CompleteAbort
-    );
-    // Only TV2 has retries.
-    let retry = cell.freshness == Freshness::Retry;
-    if complete && retry && !ctx.rules.end_txn.retry_needs_same_verb {
-        return EndTxnRow::AlreadyDone;
+    if let Some(row) = bug::end_txn_row(ctx.rules, cell) {
+        return row;
     }
-    let as_abort = EndTxnCell {
-        result: TransactionResult::Abort,
-        ..cell
-    };
-    match as_abort.row() {
-        EndTxnRow::BeginEmpty if ctx.rules.later.empty_commit => EndTxnRow::BeginEmpty,
-        EndTxnRow::BeginEmpty
-        | EndTxnRow::Begin
-        | EndTxnRow::AlreadyDone
-        | EndTxnRow::Refuse(_) => cell.row(),
+    if trunk::ends_empty_transaction(ctx.rules, cell) {
+        return EndTxnRow::BeginEmpty;
     }
+    cell.row()
 }
 
 /// A retry carries the producer ID and epoch from before the decision, so only a decided transaction can see one.
@@ -301,7 +253,7 @@ fn wrong_producer_id(
     let same = request.identity.producer_id == last_issued(metadata).producer_id;
     let retry = request.version == TransactionVersion::Tv2
         && retry_on_overflow(metadata, request.identity)
-        && rules.overflow.retry_by_prev_producer_id;
+        && !bug::ignores_prev_producer_id(rules);
     (!same && !retry).then_some(ErrorCode::InvalidProducerIdMapping)
 }
 
@@ -313,11 +265,7 @@ fn wrong_epoch(
     use TransactionState::*;
     let stored = last_issued(metadata).producer_epoch;
     let requested = request.identity.producer_epoch;
-    let equal = match ctx.rules.end_txn.epoch_rule {
-        EpochRule::Equal => requested == stored,
-        EpochRule::AtMost => requested <= stored,
-        EpochRule::AtLeast => requested >= stored,
-    };
+    let equal = requested == stored || bug::accepts_other_epoch(ctx.rules, requested, stored);
     let valid = match request.version {
         TransactionVersion::Tv1 => equal,
         TransactionVersion::Tv2 => match metadata.state {
@@ -327,29 +275,9 @@ fn wrong_epoch(
             CompleteCommit | CompleteAbort => equal || is_retry(metadata, request.identity),
         },
     };
-    let is_fenced = is_false_retry(metadata, request) && ctx.rules.repair.retry_needs_tv2;
+    let is_fenced = is_retry(metadata, request.identity)
+        && repair::rejects_false_retry(ctx.rules, request, metadata);
     (!valid || is_fenced).then_some(ErrorCode::ProducerFenced)
-}
-
-/// Whether an EndTxn v5 resembles the retry of a transaction that completed under TV1. That end bumped no epoch, so the
-/// stored one was issued to a successor, or to nobody.
-fn is_false_retry(metadata: &TransactionMetadata, request: &EndTxn) -> bool {
-    use TransactionState::*;
-    request.version == TransactionVersion::Tv2
-        && metadata.client_version == TransactionVersion::Tv1
-        && matches!(metadata.state, CompleteCommit | CompleteAbort)
-        && is_retry(metadata, request.identity)
-}
-
-fn request_cell(request: &EndTxn) -> CellRequest {
-    use TransactionResult::*;
-    use TransactionVersion::*;
-    match (request.version, request.result) {
-        (Tv1, Commit) => CellRequest::EndTxnTv1Commit,
-        (Tv1, Abort) => CellRequest::EndTxnTv1Abort,
-        (Tv2, Commit) => CellRequest::EndTxnTv2Commit,
-        (Tv2, Abort) => CellRequest::EndTxnTv2Abort,
-    }
 }
 
 /// Whether the request carries the producer ID and epoch from before the last decision.

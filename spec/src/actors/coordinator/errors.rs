@@ -4,6 +4,7 @@
 //! and `TransactionMarkerRequestCompletionHandler.onComplete`, and the `catch` of `TransactionStateManager.loadTransactionMetadata`.
 
 use super::broker::Broker;
+use super::deviations::repair;
 use super::{Then, TransactionLog, TransactionMetadata};
 use crate::actors::{Out, Step};
 use crate::protocol::error_code::ErrorCode;
@@ -29,10 +30,7 @@ impl Broker<'_> {
         let Some((pending, then)) = self.coordinator.awaiting(&self.ctx, &response) else {
             return Step::NotEnabled;
         };
-        let is_retried = match error == AppendError::RequestTimedOut || then == Then::Complete {
-            true => self.ctx.rules.retries_internal_errors(),
-            false => self.ctx.rules.repair.errors_are_retried,
-        };
+        let is_retried = repair::retries_failed_append(self.ctx.rules, error, then);
         let error = match (error, is_retried) {
             (AppendError::RequestTimedOut, true) => return Step::Handled,
             (AppendError::RequestTimedOut, false) | (_, true) => ErrorCode::CoordinatorNotAvailable,
@@ -72,7 +70,7 @@ impl Broker<'_> {
     ) -> Step {
         match error {
             // The coordinator serves nothing until a later load succeeds.
-            _ if self.ctx.rules.retries_internal_errors() => {}
+            _ if repair::retries_failed_load(self.ctx.rules) => {}
             LoadError::KafkaStorageError => self.lose_cache(out),
             LoadError::CorruptMessage => {
                 let mut read = TransactionLog::new(self.coordinator.slots.len());

@@ -3,11 +3,11 @@
 //! WHO: producer to coordinator. SOURCE: KIP-98; KIP-360 (expected producer ID and epoch); KIP-890 (one bump for fence
 //! and abort); KIP-939 (enable2Pc, keepPreparedTxn).
 
+use super::deviations::{bug, repair};
 use super::{
     Coordinator, Pending, Prepared, Slot, Stage, Then, TransactionMetadata, TransactionState,
 };
 use crate::actors::{Context, Out, Step};
-use crate::protocol::coverage::{Cell, CellRequest, CellState};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::guard::{INIT_GUARDS, InitGuard};
 use crate::protocol::message::{InitProducerId, Message, RequestKind};
@@ -37,37 +37,27 @@ impl Coordinator {
         request: &InitProducerId,
         out: &mut Out,
     ) -> Step {
+        let (kind, correlation) = (RequestKind::InitProducerId, request.correlation);
         let Some(id) = request.transactional_id else {
-            let producer_id = self.allocate_producer_id();
-            return self.init_response(
-                ctx,
-                request,
-                CellState::NoMapping,
-                ErrorCode::None,
-                Some(Identity::new(producer_id, ProducerEpoch::FIRST)),
-                out,
-            );
+            let identity = Identity::new(self.allocate_producer_id(), ProducerEpoch::FIRST);
+            return self.conclude(ctx, kind, correlation, ErrorCode::None, Some(identity), out);
         };
-        let state = self.cell_state(id);
         let slot = *self.slot(id);
         if let Some(error) = first_rejection(&ctx.rules.precedence.init, ctx, request, &slot) {
-            return self.init_response(ctx, request, state, error, None, out);
+            return self.conclude(ctx, kind, correlation, error, None, out);
         }
         let Some(metadata) = slot.metadata else {
-            return self.create(ctx, request, id, state, out);
+            return self.create(ctx, request, id, out);
         };
         match epoch_row(ctx, request, &metadata) {
-            Row::Reject(error) => self.init_response(ctx, request, state, error, None, out),
-            Row::Retry if keeps_outcome(ctx, request, &metadata) => {
+            Row::Reject(error) => self.conclude(ctx, kind, correlation, error, None, out),
+            Row::Retry if repair::retried_bump_keeps_outcome(ctx.rules, request, &metadata) => {
                 let identity = Some(metadata.identity());
-                self.init_response(ctx, request, state, ErrorCode::None, identity, out)
+                self.conclude(ctx, kind, correlation, ErrorCode::None, identity, out)
             }
             Row::Retry => {
                 let mut to = metadata.unincremented();
-                // Kafka overwrites it, although the next retry of a rotation needs it too.
-                if ctx.rules.repair.last_bump_can_be_retried {
-                    to.prev_producer_id = metadata.prev_producer_id;
-                }
+                repair::keep_prev_producer_id(ctx.rules, &metadata, &mut to);
                 self.init_append(ctx, request, id, to, out)
             }
             Row::Bump(last) => self.init_append(ctx, request, id, metadata.incremented(last), out),
@@ -77,25 +67,13 @@ impl Coordinator {
             }
             Row::Keep => self.keep_prepared(ctx, request, id, &metadata, out),
             Row::Fence => {
-                let (correlation, again) = if ctx.blocking {
-                    (None, Some(Message::InitProducerId(*request)))
-                } else {
-                    (Some(request.correlation), None)
-                };
-                out.cell = Some(Cell {
-                    request: request_cell(request),
-                    state,
-                    answer: ErrorCode::ConcurrentTransactions,
-                });
-                out.messages.extend(again);
-                let own = request.expected.filter(|_| {
-                    is_current(request, &metadata) && ctx.rules.repair.aborting_bump_can_be_retried
-                });
-                let (then, bumps) = (
-                    Then::Fence { correlation },
-                    ctx.rules.init.fence_bumps_epoch,
-                );
-                self.fence(ctx, id, then, bumps, own.map(|it| it.producer_epoch), out);
+                out.note_error(ErrorCode::ConcurrentTransactions);
+                // Where retriable errors are held, the request returns to the network instead of getting one.
+                if ctx.blocking {
+                    out.send(Message::InitProducerId(*request));
+                }
+                let correlation = (!ctx.blocking).then_some(correlation);
+                self.fence(ctx, id, Then::Fence { correlation }, request.expected, out);
                 Step::Handled
             }
         }
@@ -107,7 +85,6 @@ impl Coordinator {
         ctx: &Context<'_>,
         request: &InitProducerId,
         id: TransactionalId,
-        state: CellState,
         out: &mut Out,
     ) -> Step {
         let producer_id = match self.slot(id).created {
@@ -116,11 +93,6 @@ impl Coordinator {
         };
         self.slot(id).created = Some(producer_id);
         let to = TransactionMetadata::created(producer_id, request.enable_2pc);
-        out.cell = Some(Cell {
-            request: request_cell(request),
-            state,
-            answer: ErrorCode::None,
-        });
         let then = Then::RespondInit {
             correlation: request.correlation,
             ongoing: None,
@@ -137,26 +109,16 @@ impl Coordinator {
         to: TransactionMetadata,
         out: &mut Out,
     ) -> Step {
-        out.cell = Some(Cell {
-            request: request_cell(request),
-            state: self.cell_state(id),
-            answer: ErrorCode::None,
-        });
         let to = TransactionMetadata {
             two_phase: request.enable_2pc,
             ..to
         };
-        let then = Then::RespondInit {
+        let mut then = Then::RespondInit {
             correlation: request.correlation,
             ongoing: None,
         };
-        if ctx.rules.init.answer_after_durable {
-            self.begin_append(ctx, id, Some(to), then, out);
-        } else {
-            self.slot(id).metadata = Some(to);
-            self.respond_then(ctx, then, &to, out);
-            self.begin_append(ctx, id, Some(to), Then::Nothing, out);
-        }
+        bug::respond_to_init_before_append(self, ctx, (id, to), &mut then, out);
+        self.begin_append(ctx, id, Some(to), then, out);
         Step::Handled
     }
 
@@ -169,12 +131,7 @@ impl Coordinator {
         metadata: &TransactionMetadata,
         out: &mut Out,
     ) -> Step {
-        out.cell = Some(Cell {
-            request: request_cell(request),
-            state: self.cell_state(id),
-            answer: ErrorCode::None,
-        });
-        let next = self.identity_after(metadata.client_identity(), true);
+        let next = self.identity_after(metadata.client_identity());
         let to = TransactionMetadata {
             next: Some(next),
             two_phase: request.enable_2pc,
@@ -189,8 +146,8 @@ impl Coordinator {
     }
 
     /// The successor of `client`: the next epoch, or a new producer ID at epoch 0.
-    pub(super) fn identity_after(&mut self, client: Identity, rotate: bool) -> Identity {
-        if rotate && client.producer_epoch.is_exhausted() {
+    pub(super) fn identity_after(&mut self, client: Identity) -> Identity {
+        if client.producer_epoch.is_exhausted() {
             Identity::new(self.allocate_producer_id(), ProducerEpoch::FIRST)
         } else {
             Identity::new(client.producer_id, client.producer_epoch.next())
@@ -198,34 +155,27 @@ impl Coordinator {
     }
 
     /// A fencing abort: bumps the epoch and aborts the open transaction. Kafka's PrepareEpochFence is never stored; it
-    /// corresponds to the inside of this function. `own_epoch` is that of a producer which has asked for the bump itself.
+    /// corresponds to the inside of this function. `expected` comes from an InitProducerId that asks for a bump.
     pub(super) fn fence(
         &mut self,
         ctx: &Context<'_>,
         id: TransactionalId,
         then: Then,
-        bumps: bool,
-        own_epoch: Option<ProducerEpoch>,
+        expected: Option<Identity>,
         out: &mut Out,
     ) {
         let slot = *self.slot(id);
         let Some(metadata) = slot.metadata else {
             return;
         };
-        let end = match ctx.version {
-            TransactionVersion::Tv1 => Prepared {
-                last_producer_epoch: own_epoch,
-                ..fenced_tv1(&metadata, bumps, slot.has_failed_epoch_fence)
-            },
-            TransactionVersion::Tv2 => {
-                let rotates = ctx.rules.init.fence_rotates;
-                let mut end = self.prepare_tv2(&metadata, bumps, rotates);
-                if !ctx.rules.init.fence_single_bump {
-                    end.marker_epoch = end.marker_epoch.next();
-                }
-                end
-            }
+        let mut end = match ctx.version {
+            TransactionVersion::Tv1 => fenced_tv1(&metadata, slot.has_failed_epoch_fence),
+            TransactionVersion::Tv2 => self.prepare_tv2(&metadata),
         };
+        bug::fence_without_rotation(self, ctx.rules, &metadata, &mut end);
+        bug::fence_without_bump(ctx.rules, then, &metadata, &mut end);
+        bug::fence_with_two_bumps(ctx.rules, &mut end);
+        repair::remember_aborting_bump(ctx.rules, expected, &metadata, &mut end);
         let to = metadata.prepared(TransactionResult::Abort, end);
         if end.version == TransactionVersion::Tv1 {
             // Under TV1 the fence takes effect in memory immediately, whether or not it becomes durable.
@@ -248,43 +198,21 @@ impl Coordinator {
         let (Some(to), Stage::Appending(_)) = (pending.to, pending.stage) else {
             return;
         };
-        let rules = &ctx.rules.init;
         let slot = self.slot(id);
-        match (to.client_version, slot.metadata.as_mut()) {
-            (TransactionVersion::Tv1, _) => {
-                slot.has_failed_epoch_fence = rules.remember_failed_fence;
+        match to.client_version {
+            TransactionVersion::Tv1 => {
+                slot.has_failed_epoch_fence = !bug::forgets_failed_fence(ctx.rules)
             }
-            (TransactionVersion::Tv2, Some(metadata)) if !rules.failed_fence_keeps_epoch => {
-                metadata.producer_epoch = to.producer_epoch;
-            }
-            (TransactionVersion::Tv2, _) => {}
+            TransactionVersion::Tv2 => bug::cache_epoch_of_failed_fence(ctx.rules, &to, slot),
         }
-    }
-
-    fn init_response(
-        &self,
-        ctx: &Context<'_>,
-        request: &InitProducerId,
-        state: CellState,
-        error: ErrorCode,
-        identity: Option<Identity>,
-        out: &mut Out,
-    ) -> Step {
-        out.cell = Some(Cell {
-            request: request_cell(request),
-            state,
-            answer: error,
-        });
-        let kind = RequestKind::InitProducerId;
-        self.conclude(ctx, kind, request.correlation, error, identity, out)
     }
 }
 
 /// TV1: the fence raises the stored epoch, unless an earlier fence already did (KAFKA-9666) or
 /// the epoch is the last one; the abort itself does not bump.
-fn fenced_tv1(metadata: &TransactionMetadata, bumps: bool, already: bool) -> Prepared {
+fn fenced_tv1(metadata: &TransactionMetadata, already: bool) -> Prepared {
     let at_max = metadata.producer_epoch == ProducerEpoch::MAX;
-    let bump = bumps && !already && !at_max;
+    let bump = !already && !at_max;
     Prepared {
         marker_epoch: if bump {
             metadata.producer_epoch.next()
@@ -335,9 +263,7 @@ fn request_rejection(
             if request.keep_prepared_txn && request.expected.is_some() {
                 return Some(ErrorCode::InvalidRequest);
             }
-            let is_unsupported = request.keep_prepared_txn
-                && ctx.version == TransactionVersion::Tv1
-                && ctx.rules.repair.keep_prepared_needs_tv2;
+            let is_unsupported = repair::rejects_keep_prepared_under_tv1(ctx, request);
             (is_unsupported, ErrorCode::UnsupportedVersion)
         }
         InitGuard::TimeoutInRange => {
@@ -374,7 +300,7 @@ fn rejection(
             expected.map(|_| ErrorCode::ProducerFenced)
         }
         (InitGuard::SameProducerId, None) => {
-            let rejects = request.expected.is_some() && ctx.rules.repair.bump_needs_mapping;
+            let rejects = request.expected.is_some() && repair::bump_needs_mapping(ctx.rules);
             rejects.then_some(ErrorCode::ProducerFenced)
         }
         (InitGuard::NothingDecided, Some(m)) => {
@@ -394,7 +320,7 @@ fn rejection(
 fn epoch_row(ctx: &Context<'_>, request: &InitProducerId, metadata: &TransactionMetadata) -> Row {
     use TransactionState::*;
     match metadata.state {
-        Ongoing if ctx.rules.init.ongoing_compares_epoch && !is_current(request, metadata) => {
+        Ongoing if repair::rejects_stale_bump(ctx.rules, request, metadata) => {
             Row::Reject(ErrorCode::ProducerFenced)
         }
         Ongoing if request.keep_prepared_txn => Row::Keep,
@@ -405,35 +331,18 @@ fn epoch_row(ctx: &Context<'_>, request: &InitProducerId, metadata: &Transaction
     }
 }
 
-/// Kafka resets the state to Empty, which forgets the outcome. Under TV2 the end has bumped the epoch, so no such copy is a retry.
-fn keeps_outcome(
-    ctx: &Context<'_>,
-    request: &InitProducerId,
-    metadata: &TransactionMetadata,
-) -> bool {
-    metadata.state != TransactionState::Empty
-        && metadata.two_phase == request.enable_2pc
-        && metadata.client_version == TransactionVersion::Tv1
-        && ctx.rules.repair.retried_bump_keeps_outcome
-}
-
-/// Whether the expected epoch, if any, is the client's stored epoch.
-fn is_current(request: &InitProducerId, metadata: &TransactionMetadata) -> bool {
-    let expected = request.expected;
-    expected.is_none_or(|it| it.producer_epoch == metadata.client_identity().producer_epoch)
-}
-
 /// With no open transaction: bump, rotate, recognise a retry, or reject (KIP-360).
 fn settled_row(ctx: &Context<'_>, request: &InitProducerId, metadata: &TransactionMetadata) -> Row {
     let stored = metadata.producer_epoch;
-    let rotates = stored.is_exhausted() && ctx.rules.init.init_rotates;
-    let is_repaired = || ctx.rules.repair.last_bump_can_be_retried;
+    let rotates = stored.is_exhausted() && !bug::init_does_not_rotate(ctx.rules);
     match request.expected.map(|e| e.producer_epoch) {
         None if rotates => Row::Rotate(None),
         None => Row::Bump(None),
         Some(epoch) if epoch == stored && rotates => Row::Rotate(Some(stored)),
         // Observed on Kafka 4.4.0: incrementEpoch rejects an exhausted epoch as an illegal state.
-        Some(_) if rotates && !is_repaired() => Row::Reject(ErrorCode::UnknownServerError),
+        Some(_) if rotates && !repair::last_bump_can_be_retried(ctx.rules) => {
+            Row::Reject(ErrorCode::UnknownServerError)
+        }
         Some(epoch) if epoch == stored => Row::Bump(Some(stored)),
         Some(epoch) if Some(epoch) != metadata.last_producer_epoch => {
             Row::Reject(ErrorCode::ProducerFenced)
@@ -441,13 +350,5 @@ fn settled_row(ctx: &Context<'_>, request: &InitProducerId, metadata: &Transacti
         // A TV1 abort has used up the epochs, and no client may have this one.
         Some(epoch) if stored == ProducerEpoch::MAX && rotates => Row::Rotate(Some(epoch)),
         Some(_) => Row::Retry,
-    }
-}
-
-fn request_cell(request: &InitProducerId) -> CellRequest {
-    match (request.keep_prepared_txn, request.expected) {
-        (true, _) => CellRequest::InitProducerIdKeepPrepared,
-        (false, Some(_)) => CellRequest::InitProducerIdExpected,
-        (false, None) => CellRequest::InitProducerId,
     }
 }

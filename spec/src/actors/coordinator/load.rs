@@ -3,6 +3,7 @@
 //!
 //! WHO: the broker itself. SOURCE: KIP-98; KAFKA-9307 (load replaces the cache).
 
+use super::deviations::bug;
 use super::{Coordinator, Role, Slot, Stage, Then, TransactionLog};
 use crate::actors::{Context, Out, Step};
 use crate::protocol::error_code::ErrorCode;
@@ -14,7 +15,7 @@ impl Coordinator {
     pub fn on_election(&mut self, ctx: &Context<'_>, epoch: CoordinatorEpoch) {
         self.role = Role::Loading;
         self.epoch = epoch;
-        if ctx.rules.log.load_replaces_cache {
+        if !bug::keeps_stale_cache(ctx.rules) {
             self.clear();
         }
     }
@@ -28,21 +29,18 @@ impl Coordinator {
         self.role = Role::Leader;
         for (i, record) in log.committed.iter().enumerate() {
             let id = TransactionalId(i as u8);
-            let keep = !ctx.rules.log.load_replaces_cache && self.slot(id).metadata.is_some();
-            if keep {
+            if bug::keeps_stale_cache(ctx.rules) && self.slot(id).metadata.is_some() {
                 continue;
             }
-            if self.slot(id).metadata.is_none() || ctx.rules.log.load_replaces_cache {
-                *self.slot(id) = Slot {
-                    metadata: *record,
-                    ..Slot::default()
-                };
-            }
+            *self.slot(id) = Slot {
+                metadata: *record,
+                ..Slot::default()
+            };
             let Some(metadata) = *record else {
                 continue;
             };
             if let Some(result) = metadata.state.prepared()
-                && ctx.rules.log.resume_prepared
+                && !bug::does_not_resume(ctx.rules)
             {
                 self.begin_completion(ctx, id, &metadata, result, out);
             }
@@ -60,12 +58,11 @@ impl Coordinator {
                 reject_then(then, ErrorCode::NotCoordinator, out);
             }
         }
-        if ctx.rules.log.load_replaces_cache {
+        for slot in &mut self.slots {
+            slot.pending = None;
+        }
+        if !bug::keeps_stale_cache(ctx.rules) {
             self.clear();
-        } else {
-            for slot in &mut self.slots {
-                slot.pending = None;
-            }
         }
     }
 

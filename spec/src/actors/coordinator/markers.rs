@@ -3,6 +3,7 @@
 //! WHO: coordinator to partition leaders. SOURCE: KIP-98; KAFKA-10080 (completion is owned once),
 //! KAFKA-9777 (tested after every acknowledgement), KAFKA-5202 (deleted topics), KAFKA-19999.
 
+use super::deviations::{bug, repair};
 use super::{Coordinator, Pending, Role, Slot, Stage, Then, TransactionMetadata};
 use crate::actors::{Context, Out, Step};
 use crate::protocol::error_code::ErrorCode;
@@ -19,11 +20,12 @@ impl Coordinator {
         result: TransactionResult,
         out: &mut Out,
     ) {
-        let clear = ctx.rules.markers.completion_clears_partitions;
+        let mut to = prepared.completed(result);
+        bug::keep_partitions(ctx.rules, prepared, &mut to);
         let slot = self.slot(id);
         slot.round += 1;
         slot.pending = Some(Pending {
-            to: Some(prepared.completed(result, clear)),
+            to: Some(to),
             stage: Stage::WritingMarkers {
                 queued: prepared.partitions,
                 awaiting: PartitionSet::EMPTY,
@@ -69,7 +71,7 @@ impl Coordinator {
 
     /// Requeues a marker whose request or response was lost in a disconnect.
     pub fn on_marker_lost(&mut self, ctx: &Context<'_>, marker: &WriteTxnMarkers) {
-        if marker.coordinator_epoch != self.epoch || !ctx.rules.markers.resend_lost {
+        if marker.coordinator_epoch != self.epoch || bug::forgets_lost_marker(ctx.rules) {
             return;
         }
         let slot = self.slot(marker.transactional_id);
@@ -87,18 +89,17 @@ impl Coordinator {
         }
     }
 
-    /// Handles a partition with no leader in the metadata. Kafka 4.4.0 drops the marker, as it does for a deleted
-    /// topic; under a rule that distinguishes the two cases, the marker is resent.
+    /// Handles a partition with no leader in the metadata. Kafka drops the marker, as it does for a deleted topic.
     pub fn on_no_leader(
         &mut self,
         ctx: &Context<'_>,
         marker: &WriteTxnMarkers,
         out: &mut Out,
     ) -> Step {
-        let error = if ctx.rules.markers.drop_leaderless {
-            ErrorCode::UnknownTopicOrPartition
-        } else {
+        let error = if repair::resends_leaderless_marker(ctx.rules) {
             ErrorCode::NotLeaderOrFollower
+        } else {
+            ErrorCode::UnknownTopicOrPartition
         };
         let response = MarkerResponse {
             broker: marker.broker,
@@ -131,22 +132,16 @@ impl Coordinator {
         match response.error {
             ErrorCode::None => {
                 let mut left = awaiting.without(own);
-                if !ctx.rules.markers.ack_ticks_own_partition {
-                    left = left
-                        .iter()
-                        .skip(1)
-                        .fold(PartitionSet::EMPTY, PartitionSet::with);
-                }
+                bug::acknowledge_another_partition(ctx.rules, &mut left);
                 set_writing(self.slot(id), queued, left);
             }
             ErrorCode::UnknownTopicOrPartition => {
-                if ctx.rules.markers.drop_deleted {
+                if !bug::awaits_deleted_partition(ctx.rules) {
                     set_writing(self.slot(id), queued, awaiting.without(own));
                 }
             }
             ErrorCode::InvalidProducerEpoch | ErrorCode::TransactionCoordinatorFenced => {
-                // With the repair, this partition stays awaited, so the transaction does not complete either.
-                if !ctx.rules.repair.fenced_marker_stops_only_itself {
+                if !repair::fenced_marker_stops_only_itself(ctx.rules) {
                     self.abandon(id);
                 }
                 return Step::Handled;
@@ -195,9 +190,7 @@ impl Coordinator {
         }
         let to = slot.pending.and_then(|p| p.to);
         self.begin_append(ctx, id, to, Then::Complete, out);
-        if !ctx.rules.markers.completion_owned {
-            self.send_append(ctx, id, to, out);
-        }
+        bug::append_completion_twice(self, ctx, (id, to), out);
     }
 
     fn emit_marker(&mut self, id: TransactionalId, partition: PartitionIndex, out: &mut Out) {

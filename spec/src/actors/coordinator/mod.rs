@@ -7,6 +7,8 @@ pub(crate) mod actor;
 mod add_partitions_to_txn;
 mod append;
 pub(crate) mod broker;
+mod coverage;
+mod deviations;
 mod end_txn;
 mod errors;
 mod exceptions;
@@ -24,12 +26,12 @@ pub use crate::protocol::end_txn_table::{
 };
 pub use crate::protocol::guard::{AddGuard, EndTxnGuard, InitGuard};
 pub use crate::protocol::transaction_metadata::{Prepared, TransactionMetadata, TransactionState};
+use deviations::bug;
 pub(crate) use load::reject_then;
 
 use crate::actors::producer::{ErrorClass, classify};
 use crate::actors::{Context, Out, Step};
 use crate::clone_in_place;
-use crate::protocol::coverage::{Cell, CellRequest, CellState};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::*;
 use crate::protocol::types::*;
@@ -205,6 +207,7 @@ impl Coordinator {
     /// Handles a message addressed to the coordinator role.
     pub fn receive(&mut self, ctx: &Context<'_>, message: &Message, out: &mut Out) -> Step {
         out.coordinator_epoch = self.epoch;
+        self.open_cell(message, out);
         match message {
             Message::InitProducerId(m) if init_producer_id::is_before_lookup(ctx, m) => {
                 self.handle_init_producer_id(ctx, m, out)
@@ -249,7 +252,7 @@ impl Coordinator {
     ) -> Step {
         match self.role {
             Role::Leader => request(self, out),
-            Role::Loading if !ctx.rules.log.serve_only_after_load => request(self, out),
+            Role::Loading if bug::serves_while_loading(ctx.rules) => request(self, out),
             Role::Loading => self.reject(ctx, message, ErrorCode::CoordinatorLoadInProgress, out),
             Role::Follower => self.reject(ctx, message, ErrorCode::NotCoordinator, out),
         }
@@ -263,18 +266,7 @@ impl Coordinator {
         error: ErrorCode,
         out: &mut Out,
     ) -> Step {
-        let (request, state) = (
-            cell_request(message),
-            match self.role {
-                Role::Follower => CellState::NotLeading,
-                Role::Loading | Role::Leader => CellState::Loading,
-            },
-        );
-        out.cell = request.map(|request| Cell {
-            request,
-            state,
-            answer: error,
-        });
+        self.note_not_serving(error, out);
         if ctx.blocking {
             return Step::NotEnabled;
         }
@@ -328,17 +320,6 @@ impl Coordinator {
         &mut self.slots[usize::from(id.0)]
     }
 
-    /// The state in which a request finds the transactional ID, for coverage.
-    fn cell_state(&self, id: TransactionalId) -> CellState {
-        let slot = &self.slots[usize::from(id.0)];
-        match (slot.metadata, slot.pending) {
-            (None, None) => CellState::NoMapping,
-            (None, Some(_)) => CellState::Pending(TransactionState::Empty),
-            (Some(m), None) => CellState::Settled(m.state),
-            (Some(m), Some(_)) => CellState::Pending(m.state),
-        }
-    }
-
     /// Starts a transition: sets it pending and sends its record to the log.
     fn begin_append(
         &mut self,
@@ -381,6 +362,7 @@ impl Coordinator {
         identity: Option<Identity>,
         out: &mut Out,
     ) -> Step {
+        out.note_error(error);
         if ctx.blocking && classify(Some(request), error) == ErrorClass::Retriable {
             return Step::NotEnabled;
         }
@@ -410,42 +392,4 @@ pub(crate) fn respond(
         ongoing: None,
         coordinator_epoch: out.coordinator_epoch,
     }));
-}
-
-/// The row of the coverage table that a request to a coordinator belongs to.
-fn cell_request(message: &Message) -> Option<CellRequest> {
-    use TransactionResult::*;
-    use TransactionVersion::*;
-    match message {
-        Message::InitProducerId(m) => Some(match (m.keep_prepared_txn, m.expected) {
-            (true, _) => CellRequest::InitProducerIdKeepPrepared,
-            (false, Some(_)) => CellRequest::InitProducerIdExpected,
-            (false, None) => CellRequest::InitProducerId,
-        }),
-        Message::AddPartitionsToTxn(_) => Some(CellRequest::AddPartitionsToTxn),
-        Message::AddOffsetsToTxn(_) => Some(CellRequest::AddOffsetsToTxn),
-        Message::VerifyPartition(m) => Some(if m.verify_only {
-            CellRequest::VerifyPartition
-        } else {
-            CellRequest::AddPartitionByBroker
-        }),
-        Message::EndTxn(m) => Some(match (m.version, m.result) {
-            (Tv1, Commit) => CellRequest::EndTxnTv1Commit,
-            (Tv1, Abort) => CellRequest::EndTxnTv1Abort,
-            (Tv2, Commit) => CellRequest::EndTxnTv2Commit,
-            (Tv2, Abort) => CellRequest::EndTxnTv2Abort,
-        }),
-        Message::Produce(_)
-        | Message::TxnOffsetCommit(_)
-        | Message::OffsetFetch(_)
-        | Message::WriteTxnMarkers(_)
-        | Message::AppendTxnRecord(_)
-        | Message::CoordinatorResponse(_)
-        | Message::ProduceResponse { .. }
-        | Message::TxnOffsetCommitResponse { .. }
-        | Message::OffsetFetchResponse { .. }
-        | Message::VerifyResponse { .. }
-        | Message::WriteTxnMarkersResponse(_)
-        | Message::AppendTxnRecordResponse(_) => None,
-    }
 }

@@ -6,6 +6,7 @@
 //! `txnMetadata.inLock` or `stateLock` is released before the thread's work is done.
 
 use super::broker::{Broker, Fence, Thread, Work};
+use super::deviations::repair;
 use super::{
     Coordinator, Pending, Role, Stage, Then, TransactionLog, TransactionMetadata, TransactionState,
     reject_then, respond,
@@ -91,7 +92,7 @@ impl Broker<'_> {
             return None;
         }
         let prepared = coordinator.complete_transition(id, &pending)?;
-        if point == Pause::BeforeMarkers || self.ctx.rules.repair.prepare_stays_pending {
+        if point == Pause::BeforeMarkers || repair::prepare_stays_pending(ctx.rules) {
             hold(coordinator, id);
         }
         if point == Pause::AfterPrepare {
@@ -142,7 +143,7 @@ impl Broker<'_> {
                 return coordinator.load_log(&ctx, &log, out);
             }
             Work::QueueMarkers(..) | Work::Remove(_) | Work::Install(_)
-                if self.ctx.rules.repair.callbacks_check_epoch => {}
+                if repair::callbacks_check_epoch(ctx.rules) => {}
             Work::QueueMarkers(id, _, prepared) => {
                 queue_late_markers(&ctx, coordinator, epoch, (id, prepared), out)
             }
@@ -167,7 +168,7 @@ impl Broker<'_> {
         let is_overdue = is_open && coordinator.ghost_timed_out.contains(&metadata.ghost);
         if coordinator.role != Role::Leader
             || slot.pending.is_some()
-            || self.ctx.rules.repair.timeout_rechecks_transaction && !is_overdue
+            || repair::timeout_rechecks_transaction(ctx.rules) && !is_overdue
         {
             return;
         }
@@ -184,7 +185,9 @@ impl Broker<'_> {
         if fence.is_pending {
             coordinator.slot(fence.id).pending = None;
             match fence.request {
-                Some(request) => _ = coordinator.handle_init_producer_id(&ctx, &request, out),
+                Some(request) => {
+                    _ = coordinator.receive(&ctx, &Message::InitProducerId(request), out)
+                }
                 None => coordinator.abort_overdue(&ctx, fence.id, out),
             }
             return;
@@ -196,7 +199,7 @@ impl Broker<'_> {
         let error = match coordinator.role {
             Role::Follower => Some(ErrorCode::NotCoordinator),
             Role::Loading => Some(ErrorCode::CoordinatorLoadInProgress),
-            Role::Leader if self.ctx.rules.repair.fence_is_exclusive => {
+            Role::Leader if repair::fence_is_exclusive(ctx.rules) => {
                 Some(ErrorCode::ConcurrentTransactions)
             }
             Role::Leader => {
@@ -225,7 +228,7 @@ impl Broker<'_> {
                 && coordinator.leads_at(thread.epoch)
                 && matches!(thread.work, Work::Abort(fence) if fence.is_pending && fence.id == id)
         });
-        let Some(fencing) = fencing.filter(|_| !self.ctx.rules.repair.fence_is_exclusive) else {
+        let Some(fencing) = fencing.filter(|_| !repair::fence_is_exclusive(ctx.rules)) else {
             return coordinator.receive(&ctx, message, out);
         };
         let held = coordinator.slot(id).pending.take();
@@ -237,9 +240,7 @@ impl Broker<'_> {
             (Some(_), TransactionResult::Commit) => {
                 slot.pending = held;
                 out.messages.clear();
-                out.cell
-                    .iter_mut()
-                    .for_each(|cell| cell.answer = ErrorCode::UnknownServerError);
+                out.note_error(ErrorCode::UnknownServerError);
                 respond(
                     out,
                     request.correlation,

@@ -3,6 +3,7 @@
 //! WHO: the coordinator's sweep. SOURCE: KIP-98; KAFKA-6119 (fence first); KIP-939 (two-phase
 //! transactions never time out).
 
+use super::deviations::bug;
 use super::{Coordinator, Role, Then, TransactionMetadata, TransactionState};
 use crate::actors::{Context, Out, Step};
 use crate::protocol::short_list::ShortList;
@@ -18,7 +19,7 @@ impl Coordinator {
     ) -> Option<&TransactionMetadata> {
         let slot = &self.slots[usize::from(id.0)];
         let metadata = slot.metadata.as_ref()?;
-        let skipped = metadata.two_phase && rules.log.timer_skips_2pc;
+        let skipped = metadata.two_phase && !bug::times_out_two_phase(rules);
         let open = self.role == Role::Leader
             && slot.pending.is_none()
             && metadata.state == TransactionState::Ongoing;
@@ -50,13 +51,6 @@ impl Coordinator {
 
     /// The second half, which aborts whichever transaction is open by then.
     pub(crate) fn abort_overdue(&mut self, ctx: &Context<'_>, id: TransactionalId, out: &mut Out) {
-        self.fence(
-            ctx,
-            id,
-            Then::Timeout,
-            ctx.rules.log.timer_bumps_epoch,
-            None,
-            out,
-        );
+        self.fence(ctx, id, Then::Timeout, None, out);
     }
 }

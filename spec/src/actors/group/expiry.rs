@@ -3,6 +3,7 @@
 //! SOURCE: `offsets.retention.minutes`; KAFKA-19163 (pending transactional offsets pin the group).
 
 use super::Group;
+use super::deviations::bug;
 use crate::actors::Step;
 use crate::protocol::types::Payload;
 use crate::rules::groups::GroupRules;
@@ -13,7 +14,7 @@ impl Group {
         if self.staged.is_empty() {
             self.committed != Payload(0)
         } else {
-            !rules.staged_pin_group
+            bug::expires_pending_offsets(rules)
         }
     }
 

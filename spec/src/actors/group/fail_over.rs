@@ -4,6 +4,7 @@
 //!
 //! SOURCE: `CoordinatorRuntime`, in which a write without records completes as soon as no earlier write is pending; KAFKA-20634.
 
+use super::deviations::{bug, repair};
 use super::{Group, MemberSet};
 use crate::actors::partition::{Partition, RecordKind, marker_response};
 use crate::actors::{Context, Out, Step};
@@ -31,21 +32,15 @@ pub(super) fn move_group(
 ) -> Step {
     let has_pending_write =
         partition.high_watermark < partition.log_end || !group.unapplied.is_empty();
-    let keeps_responding = !has_pending_write && !rules.repair.group_confirms_leadership;
+    let keeps_responding = !has_pending_write && !repair::confirms_leadership(rules);
     *deposed = keeps_responding.then(|| {
         Box::new(DeposedGroup {
             group: group.clone(),
             has_moved: MemberSet::default(),
         })
     });
-    let error = if rules.earlier.deposed_group_acknowledges {
-        // As a follower, its high watermark passes the offsets at which its own records were.
-        out.messages
-            .extend(partition.waiting.drain(..).map(|waiting| waiting.answer));
-        ErrorCode::None
-    } else {
-        ErrorCode::NotLeaderOrFollower
-    };
+    let mut error = ErrorCode::NotLeaderOrFollower;
+    bug::acknowledge_truncated_writes(rules, partition, &mut error, out);
     out.messages.extend(
         group
             .unapplied

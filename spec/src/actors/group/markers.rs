@@ -3,7 +3,8 @@
 //! WHO: transaction coordinator to group coordinator. SOURCE: KIP-98; KAFKA-17507 (acknowledged
 //! only once applied).
 
-use super::{Group, GroupState, Staged};
+use super::deviations::bug;
+use super::{Group, Staged};
 use crate::actors::partition::{Partition, RecordKind, marker_response};
 use crate::actors::{Context, Out, Step};
 use crate::protocol::error_code::ErrorCode;
@@ -26,16 +27,15 @@ impl Group {
         }
         match partition.append_marker(ctx, request, out) {
             Err(error) => out.send(marker_response(request, error)),
+            Ok(_) if bug::ignores_marker(&ctx.rules.group, self.state) => {
+                out.send(marker_response(request, ErrorCode::None))
+            }
             Ok(_) => {
-                let ignored = self.state == GroupState::PreparingRebalance
-                    && !ctx.rules.group.marker_in_any_state;
-                if ignored || !ctx.rules.group.ack_after_apply {
+                if bug::acknowledges_before_applying(&ctx.rules.group) {
                     out.send(marker_response(request, ErrorCode::None));
                 }
-                if !ignored {
-                    self.decide(ctx, request);
-                    self.unapplied.push(*request);
-                }
+                self.decide(ctx, request);
+                self.unapplied.push(*request);
             }
         }
         Step::Handled
@@ -51,7 +51,7 @@ impl Group {
     ) -> Step {
         let mut decided = self.decided_offsets();
         // If markers are acknowledged before they are applied, this one also takes its producer's newer pending offsets.
-        if ctx.rules.group.ack_after_apply && self.has_later_marker() {
+        if !bug::acknowledges_before_applying(&ctx.rules.group) && self.has_later_marker() {
             let own = self.offset_before_marker(&ctx.rules.group, partition);
             decided = own.into_iter().filter(|it| decided.contains(it)).collect();
         }
@@ -68,7 +68,7 @@ impl Group {
             let is_superseded = queued.any(|it| {
                 it.producer_id == marker.producer_id && it.producer_epoch > marker.producer_epoch
             });
-            if is_superseded && ctx.rules.group.ack_after_apply {
+            if is_superseded && !bug::acknowledges_before_applying(&ctx.rules.group) {
                 decided.retain(|it| it.identity.producer_epoch < marker.producer_epoch);
             }
         }
@@ -131,7 +131,7 @@ impl Group {
                 self.ghost_published.sort_short();
             }
         }
-        if ctx.rules.group.ack_after_apply {
+        if !bug::acknowledges_before_applying(&ctx.rules.group) {
             out.send(marker_response(&marker, ErrorCode::None));
         }
         Step::Handled

@@ -1,6 +1,7 @@
 //! The group coordinator: generations, and the pending and committed offsets that the offsets partition stores.
 
 pub(crate) mod actor;
+mod deviations;
 mod expiry;
 pub(crate) mod fail_over;
 mod generation;
@@ -11,6 +12,7 @@ mod offset_fetch;
 mod txn_offset_commit;
 
 pub use crate::protocol::guard::StagingGuard;
+use deviations::bug;
 pub use membership::MemberSet;
 
 use crate::clone_in_place;
@@ -61,9 +63,8 @@ impl Staged {
 
     /// Whether a marker with this producer ID and epoch decides it.
     fn is_decided_by(&self, rules: &GroupRules, marker: Identity) -> bool {
-        let not_newer = self.identity.producer_epoch <= marker.producer_epoch;
-        let same_id = self.identity.producer_id == marker.producer_id;
-        same_id && (rules.staged_by_producer_id || not_newer)
+        self.identity.producer_id == marker.producer_id
+            && !bug::spares_newer_offset(rules, self.identity, marker)
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! WHO: member to group coordinator. SOURCE: KIP-447; KAFKA-9346.
 
+use super::deviations::bug;
 use super::{Group, GroupState};
 use crate::actors::partition::Partition;
 use crate::actors::{Context, Out, Step};
@@ -18,11 +19,11 @@ impl Group {
         correlation: &Correlation,
         out: &mut Out,
     ) -> Step {
-        let loads = partition.recovering && ctx.rules.group.serve_after_load;
+        let loads = partition.recovering && !bug::serves_while_loading(&ctx.rules.group);
         if loads || self.member != correlation.producer || self.state != GroupState::Stable {
             return Step::NotEnabled;
         }
-        let unstable = !self.staged.is_empty() && ctx.rules.group.fetch_waits_for_staged;
+        let unstable = !self.staged.is_empty() && !bug::ignores_pending_offsets(&ctx.rules.group);
         let error = if unstable {
             ErrorCode::UnstableOffsetCommit
         } else {

@@ -3,6 +3,7 @@
 //! WHO: producer to group coordinator. SOURCE: KIP-98; KIP-447 (generation and member);
 //! KIP-890 (verification, implicit add); KAFKA-15449 and KAFKA-15784 (check and append are atomic).
 
+use super::deviations::bug;
 use super::{Group, GroupState, Staged};
 use crate::actors::partition::{ParkedRequest, Partition, Record, RecordKind, passed_error};
 use crate::actors::{Context, Out, Step};
@@ -26,15 +27,15 @@ impl Group {
             return Step::NotEnabled;
         }
         let (rules, guards) = (&ctx.rules.group, &ctx.rules.precedence.staging);
-        if !rules.staging_atomic
+        if bug::checks_before_verification(rules)
             && let Some(error) = self.staging_rejection(guards, partition, ctx, (request, true))
         {
             return self.stage_response(request, error, out);
         }
         let verifies = partition.must_verify(ctx, request.identity, true, request.version);
-        if verifies && rules.verify_staging {
+        if verifies && !bug::skips_verification(rules) {
             let old = partition.epoch_error(request.identity);
-            if let Some(error) = old.filter(|_| rules.staging_checks_epoch) {
+            if let Some(error) = old.filter(|_| !bug::ignores_producer_epoch(rules)) {
                 return self.stage_response(request, error, out);
             }
             let parked = ParkedRequest::TxnOffsetCommit(*request);
@@ -71,7 +72,7 @@ impl Group {
         out: &mut Out,
     ) -> Step {
         let (rules, guards) = (&ctx.rules.group, &ctx.rules.precedence.staging);
-        if rules.staging_atomic
+        if !bug::checks_before_verification(rules)
             && let Some(error) =
                 self.staging_rejection(guards, partition, ctx, (request, guard_stands))
         {
@@ -117,27 +118,29 @@ impl Group {
             StagingGuard::SameInstance => {
                 let member = request.member.filter(|it| self.replaced.contains(it.id));
                 member
-                    .filter(|_| rules.check_instance)
+                    .filter(|_| !bug::ignores_instance_id(rules))
                     .map(|_| ErrorCode::FencedInstanceId)
             }
             StagingGuard::KnownMember => {
                 let member = request.member.filter(|it| !self.members.contains(it.id));
                 member
-                    .filter(|_| rules.check_member)
+                    .filter(|_| !bug::ignores_member_id(rules))
                     .map(|_| ErrorCode::UnknownMemberId)
             }
             StagingGuard::CurrentGeneration => {
                 let member = request.member;
                 member
-                    .filter(|it| rules.check_generation && it.generation != self.generation)
+                    .filter(|it| {
+                        !bug::ignores_generation(rules) && it.generation != self.generation
+                    })
                     .map(|_| ErrorCode::IllegalGeneration)
             }
             StagingGuard::CurrentEpoch => partition
                 .epoch_error(request.identity)
-                .filter(|_| rules.staging_checks_epoch),
+                .filter(|_| !bug::ignores_producer_epoch(rules)),
             StagingGuard::SameTransaction => partition
                 .guard_error(ctx, request.identity, true, request.version, guard_stands)
-                .filter(|_| rules.verify_staging),
+                .filter(|_| !bug::skips_verification(rules)),
         };
         guards.iter().find_map(rejection)
     }

@@ -1,6 +1,7 @@
 //! The timers and steps of a partition leader. That of the offsets partition takes them through the
 //! [group coordinator](crate::actors::group).
 
+use super::deviations::repair;
 use super::{Parked, ParkedRequest, Partition, marker_response};
 use crate::actors::{Address, Context, Input, Out, Outbox, Step};
 use crate::protocol::action::Action::{self, *};
@@ -192,10 +193,12 @@ impl PartitionActor<'_> {
     ) -> Step {
         let retriable = ErrorCode::KafkaStorageError;
         let error = match error {
-            _ if self.ctx.rules.repair.errors_are_retried => retriable,
+            _ if repair::retries_every_marker(self.ctx.rules) => retriable,
             MarkerError::KafkaStorageError => retriable,
             MarkerError::InvalidProducerEpoch => ErrorCode::InvalidProducerEpoch,
-            MarkerError::UnknownTopicId if self.ctx.rules.retries_internal_errors() => retriable,
+            MarkerError::UnknownTopicId if repair::retries_unknown_topic_id(self.ctx.rules) => {
+                retriable
+            }
             MarkerError::UnknownTopicId => {
                 return outbox.signal(
                     Address::Coordinator(marker.broker),

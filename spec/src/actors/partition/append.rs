@@ -1,5 +1,6 @@
 //! Appends to the leader's log, and responds once the record is replicated.
 
+use super::deviations::bug;
 use super::{Partition, Record, RecordKind, Waiting};
 use crate::actors::Out;
 use crate::protocol::message::Message;
@@ -34,7 +35,7 @@ impl Partition {
         response: Message,
         out: &mut Out,
     ) {
-        if offset < self.high_watermark || !rules.produce.ack_after_replication {
+        if offset < self.high_watermark || bug::acknowledges_before_replication(rules) {
             out.send(response);
         } else {
             self.waiting.push(Waiting {

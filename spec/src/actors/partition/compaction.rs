@@ -3,6 +3,7 @@
 //!
 //! SOURCE: KIP-534 (delete horizon); KAFKA-14055, KAFKA-8351 (data first).
 
+use super::deviations::{bug, repair};
 use super::{Partition, Record, RecordKind};
 use crate::actors::Step;
 use crate::rules::groups::StorageRules;
@@ -24,15 +25,11 @@ impl Partition {
         };
         let has_data = self.log.iter().any(is_data);
         let has_marker = self.record_at(aborted.last).is_some();
-        if has_data && (rules.compact_data_first || !has_marker) {
+        if has_data && !(has_marker && bug::compacts_marker_first(rules)) {
             self.empty_batches(is_data);
             return Step::Handled;
         }
-        let replicated = match &self.follower {
-            None => true,
-            Some(follower) => follower.iter().any(|r| r.offset >= aborted.last),
-        };
-        if !has_marker || (rules.compact_after_replicas && !replicated) {
+        if !has_marker || repair::keeps_marker_for_follower(rules, self, aborted.last) {
             return Step::NotEnabled;
         }
         // The cleaner touches only closed segments, and each of them ends with a snapshot.

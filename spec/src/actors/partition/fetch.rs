@@ -3,6 +3,7 @@
 //!
 //! SOURCE: KIP-98; KAFKA-9807 (one bound per fetch), KAFKA-5376 (aborted transactions of a delayed fetch).
 
+use super::deviations::bug;
 use super::{AbortedTxn, Partition, Record, RecordKind};
 use crate::protocol::short_list::ShortList;
 use crate::protocol::types::*;
@@ -21,18 +22,19 @@ pub struct Bound {
 impl Partition {
     /// Computes the upper bound of a fetch; `None` while the leader is not serving.
     pub fn upper_bound(&self, rules: &FetchRules, level: IsolationLevel) -> Option<Bound> {
-        if self.deleted || (self.recovering && rules.serve_after_recovery) {
+        if self.deleted || !self.serves_fetches(rules) {
             return None;
         }
-        let hw = if rules.bound_by_high_watermark {
-            self.high_watermark
-        } else {
-            self.log_end
-        };
+        let mut hw = self.high_watermark;
+        bug::read_past_high_watermark(rules, self, &mut hw);
         let upper = match level {
             IsolationLevel::ReadUncommitted => hw,
-            IsolationLevel::ReadCommitted if !rules.bound_by_lso => hw,
-            IsolationLevel::ReadCommitted => self.committed_bound(rules),
+            IsolationLevel::ReadCommitted if bug::ignores_last_stable_offset(rules) => hw,
+            IsolationLevel::ReadCommitted => {
+                let mut stable = self.last_stable_offset().min(self.applied);
+                bug::read_past_last_stable_offset(rules, self, &mut stable);
+                stable
+            }
         };
         Some(Bound {
             upper,
@@ -40,20 +42,9 @@ impl Partition {
         })
     }
 
-    fn committed_bound(&self, rules: &FetchRules) -> Offset {
-        let (hw, stable) = (self.high_watermark, self.last_stable_offset());
-        let known = stable < self.applied;
-        let stable = match (rules.bound_by_applied, known) {
-            (true, _) => stable.min(self.applied),
-            (false, true) => stable,
-            // The injected bug: stale state shows no open transaction.
-            (false, false) => hw,
-        };
-        if rules.bound_exclusive || stable >= hw {
-            stable
-        } else {
-            Offset(stable.0 + 1)
-        }
+    /// A new leader serves no fetch until it has rebuilt its producer state.
+    pub(crate) fn serves_fetches(&self, rules: &FetchRules) -> bool {
+        !self.recovering || bug::serves_during_recovery(rules)
     }
 
     /// The aborted transactions that a fetch of `[from, upper)` lists.

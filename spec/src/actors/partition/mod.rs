@@ -5,6 +5,7 @@ mod aborted_index;
 pub(crate) mod actor;
 mod append;
 mod compaction;
+mod deviations;
 mod expiry;
 mod fetch;
 mod high_watermark;

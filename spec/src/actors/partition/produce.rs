@@ -4,6 +4,7 @@
 //! KIP-890 (verification under TV1, implicit add under TV2); KAFKA-14916 (plain batches).
 //! The append checks run in Kafka's order: duplicate, epoch (KAFKA-19690), verification, sequence, transactional flag.
 
+use super::deviations::{bug, repair, trunk};
 use super::{Parked, ParkedRequest, Partition, Record, RecordKind};
 use crate::actors::{Context, Out, Step};
 use crate::protocol::coverage::{Cell, CellRequest, CellState};
@@ -56,7 +57,7 @@ impl Partition {
         };
         transactional
             && on
-            && ctx.rules.produce.ask_coordinator
+            && !bug::skips_verification(ctx.rules)
             && !self.has_open_transaction(ctx.rules, identity)
     }
 
@@ -120,12 +121,7 @@ impl Partition {
             return None;
         }
         let batch = entry.batches.iter().find(|b| b.sequence == sequence)?;
-        let has_ended =
-            request.transactional && entry.open.is_none_or(|first| batch.offset < first);
-        let has_other_record = |stored: &Record| stored.payload != request.payload;
-        if ctx.rules.repair.reused_sequence_is_rejected
-            && (has_ended || self.record_at(batch.offset).is_some_and(has_other_record))
-        {
+        if repair::reuses_sequence(ctx.rules, self, request, batch.offset) {
             return None;
         }
         Some(batch.offset)
@@ -166,11 +162,8 @@ impl Partition {
         let verifying = self.must_verify(ctx, identity, transactional, version);
         // With verification off, a TV2 write still adds its partition, but Kafka does not compare the guard.
         // SOURCE: `UnifiedLog.batchMissingRequiredVerification`.
-        let compares = ctx.rules.verification && ctx.rules.produce.compare_guard;
-        let is_waived =
-            || version == TransactionVersion::Tv2 && ctx.rules.repair.guard_only_for_tv1;
-        (verifying && compares && !guard_stands && !is_waived())
-            .then_some(ErrorCode::InvalidTxnState)
+        let compares = ctx.rules.verification && !repair::waives_guard(ctx.rules, version);
+        (verifying && compares && !guard_stands).then_some(ErrorCode::InvalidTxnState)
     }
 
     /// Rejects an epoch older than the last one seen on this partition.
@@ -181,24 +174,20 @@ impl Partition {
 
     fn sequence_error(&self, ctx: &Context<'_>, request: &Produce) -> Option<ErrorCode> {
         let gap = Some(ErrorCode::OutOfOrderSequenceNumber);
-        let rules = &ctx.rules.produce;
         let verifying_lower = self.verification.iter().any(|v| {
             v.producer_id == request.identity.producer_id && request.sequence > v.lowest_sequence
         });
         let known = self.producer(request.identity.producer_id);
         let verifying_lower =
-            verifying_lower && !(known.is_some() && ctx.rules.repair.sequence_follows_state);
+            verifying_lower && !(known.is_some() && repair::sequence_follows_state(ctx.rules));
         let remembers_nothing = known.is_none_or(|entry| entry.batches.is_empty());
         let starts_at_0 =
             remembers_nothing && self.is_verifying_under_tv2(request.identity.producer_id);
         let wrong_start = starts_at_0 && request.sequence != Sequence::FIRST;
-        if (verifying_lower || wrong_start) && rules.check_first_sequence {
+        if (verifying_lower || wrong_start) && !bug::accepts_any_first_sequence(ctx.rules) {
             return gap;
         }
-        if self.log_end == Offset(0)
-            && request.sequence != Sequence::FIRST
-            && ctx.rules.later.empty_log_starts_at_0
-        {
+        if trunk::rejects_start_of_empty_log(ctx.rules, self, request) {
             return gap;
         }
         let entry = known?;
@@ -208,7 +197,7 @@ impl Partition {
             .filter(|_| entry.epoch == request.identity.producer_epoch);
         let expected = match last {
             None => Sequence::FIRST,
-            Some(batch) if batch.sequence.0 == i32::MAX && !rules.sequence_wraps => batch.sequence,
+            Some(batch) if bug::sequence_sticks(ctx.rules, batch.sequence) => batch.sequence,
             Some(batch) => batch.sequence.next(),
         };
         if request.sequence == expected {
@@ -229,7 +218,7 @@ impl Partition {
         let open = self
             .producer(request.identity.producer_id)
             .is_some_and(|e| e.open.is_some());
-        (open && !request.transactional && ctx.rules.produce.refuse_plain_in_txn)
+        (open && !request.transactional && !bug::accepts_plain_batch(ctx.rules))
             .then_some(ErrorCode::InvalidTxnState)
     }
 

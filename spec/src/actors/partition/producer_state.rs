@@ -3,10 +3,11 @@
 //!
 //! SOURCE: KIP-98 (idempotence); KIP-360; KIP-890 (an epoch change clears the batches).
 
+use super::deviations::bug;
 use super::{Partition, Record, RecordKind};
 use crate::clone_in_place;
 use crate::protocol::types::*;
-use crate::rules::{OpenRule, ProtocolRules};
+use crate::rules::ProtocolRules;
 use serde::{Deserialize, Serialize};
 
 /// A cached batch, for duplicate detection.
@@ -73,10 +74,7 @@ impl Partition {
     pub fn has_open_transaction(&self, rules: &ProtocolRules, identity: Identity) -> bool {
         self.producer(identity.producer_id).is_some_and(|e| {
             e.open.is_some()
-                && match rules.produce.open_rule {
-                    OpenRule::SameEpoch => e.epoch == identity.producer_epoch,
-                    OpenRule::AnyEpoch => true,
-                }
+                && (e.epoch == identity.producer_epoch || bug::is_open_at_any_epoch(rules))
         })
     }
 
@@ -104,7 +102,7 @@ impl Partition {
             RecordKind::Marker(result) => {
                 entry.coordinator_epoch = record.coordinator_epoch;
                 let open = entry.open;
-                if result == TransactionResult::Commit || rules.produce.abort_clears_all {
+                if !bug::stays_open(rules, result) {
                     entry.open = None;
                 }
                 if let Some(first) = open {

@@ -3,6 +3,7 @@
 //!
 //! SOURCE: `UnifiedLog.rebuildProducerState`; KAFKA-6683 (a snapshot past its offset).
 
+use super::deviations::{bug, repair};
 use super::{Parked, ParkedRequest, Partition, ProducerEntry, produce};
 use crate::actors::{Out, Step};
 use crate::clone_in_place;
@@ -34,20 +35,15 @@ impl Partition {
             return Step::NotEnabled;
         }
         let mut producers = self.producers.clone();
-        if !rules.repair.snapshot_keeps_batches {
+        if !repair::snapshot_keeps_batches(rules) {
             for entry in &mut producers {
                 let older = entry.batches.len().saturating_sub(1);
                 entry.batches.drain(..older);
             }
         }
-        if !rules.storage.snapshot_open_txns {
-            producers.iter_mut().for_each(|e| e.open = None);
-        }
-        let offset = if rules.storage.snapshot_at_its_offset {
-            self.log_end
-        } else {
-            self.high_watermark
-        };
+        bug::omit_open_transactions(rules, &mut producers);
+        let mut offset = self.log_end;
+        bug::misplace_snapshot(rules, self, &mut offset);
         self.snapshot = Some(Box::new(Snapshot { offset, producers }));
         Step::Handled
     }
@@ -135,8 +131,7 @@ impl Partition {
         self.recovering = false;
         let mut from = Offset(0);
         if let Some(snapshot) = &self.snapshot
-            && (snapshot.offset <= self.high_watermark
-                || !rules.repair.recovery_ignores_unreplicated_snapshot)
+            && !repair::ignores_snapshot(rules, self, snapshot.offset)
         {
             self.producers = snapshot.producers.clone();
             from = snapshot.offset;

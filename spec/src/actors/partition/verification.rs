@@ -4,6 +4,7 @@
 //! object. Here each waiting request has a flag for whether its guard is still valid, which is equivalent and needs no
 //! counter.
 
+use super::deviations::{bug, repair};
 use super::{Partition, Record, RecordKind};
 use crate::protocol::message::{Produce, TxnOffsetCommit, VerifyPartition};
 use crate::protocol::short_list::ShortList;
@@ -107,7 +108,7 @@ impl Partition {
                 && v.epoch == record.identity.producer_epoch
         });
         let marker = matches!(record.kind, RecordKind::Marker(_));
-        if is_next && marker && rules.produce.marker_keeps_next_guard {
+        if is_next && marker && !bug::marker_clears_next_guard(rules) {
             return;
         }
         self.verification.retain(|v| v.producer_id != id);
@@ -136,7 +137,7 @@ impl Partition {
             Some(entry) if entry.epoch < identity.producer_epoch => {
                 entry.epoch = identity.producer_epoch;
                 entry.lowest_sequence = sequence;
-                if rules.repair.entry_version_follows_epoch {
+                if repair::entry_version_follows_epoch(rules) {
                     entry.version = version;
                 }
             }

@@ -4,6 +4,7 @@
 //! carries the bumped epoch); KIP-1228 (it must be higher under TV2); KAFKA-19999 (a repeat with
 //! nothing open is accepted).
 
+use super::deviations::bug;
 use super::{Partition, Record, RecordKind};
 use crate::actors::{Context, Out, Step};
 use crate::protocol::coverage::{Cell, CellRequest};
@@ -78,13 +79,16 @@ impl Partition {
         if self.deleted {
             return Some(ErrorCode::UnknownTopicOrPartition);
         }
-        let rules = &ctx.rules.produce;
+        let rules = ctx.rules;
         let Some(entry) = self.producer(request.identity.producer_id) else {
-            return (!rules.unknown_marker_ok).then_some(ErrorCode::InvalidProducerEpoch);
+            return bug::rejects_marker_of_unknown_producer(rules)
+                .then_some(ErrorCode::InvalidProducerEpoch);
         };
         let epoch = request.identity.producer_epoch;
-        let strict = request.version == TransactionVersion::Tv2 && ctx.rules.strict_marker_epoch;
-        let repeated = epoch == entry.epoch && entry.open.is_none() && rules.repeated_marker_ok;
+        let strict =
+            request.version == TransactionVersion::Tv2 && !bug::accepts_marker_without_bump(rules);
+        let repeated =
+            epoch == entry.epoch && entry.open.is_none() && !bug::rejects_repeated_marker(rules);
         let too_low = if strict {
             epoch <= entry.epoch && !repeated
         } else {
@@ -96,7 +100,8 @@ impl Partition {
         let fenced = entry
             .coordinator_epoch
             .is_some_and(|e| e > request.coordinator_epoch);
-        (fenced && rules.check_coordinator_epoch).then_some(ErrorCode::TransactionCoordinatorFenced)
+        (fenced && !bug::ignores_coordinator_epoch(rules))
+            .then_some(ErrorCode::TransactionCoordinatorFenced)
     }
 }
 

@@ -3,6 +3,7 @@
 //! SOURCE: kafka-clients 4.4.0, `TransactionManager.beginAbort` and `Sender.maybeSendAndPollTransactionalRequest`;
 //! librdkafka 2.16, `rd_kafka_abort_transaction`, `rd_kafka_toppar_purge_queues` and `rd_kafka_txn_handle_AddPartitionsToTxn`.
 
+use super::deviations::repair;
 use super::{InFlight, Outcome, Phase, Producer, ProducerContext};
 use crate::actors::Out;
 use crate::protocol::message::RequestKind;
@@ -29,7 +30,7 @@ impl Producer {
             None => !self.in_flight.is_empty(),
             // The Java producer queues EndTxn behind this request and its retries. librdkafka does not.
             Some(RequestKind::AddPartitionsToTxn) => {
-                ctx.client == Client::Librdkafka && !ctx.rules.repair.abort_waits_for_registration
+                ctx.client == Client::Librdkafka && !repair::abort_waits_for_registration(ctx.rules)
             }
             // The application's own call is waiting for the response.
             Some(_) => false,
@@ -72,7 +73,7 @@ impl Producer {
     pub(super) fn has_missed_bump(&self, ctx: &ProducerContext<'_>) -> bool {
         self.is_draining()
             && self.version == TransactionVersion::Tv1
-            && !ctx.rules.repair.late_failure_bumps
+            && !repair::late_failure_bumps(ctx.rules)
     }
 
     /// Gives up a batch during an abort, without an epoch bump.

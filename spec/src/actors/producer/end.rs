@@ -2,6 +2,7 @@
 //!
 //! SOURCE: KIP-98; KAFKA-5449 (EndTxn after every acknowledgement); KIP-939 (prepare, take-over).
 
+use super::deviations::bug;
 use super::{InFlight, Item, Outcome, Phase, Producer, ProducerContext};
 use crate::actors::{Out, Step};
 use crate::protocol::message::{Message, RequestKind};
@@ -11,13 +12,12 @@ use crate::rules::Client;
 impl Producer {
     /// Whether the application may end its transaction now.
     pub fn can_end(&self, ctx: &ProducerContext<'_>) -> bool {
-        let rules = &ctx.rules.client;
-        let acked = self.in_flight.is_empty() || !rules.end_waits_for_acks;
+        let acked = self.in_flight.is_empty() || bug::ends_before_acknowledgements(ctx.rules);
         let sent = acked && self.request.is_none() && self.current_item(ctx).is_none();
         self.phase == Phase::InTransaction
             && !self.has_aborted()
             && ctx.workload.transactional_id.is_some()
-            && (self.ends_unregistered(ctx)
+            && (bug::ends_before_registration(ctx.rules, self)
                 || (sent && !ctx.workload.two_phase)
                 || (ctx.workload.may_race_with_sender() && !self.unwritten_batches(ctx).is_empty()))
     }
@@ -36,7 +36,7 @@ impl Producer {
             self.abort_in_flight(ctx, out);
             return Step::Handled;
         }
-        if self.ends_unregistered(ctx) {
+        if bug::ends_before_registration(ctx.rules, self) {
             self.end_locally(ctx, result, out);
             return Step::Handled;
         }
@@ -110,15 +110,6 @@ impl Producer {
     /// Whether the current transaction is aborted, and only batches that the abort has overtaken remain.
     pub(super) fn has_aborted(&self) -> bool {
         self.outcome.get(usize::from(self.txn)) == Some(&Outcome::AbortAcknowledged)
-    }
-
-    /// SeaTunnel's bug: it reads the transaction as not started before AddPartitionsToTxn returns.
-    fn ends_unregistered(&self, ctx: &ProducerContext<'_>) -> bool {
-        let registering = self.request == Some(RequestKind::AddPartitionsToTxn);
-        // In a scenario that names a client, this rule stands only for the Java producer's race under TV2.
-        let has_bug =
-            !ctx.rules.client.end_waits_for_registration && !ctx.rules.clients.are_named();
-        registering && has_bug && self.registered.is_empty()
     }
 
     /// KIP-939: whether everything is flushed, so that the application may prepare.
@@ -270,7 +261,7 @@ impl Producer {
         let Phase::Ending(result) = self.phase else {
             return;
         };
-        if !ctx.rules.client.reports_end_error {
+        if bug::hides_end_error(ctx.rules) {
             return self.end_locally(ctx, result, out);
         }
         let outcome = match (result, definite) {

@@ -2,6 +2,7 @@
 //!
 //! SOURCE: KIP-360; `TransactionManager.handleFailedBatch`.
 
+use super::deviations::bug;
 use super::{Phase, Producer, ProducerContext};
 use crate::actors::{Out, Step};
 use crate::protocol::message::RequestKind;
@@ -31,7 +32,7 @@ impl Producer {
             return Step::Handled;
         }
         self.needs_bump |=
-            self.version == TransactionVersion::Tv1 && ctx.rules.client.bump_after_give_up;
+            self.version == TransactionVersion::Tv1 && !bug::keeps_epoch_after_expiry(ctx.rules);
         self.fail_transaction(ctx, out);
         Step::Handled
     }
@@ -41,14 +42,14 @@ impl Producer {
         self.ghost_gave_up = true;
         self.request = None;
         self.needs_bump |=
-            self.version == TransactionVersion::Tv1 && ctx.rules.client.bump_after_give_up;
+            self.version == TransactionVersion::Tv1 && !bug::keeps_epoch_after_expiry(ctx.rules);
         self.fail_transaction(ctx, out);
         Step::Handled
     }
 
     /// Enters the abortable error state after a failed send. The other batches in flight expire with it.
     pub(super) fn fail_transaction(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) {
-        if ctx.rules.client.error_latch {
+        if !bug::continues_after_failure(ctx.rules) {
             self.in_flight.clear();
         }
         self.enter_abortable_error(ctx, out);
@@ -56,7 +57,7 @@ impl Producer {
 
     /// Forbids a commit.
     pub(super) fn enter_abortable_error(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) {
-        if !ctx.rules.client.error_latch {
+        if bug::continues_after_failure(ctx.rules) {
             self.proceed(ctx, out);
             return;
         }

@@ -3,10 +3,11 @@
 //! SOURCE: KIP-360; `TransactionManager.markSequenceUnresolved`, `maybeResolveSequences`, `canRetry` and `handleFailedBatch` of
 //! kafka-clients 4.4.0.
 
+use super::deviations::{bug, repair};
 use super::{InFlight, Item, Producer, ProducerContext};
 use crate::actors::Out;
 use crate::protocol::types::*;
-use crate::rules::groups::ClientRules;
+use crate::rules::ProtocolRules;
 
 /// What precedes the epoch bump after a batch has expired.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -19,12 +20,14 @@ enum Wait {
 }
 
 impl Wait {
-    fn of(rules: &ClientRules) -> Self {
-        match (rules.drain_before_bump, rules.error_latch) {
-            (true, _) => Self::AllBatches,
-            (false, true) => Self::Partition,
-            (false, false) => Self::Nothing,
+    fn of(rules: &ProtocolRules) -> Self {
+        if repair::drains_before_bump(rules) {
+            return Self::AllBatches;
         }
+        if bug::continues_after_failure(rules) {
+            return Self::Nothing;
+        }
+        Self::Partition
     }
 }
 
@@ -36,7 +39,7 @@ impl Producer {
         partition: PartitionIndex,
         out: &mut Out,
     ) {
-        match Wait::of(&ctx.rules.client) {
+        match Wait::of(ctx.rules) {
             Wait::AllBatches if !self.in_flight.is_empty() => self.needs_bump = true,
             Wait::AllBatches | Wait::Nothing => self.bump_locally(ctx, None, out),
             Wait::Partition => {
@@ -53,7 +56,7 @@ impl Producer {
         partition: PartitionIndex,
         out: &mut Out,
     ) {
-        match Wait::of(&ctx.rules.client) {
+        match Wait::of(ctx.rules) {
             Wait::Partition => self.bump_locally(ctx, Some(partition), out),
             Wait::AllBatches | Wait::Nothing => self.idempotent_batch_expired(ctx, partition, out),
         }
@@ -149,10 +152,8 @@ impl Producer {
         }
         let identity = Identity::new(old.producer_id, old.producer_epoch.next());
         self.identity = Some(identity);
-        if ctx.rules.client.bump_resets_all_partitions {
+        if !bug::resets_one_sequence(ctx.rules, self, only) {
             self.next_sequence = [Sequence::FIRST; 3];
-        } else {
-            self.next_sequence[only.map_or(0, |it| usize::from(it.0))] = Sequence::FIRST;
         }
         for i in 0..self.in_flight.len() {
             if only.is_some_and(|it| it != self.in_flight[i].partition) {

@@ -5,6 +5,7 @@
 
 mod abort;
 pub(crate) mod actor;
+mod deviations;
 mod end;
 mod errors;
 mod failure;

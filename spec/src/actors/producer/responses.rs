@@ -1,7 +1,8 @@
 //! Response handling in the client. A response that matches no outstanding request is dropped, which also models a lost
 //! response.
 
-use super::{ErrorClass, Outcome, Phase, Producer, ProducerContext, classify};
+use super::deviations::{bug, repair};
+use super::{ErrorClass, Phase, Producer, ProducerContext, classify};
 use crate::actors::{Out, Step};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::*;
@@ -337,15 +338,7 @@ impl Producer {
 
     /// Handles a fatal error.
     fn fatal(&mut self, ctx: &ProducerContext<'_>, error: ErrorCode, out: &mut Out) {
-        let mapping = error == ErrorCode::InvalidProducerIdMapping;
-        if mapping && !ctx.rules.client.mapping_error_is_fatal {
-            // The bug of KAFKA-18019: a fenced instance obtains a new producer ID and epoch.
-            self.in_flight.clear();
-            self.set_outcome(Outcome::AbortAcknowledged);
-            self.txn += 1;
-            self.needs_bump = true;
-            self.request = None;
-            self.begin(ctx, out);
+        if bug::recovers_from_mapping_error(self, ctx, error, out) {
             return;
         }
         self.finish(Phase::Fatal);
@@ -360,9 +353,8 @@ impl Producer {
 
 /// Whether librdkafka stops at a Produce error that the Java producer survives with an abort (`rd_kafka_handle_Produce_error`).
 fn is_fatal_for_librdkafka(ctx: &ProducerContext<'_>, error: ErrorCode) -> bool {
-    // A broker with this repair returns UNKNOWN_PRODUCER_ID for a reused sequence number, which lets librdkafka abort.
     let is_out_of_order = error == ErrorCode::OutOfOrderSequenceNumber
-        && !ctx.rules.repair.reused_sequence_is_rejected;
+        && !repair::gets_unknown_producer_id(ctx.rules);
     ctx.client == Client::Librdkafka
         && (is_out_of_order || error == ErrorCode::InvalidProducerEpoch)
 }

@@ -3,6 +3,7 @@
 //! SOURCE: KIP-98 (registration before data), KIP-890 part 2 (none under TV2), KAFKA-18227 (the bump before the first
 //! TV2 transaction).
 
+use super::deviations::{bug, repair};
 use super::{InFlight, Item, Outcome, Phase, Producer, ProducerContext};
 use crate::actors::{Out, Step};
 use crate::protocol::message::*;
@@ -176,7 +177,7 @@ impl Producer {
             return;
         }
         let switches = self.version != ctx.version && self.txn > 0;
-        if self.needs_bump || (switches && ctx.rules.client.bump_at_upgrade) {
+        if self.needs_bump || (switches && !bug::upgrades_without_bump(ctx.rules)) {
             self.needs_bump = false;
             self.version = ctx.version;
             self.phase = Phase::Bumping;
@@ -198,7 +199,7 @@ impl Producer {
                 return;
             }
             let draining = self.needs_bump && ctx.workload.transactional_id.is_none();
-            if draining && ctx.rules.client.drain_before_bump {
+            if draining && repair::drains_before_bump(ctx.rules) {
                 return;
             }
             let Some(item) = self.current_item(ctx) else {
@@ -261,11 +262,9 @@ impl Producer {
         };
         let p = usize::from(partition.0);
         let sequence = self.next_sequence[p];
-        if ctx.rules.client.keeps_sequence {
+        if !bug::repeats_sequence(ctx.rules) {
             self.next_sequence[p] = sequence.next();
         }
-        let later_in_txn = self.item > 0;
-        let plain = !ctx.rules.client.batches_are_transactional && later_in_txn;
         let payload = if ctx.workload.processes_input() {
             self.position
         } else if ctx.client == Client::Flushing {
@@ -282,7 +281,8 @@ impl Producer {
             attempt: self.first_batch_attempt(ctx),
             copies: 1,
             answered: false,
-            transactional: ctx.workload.transactional_id.is_some() && !plain,
+            transactional: ctx.workload.transactional_id.is_some()
+                && !bug::omits_transactional_flag(ctx.rules, self),
         });
         self.emit_batch(ctx, self.in_flight.len() - 1, out);
     }

@@ -1,6 +1,7 @@
 //! The timers and steps of the transaction log, which also tells the coordinators about its leadership.
 
 use super::TransactionLog;
+use super::deviations::repair;
 use super::tail::{self, TimedOut};
 use crate::actors::{Address, Input, Outbox, Step};
 use crate::protocol::action::Action::{self, *};
@@ -75,8 +76,7 @@ impl LogActor<'_> {
         if error != AppendError::RequestTimedOut {
             return;
         }
-        // A coordinator that retries such errors keeps waiting for the record.
-        if !self.rules.retries_internal_errors() {
+        if !repair::awaits_timed_out_append(self.rules) {
             self.timed_out.insert(self.log.appended.len());
         }
         self.log.appended.push(record);

@@ -4,6 +4,7 @@
 //! reads no more than that. An election truncates what is not replicated.
 
 pub(crate) mod actor;
+mod deviations;
 pub(crate) mod tail;
 
 use crate::actors::{LoadedLog, Out, Step};
