@@ -49,9 +49,9 @@ pub fn classify(request: Option<RequestKind>, error: ErrorCode) -> ErrorClass {
         InvalidProducerEpoch               => [A, F, F, F, F, F, F],
         InvalidTxnState                    => [A, F, F, F, F, F, F],
         TransactionalIdAuthorizationFailed => [F, A, F, F, F, F, F],
+        UnsupportedVersion                 => [F, F, A, F, F, F, F],
         InvalidProducerIdMapping           => [F, F, F, F, F, F, F],
         ProducerFenced                     => [F, F, F, F, F, F, F],
-        UnsupportedVersion                 => [F, F, F, F, F, F, F],
     };
     request.map_or(produce, |request| match request {
         RequestKind::InitProducerId => init,
