@@ -56,8 +56,14 @@ fn responses_wait_for_replication_and_fail_with_the_append() {
     ] {
         let mut host = Host::new(&[('a', 1)]);
         host.join("m", "a");
-        host.send(&beating("m", -1)).unwrap();
         let from = host.group.partition().log().end_offset();
+        // The member's departure is not replicated yet, so even a request that appends nothing must wait.
+        let leave = Event::ConsumerHeartbeat {
+            request: RequestId(1),
+            heartbeat: Box::new(beating("m", -1)),
+            regexes: Default::default(),
+        };
+        responses(&mut host, leave);
         assert_eq!(responses(&mut host, event), []);
         let up_to = host.group.partition().log().end_offset();
         let (leader_epoch, moved) = (LeaderEpoch::new(2), Some(ErrorCode::NotCoordinator.code()));
