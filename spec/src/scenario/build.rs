@@ -4,7 +4,6 @@ use super::{Granularity, Scenario};
 use crate::actors::partition::Pace;
 use crate::actors::producer::{Item, Workload};
 use crate::protocol::fault::{Budgets, Fault};
-use crate::protocol::message::RequestKind;
 use crate::protocol::types::*;
 use crate::scenario::seed::Seed;
 
@@ -67,24 +66,6 @@ impl Workload {
             ],
             inputs,
             ..Self::sending(&[], 1).id(id)
-        }
-    }
-
-    /// KIP-939: decided by the external manager.
-    pub fn two_phase(self) -> Self {
-        Self {
-            two_phase: true,
-            ..self
-        }
-    }
-
-    /// KIP-939: starts once `crashed` has crashed, and takes over what `prepared` has prepared.
-    pub fn taking_over(self, prepared: u8, crashed: u8) -> Self {
-        Self {
-            two_phase: true,
-            takes_over: Some(ProducerIndex(prepared)),
-            starts_after_crash_of: Some(ProducerIndex(crashed)),
-            ..self
         }
     }
 }
@@ -154,14 +135,6 @@ impl Scenario {
         }
     }
 
-    /// The same with only requests of one kind sent again.
-    pub fn resending_only(self, kind: RequestKind) -> Self {
-        Self {
-            resend_only: Some(kind),
-            ..self
-        }
-    }
-
     /// The same with a stepwise consumer of partition 0.
     pub fn consumer(mut self, level: IsolationLevel) -> Self {
         self.consumers.push((PartitionIndex(0), level));
@@ -173,17 +146,6 @@ impl Scenario {
         Self {
             pace: Pace {
                 replica_behind: true,
-                ..self.pace
-            },
-            ..self
-        }
-    }
-
-    /// The same with records applied in separate steps.
-    pub fn apply_lag(self) -> Self {
-        Self {
-            pace: Pace {
-                apply_lag: true,
                 ..self.pace
             },
             ..self

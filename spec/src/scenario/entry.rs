@@ -38,13 +38,11 @@ pub struct Entry {
 /// Where a scenario comes from.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Build {
-    /// The catalogue.
-    Coded(fn(RuleSet) -> Scenario),
-    /// The catalogue, with other producers than the default.
-    With(fn(RuleSet) -> Scenario, Producers),
+    /// A file of the catalogue.
+    BuiltIn(&'static Definition),
     /// A scenario of the catalogue from another initial state.
     Seeded(&'static Entry, Seed),
-    /// A scenario file or a fault combination.
+    /// A user's text or a fault combination.
     Defined(&'static Definition),
 }
 
@@ -64,27 +62,9 @@ impl Producers {
         sender_pauses: false,
         has_no_late_writes: false,
     };
-
-    /// The first producer uses this client.
-    pub(super) const fn using(client: Client) -> Self {
-        Self {
-            clients: Clients::DEFAULT.with(ProducerIndex(0), client),
-            ..Self::DEFAULT
-        }
-    }
-
-    pub(super) const fn without_late_writes(mut self) -> Self {
-        self.has_no_late_writes = true;
-        self
-    }
-
-    pub(super) const fn with_pausing_sender(mut self) -> Self {
-        self.sender_pauses = true;
-        self
-    }
 }
 
-/// A scenario that is built at run time.
+/// The contents of a scenario file.
 #[derive(Debug)]
 pub(super) struct Definition {
     /// Identifies it in traces and URLs: the name of a fault combination, or the whole text in one line.
@@ -110,9 +90,8 @@ impl Entry {
             name: self.name,
             description: self.description,
             ..match self.build {
-                Build::Coded(build) | Build::With(build, _) => build(rules),
                 Build::Seeded(original, seed) => original.scenario(RuleSet::Tv2).from(seed),
-                Build::Defined(it) => it.scenario.clone(),
+                Build::BuiltIn(it) | Build::Defined(it) => it.scenario.clone(),
             }
         };
         match rules {
@@ -167,17 +146,15 @@ impl Entry {
 
     pub(super) fn variant(&self) -> Variant {
         match self.build {
-            Build::Coded(_) | Build::With(..) | Build::Seeded(..) => Variant::Release,
+            Build::BuiltIn(_) | Build::Seeded(..) => Variant::Release,
             Build::Defined(definition) => definition.variant,
         }
     }
 
     pub(super) fn producers(&self) -> Producers {
         match self.build {
-            Build::Coded(_) => Producers::DEFAULT,
-            Build::With(_, producers) => producers,
             Build::Seeded(original, _) => original.producers(),
-            Build::Defined(it) => it.producers,
+            Build::BuiltIn(it) | Build::Defined(it) => it.producers,
         }
     }
 
@@ -210,7 +187,7 @@ impl Entry {
     /// Its rule changes.
     pub fn settings(&self) -> &'static [Setting] {
         match self.build {
-            Build::Coded(_) | Build::With(..) | Build::Seeded(..) => &[],
+            Build::BuiltIn(_) | Build::Seeded(..) => &[],
             Build::Defined(it) => &it.settings,
         }
     }
@@ -218,7 +195,7 @@ impl Entry {
     /// The fault combination that generated it, if any.
     pub fn combination(&self) -> Option<FaultCombination> {
         match self.build {
-            Build::Coded(_) | Build::With(..) | Build::Seeded(..) => None,
+            Build::BuiltIn(_) | Build::Seeded(..) => None,
             Build::Defined(it) => it.combination,
         }
     }
@@ -226,7 +203,7 @@ impl Entry {
     /// Its key in traces and URLs: the name of a built-in scenario, or the whole text of a user-defined one.
     pub fn word(&self) -> &'static str {
         match self.build {
-            Build::Coded(_) | Build::With(..) | Build::Seeded(..) => self.name,
+            Build::BuiltIn(_) | Build::Seeded(..) => self.name,
             Build::Defined(it) => &it.key,
         }
     }
@@ -235,9 +212,7 @@ impl Entry {
     pub(super) fn origin(&self) -> Option<&'static str> {
         match self.build {
             Build::Defined(definition) if definition.combination.is_none() => definition.like,
-            Build::Coded(_) | Build::With(..) | Build::Seeded(..) | Build::Defined(_) => {
-                Some(self.name)
-            }
+            Build::BuiltIn(_) | Build::Seeded(..) | Build::Defined(_) => Some(self.name),
         }
     }
 

@@ -15,15 +15,19 @@ impl Definition {
         if let Some(entry) = entries.get(self.key.as_str()) {
             return entry;
         }
+        let entry: &Entry = Box::leak(Box::new(self.into_entry(Profile::Named, Build::Defined)));
+        entries.entry(entry.word()).or_insert(entry)
+    }
+
+    pub(super) fn into_entry(self, profile: Profile, build: fn(&'static Self) -> Build) -> Entry {
         let definition: &Self = Box::leak(Box::new(self));
         let runs = definition.runs.iter().map(|(set, ids)| (*set, &ids[..]));
-        let entry = Box::leak(Box::new(Entry {
+        Entry {
             name: &definition.name,
             description: &definition.description,
-            profile: Profile::Named,
+            profile,
             runs: Vec::from_iter(runs).leak(),
-            build: Build::Defined(definition),
-        }));
-        entries.entry(&definition.key).or_insert(entry)
+            build: build(definition),
+        }
     }
 }

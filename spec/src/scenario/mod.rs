@@ -16,16 +16,18 @@ pub mod overflow;
 pub mod pairs;
 mod rule_set;
 pub(crate) mod seed;
+mod user_defined;
 
 pub use catalogue::CATALOGUE;
 pub use entry::{Entry, Profile, RuleSet};
-pub(crate) use file_format::of_trace;
-pub use file_format::{KEYS, named};
+pub use file_format::KEYS;
 pub use fixes::{TRUNK, TRUNK_NOTE, TV2_FIXED};
 #[doc(hidden)]
 pub use known_violations::Cause;
 pub use known_violations::{KNOWN_VIOLATIONS, KnownViolation};
 pub use lookup::find;
+pub use user_defined::named;
+pub(crate) use user_defined::of_trace;
 
 /// The scenarios that are too large to search, and are only walked at random.
 #[doc(hidden)]

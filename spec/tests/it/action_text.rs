@@ -29,7 +29,7 @@ fn first_actions(world: &System) -> HashSet<Action> {
 #[test]
 fn every_action_round_trips_through_text() {
     let mut verbs = BTreeSet::new();
-    for entry in CATALOGUE {
+    for entry in CATALOGUE.iter() {
         for (rules, _) in entry.runs {
             let world = System::of(entry, *rules);
             for line in first_actions(&world).iter().map(Line::from) {
@@ -47,7 +47,7 @@ fn every_action_round_trips_through_text() {
 
 #[test]
 fn actions_of_one_state_have_different_texts() {
-    for entry in CATALOGUE {
+    for entry in CATALOGUE.iter() {
         for (rules, _) in entry.runs {
             let world = System::of(entry, *rules);
             let mut state = world.initial();

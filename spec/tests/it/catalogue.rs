@@ -18,7 +18,7 @@ fn scenarios_have_unique_names_and_descriptions() {
 fn counts_and_verdicts_are_pinned() {
     let mut table = String::new();
     let mut unexpected = Vec::new();
-    for entry in CATALOGUE {
+    for entry in CATALOGUE.iter() {
         if entry.profile != Profile::Default || large::DEFAULT.contains(&entry.name) {
             continue;
         }

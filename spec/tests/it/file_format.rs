@@ -31,7 +31,7 @@ fn world(entry: &Entry, set: RuleSet) -> System {
 #[test]
 fn a_scenario_read_from_its_file_has_the_same_states() {
     let mut quick = 0;
-    for entry in CATALOGUE {
+    for entry in CATALOGUE.iter() {
         let file = named(&entry.file()).unwrap_or_else(|error| panic!("{}: {error}", entry.name));
         // A crowd never finishes within the limit, and takes long to reach it.
         if entry.name.starts_with("crowd") {

@@ -46,7 +46,7 @@ fn forgetful(state: &State) -> State {
 
 #[test]
 fn in_place_stepping_matches_next_state_in_every_scenario() {
-    for entry in CATALOGUE {
+    for entry in CATALOGUE.iter() {
         // A crowd's states are large, and each has hundreds of successors.
         let max_states = if entry.name.starts_with("crowd") {
             50

@@ -39,14 +39,14 @@ const MAX_LINE_BYTES: usize = 8_192;
 
 /// One line.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Field<'a> {
+pub(in crate::scenario) struct Field<'a> {
     pub line: usize,
     pub key: &'static str,
     pub value: &'a str,
 }
 
 /// Parses the lines, with their keys in canonical spelling.
-pub(super) fn fields(text: &str) -> Result<Vec<Field<'_>>, Unreadable> {
+pub(in crate::scenario) fn fields(text: &str) -> Result<Vec<Field<'_>>, Unreadable> {
     let keys = || KEYS.iter().map(|(key, _)| *key);
     let read = |(line, text): (usize, &'_ str)| -> Result<_, Unreadable> {
         let wrong = |what: String, expected: String| Unreadable {

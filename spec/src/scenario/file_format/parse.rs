@@ -10,13 +10,32 @@ use crate::protocol::short_list::ShortList;
 use crate::protocol::types::IsolationLevel;
 use crate::rules::{Client, Clients, NoSetting, Setting};
 use crate::scenario::entry::{Definition, Producers};
-use crate::scenario::fixes::{TRUNK, TV2_FIXED, Variant, fix_routing};
-use crate::scenario::known_violations::{on_fencepost, on_trunk};
-use crate::scenario::lookup::find;
+use crate::scenario::fixes::{TRUNK, Variant};
 use crate::scenario::seed::Seed;
-use crate::scenario::{CATALOGUE, Entry, Granularity, RuleSet, Scenario};
+use crate::scenario::{Entry, Granularity, RuleSet, Scenario};
 use crate::spelling;
 use crate::syntax::Unreadable;
+
+/// Parses a file that extends no other scenario, and runs under Kafka's rules.
+pub(in crate::scenario) fn read_self_contained(text: &str) -> Result<Definition, Unreadable> {
+    Definition::read(text, Purpose::Search, None, |_, _| false)
+}
+
+/// Checks that no `rule:` line overrides an earlier one.
+pub(in crate::scenario) fn reject_contradictory_rules(text: &str) -> Result<(), Unreadable> {
+    let mut settings = Vec::new();
+    for it in fields(text)?.iter().filter(|it| it.key == "rule") {
+        let invalid = |NoSetting { what, expected }| Unreadable {
+            line: it.line,
+            what,
+            expected,
+        };
+        let setting = Setting::read(it.value).map_err(invalid)?;
+        setting.agrees_with(&settings).map_err(invalid)?;
+        settings.push(setting);
+    }
+    Ok(())
+}
 
 impl Definition {
     /// An editable copy of an entry.
@@ -40,12 +59,21 @@ impl Definition {
         }
     }
 
-    /// Parses and validates a scenario.
-    pub(super) fn read(text: &str, purpose: Purpose) -> Result<Self, Unreadable> {
+    /// Parses and validates a scenario. `like` is the one that it extends. `select` applies a `rules:` line that names other rules than
+    /// Kafka's, and returns whether it did.
+    pub(in crate::scenario) fn read(
+        text: &str,
+        purpose: Purpose,
+        like: Option<&Entry>,
+        select: fn(&mut Self, &str) -> bool,
+    ) -> Result<Self, Unreadable> {
         let fields = fields(text)?;
         let last = text.lines().count().max(1);
-        let mut draft = Self::base(&fields, last)?;
+        let mut draft = Self::base(&fields, like, last)?;
         for it in &fields {
+            if it.key == "rules" && select(&mut draft, it.value) {
+                continue;
+            }
             draft.take(*it).map_err(|(what, expected)| Unreadable {
                 line: it.line,
                 what,
@@ -67,24 +95,8 @@ impl Definition {
         Ok(draft)
     }
 
-    /// Like [`Self::read`], but rejects contradictory rules.
-    pub(super) fn read_file(text: &str, purpose: Purpose) -> Result<Self, Unreadable> {
-        let mut settings = Vec::new();
-        for it in fields(text)?.iter().filter(|it| it.key == "rule") {
-            let invalid = |NoSetting { what, expected }| Unreadable {
-                line: it.line,
-                what,
-                expected,
-            };
-            let setting = Setting::read(it.value).map_err(invalid)?;
-            setting.agrees_with(&settings).map_err(invalid)?;
-            settings.push(setting);
-        }
-        Self::read(text, purpose)
-    }
-
     /// The starting point: the scenario that `like` names, or only the producers.
-    fn base(fields: &[Field<'_>], last: usize) -> Result<Self, Unreadable> {
+    fn base(fields: &[Field<'_>], like: Option<&Entry>, last: usize) -> Result<Self, Unreadable> {
         let mut workloads = Vec::new();
         let mut clients = Clients::DEFAULT;
         for name in ["P", "Q", "R", "S"] {
@@ -107,23 +119,8 @@ impl Definition {
             workloads.push(workload);
             clients = clients.with(index, client);
         }
-        let like = fields.iter().rfind(|it| it.key == "like");
         let mut draft = match like {
-            Some(like) => {
-                let entry = find(like.value).ok_or_else(|| Unreadable {
-                    line: like.line,
-                    what: format!(
-                        "no scenario `{}` in the protocol model, the only one that `like` extends",
-                        like.value
-                    ),
-                    expected: spelling::expected(
-                        "one of its scenarios",
-                        like.value,
-                        CATALOGUE.iter().map(|e| e.name),
-                    ),
-                })?;
-                Self::of(entry)
-            }
+            Some(entry) => Self::of(entry),
             None if workloads.is_empty() => {
                 return Err(Unreadable {
                     line: last,
@@ -188,35 +185,6 @@ impl Definition {
         };
     }
 
-    /// Selects `tv2-fixed`, keeping only those known violations of TV2 that are waived.
-    pub(crate) fn fix(&mut self) {
-        let tv2 = self.runs.iter().filter(|(set, _)| *set == RuleSet::Tv2);
-        let known = tv2.flat_map(|(_, ids)| ids).copied();
-        let waived = known.filter(|id| self.scenario.waiver(*id).is_some());
-        self.runs = vec![(RuleSet::Tv2, waived.collect())];
-        self.variant = Variant::Fixed;
-        fix_routing(&mut self.scenario);
-    }
-
-    /// Selects `trunk`, with the known violations of TV2 unless the catalogue has others.
-    pub(crate) fn select_trunk(&mut self) {
-        let tv2 = self.runs.iter().filter(|(set, _)| *set == RuleSet::Tv2);
-        let inherited = tv2.flat_map(|(_, ids)| ids).copied().collect();
-        let known = on_trunk(self.like.unwrap_or(&self.name)).map_or(inherited, <[Id]>::to_vec);
-        self.runs = vec![(RuleSet::Tv2, known)];
-        self.variant = Variant::Trunk;
-    }
-
-    /// Selects the rules of our broker under these rule sets, with the known violations whose cause they do not remove.
-    pub(super) fn select_fencepost(&mut self, sets: Vec<RuleSet>) {
-        let known = |set| Some(on_fencepost(find(self.like?)?, set));
-        self.runs = sets
-            .into_iter()
-            .map(|set| (set, known(set).unwrap_or_default()))
-            .collect();
-        self.variant = Variant::Fencepost;
-    }
-
     /// Changes a rule.
     pub(crate) fn set(&mut self, setting: Setting) {
         if setting.rule.key == "verification" {
@@ -233,12 +201,7 @@ impl Definition {
         match key {
             "scenario" => self.name = name(value)?,
             "says" => self.description = value.to_owned(),
-            "rules" if value.eq_ignore_ascii_case(TV2_FIXED) => self.fix(),
-            "rules" if value.eq_ignore_ascii_case(TRUNK) => self.select_trunk(),
-            "rules" => match fencepost_sets(value) {
-                Some(sets) => self.select_fencepost(sets),
-                None => (self.runs, self.variant) = (sets(value)?, Variant::Release),
-            },
+            "rules" => (self.runs, self.variant) = (sets(value)?, Variant::Release),
             "breaks" => self.breaks(value)?,
             "ids" => scenario.ids = usize::from(number(value)?),
             "brokers" => scenario.brokers = number(value)?,
@@ -344,7 +307,7 @@ impl Definition {
 }
 
 /// KIP-939 identifies a prepared transaction by its epoch, so a takeover needs TV2.
-pub(super) fn has_takeover(scenario: &Scenario) -> bool {
+pub(in crate::scenario) fn has_takeover(scenario: &Scenario) -> bool {
     matches!(scenario.seed, Seed::TakenOver { .. })
         || scenario.workloads.iter().any(|it| it.takes_over.is_some())
 }
@@ -388,22 +351,6 @@ fn sets(value: &str) -> Result<Vec<(RuleSet, Vec<Id>)>, Wrong> {
         true => Err(("no rules".to_owned(), "tv1, tv2 or upgrade".to_owned())),
         false => Ok(sets.into_iter().map(|set| (set, Vec::new())).collect()),
     }
-}
-
-/// `None` unless every word names the rules of our broker.
-fn fencepost_sets(value: &str) -> Option<Vec<RuleSet>> {
-    let words = value
-        .split([' ', '\t', ','])
-        .filter(|word| !word.is_empty());
-    let named = |word: &str| {
-        RuleSet::ALL
-            .into_iter()
-            .find(|set| Variant::Fencepost.name(*set).eq_ignore_ascii_case(word))
-    };
-    let mut sets: Vec<_> = words.map(named).collect::<Option<_>>()?;
-    sets.sort_short();
-    sets.dedup();
-    (!sets.is_empty()).then_some(sets)
 }
 
 fn rule_set(word: &str) -> Result<RuleSet, Wrong> {
