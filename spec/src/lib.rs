@@ -77,4 +77,5 @@ mod syntax;
 pub mod system;
 pub mod trace;
 
+pub use protocol::clone_in_place::write_over;
 pub use protocol::{coverage, error_code, message, types};

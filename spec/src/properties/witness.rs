@@ -267,8 +267,9 @@ mod tests {
     #[test]
     fn every_property_has_its_witness() {
         let listed: Vec<_> = WITNESSES.iter().map(|w| w.id).collect();
-        let all: Vec<_> = PROPERTIES.iter().map(|r| r.id).collect();
-        assert_eq!(listed, all);
+        let all = PROPERTIES.iter().map(|r| r.id);
+        let without_run = all.filter(|&id| crate::properties::invariants::witness(id).is_none());
+        assert_eq!(listed, Vec::from_iter(without_run));
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! In-place cloning of an actor's state, which reuses the lists' heap allocations and copies lists of plain values in
 //! bulk. A derived `Clone` does neither, and copying states is much of a search's work.
 
-use crate::protocol::types::List;
+use smallvec::SmallVec;
 
 /// Implements `Clone` for a struct. Every field must be listed: plain values, lists of plain values and, optionally,
 /// lists of items with their own `Clone`, other such fields, and options that are nearly always `None`.
@@ -27,8 +27,8 @@ macro_rules! clone_in_place {
 
             fn clone_from(&mut self, source: &Self) {
                 $(self.$value = source.$value;)*
-                $($crate::types::write_over(&mut self.$list, &source.$list);)*
-                $($($crate::types::write_over(&mut self.$item, &source.$item);)*)?
+                $($crate::write_over(&mut self.$list, &source.$list);)*
+                $($($crate::write_over(&mut self.$item, &source.$item);)*)?
                 $($(self.$other.clone_from(&source.$other);)*)?
                 $($(if self.$option.is_some() || source.$option.is_some() {
                     self.$option.clone_from(&source.$option);
@@ -40,7 +40,7 @@ macro_rules! clone_in_place {
 
 /// Copies a list over another, element by element: lists are short, and their length rarely changes.
 #[inline]
-pub fn write_over<T: Clone, const N: usize>(list: &mut List<T, N>, source: &[T]) {
+pub fn write_over<T: Clone, const N: usize>(list: &mut SmallVec<[T; N]>, source: &[T]) {
     let older = list.as_mut_slice();
     if older.len() == source.len() {
         for (value, source) in older.iter_mut().zip(source) {
@@ -60,12 +60,12 @@ pub fn write_over<T: Clone, const N: usize>(list: &mut List<T, N>, source: &[T])
 
 #[cfg(test)]
 mod tests {
-    use crate::protocol::types::List;
+    use smallvec::SmallVec;
 
     #[derive(Debug, PartialEq)]
     struct Sample {
         value: u8,
-        list: List<u8, 2>,
+        list: SmallVec<[u8; 2]>,
         other: Vec<u8>,
     }
 

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 use std::fmt;
 
-pub use super::clone_in_place::write_over;
 pub use super::short_list::ShortList;
 
 /// A short inline list: spills to the heap only past `N` elements, never panics.

@@ -49,6 +49,8 @@ const FIXES: &[&str] = &[
     "client.drain_before_bump=on",
     // The sender checks for incomplete batches under the lock of the request queue.
     "client.end_waits_for_registration=on",
+    // A repeated bump to the last epoch is recognized as a retry before the handler throws.
+    "repair.last_bump_can_be_retried=on",
     // The rest matter only with a fault inside a broker.
     "later.load_waits_for_high_watermark=on",
     "repair.timeout_rechecks_transaction=on",

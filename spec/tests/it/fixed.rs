@@ -58,6 +58,7 @@ fn reverting_all_fixes_gives_kafka() {
     let remaining = kafka.rules.settings_to(&reverted.rules);
     let only_for_variations = [
         "later.load_waits_for_high_watermark",
+        "repair.last_bump_can_be_retried",
         "repair.timeout_rechecks_transaction",
         "repair.fence_is_exclusive",
         "repair.prepare_stays_pending",

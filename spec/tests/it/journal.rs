@@ -174,7 +174,7 @@ impl Observer<Node> for Ends {
     }
 
     fn terminal(&mut self, _: &Node, state: &State) {
-        self.0.insert(format!("{:?}", state.world));
+        self.0.insert(format!("{:?}", state.world.world));
     }
 }
 

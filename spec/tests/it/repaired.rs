@@ -47,54 +47,54 @@ fn retrying_the_marker_of_a_leaderless_partition_removes_the_violation() {
     }
 }
 
-/// Each repair, a scenario with its rule set, and the violation that the repair removes there.
-const REPAIRS: &[(&str, &str, RuleSet, &str)] = &[
+/// Each repair, a scenario with its rule set, and the violations that the repair removes there.
+const REPAIRS: &[(&str, &str, RuleSet, &[&str])] = &[
     (
         "repair.retry_needs_tv2",
         "like: two.upgrade",
         RuleSet::Upgrade,
-        "S8",
+        &["S8"],
     ),
     (
         "repair.guard_only_for_tv1",
         "like: two.resent-marker",
         RuleSet::Tv2,
-        "S7",
+        &["S7"],
     ),
     (
         "repair.bump_needs_mapping",
         "P: id 0, 2 transactions, send p0;Q: id 0;faults: given-up-produce 1, id-expiry 1;answers: at once",
         RuleSet::Tv1,
-        "S5",
+        &["S5"],
     ),
     (
         "repair.sequence_follows_state",
         "like: pipeline",
         RuleSet::Tv1,
-        "S7",
+        &["S7"],
     ),
     (
         "repair.entry_version_follows_epoch",
         "like: two.given-up-produce.upgrade;rule: repair.retry_needs_tv2=on",
         RuleSet::Upgrade,
-        "L1",
+        &["L1"],
     ),
     (
         "repair.last_bump_can_be_retried",
         "like: bump-retry;start: id 0 at 42/32764, next producer id 73;rule: log.log_last_epoch=on",
         RuleSet::Tv1,
-        "S7",
+        &["S7", "S15"],
     ),
 ];
 
 #[test]
 fn each_repair_removes_its_violation_and_leaves_no_other() {
-    for &(repair, scenario, set, violation) in REPAIRS {
+    for &(repair, scenario, set, expected) in REPAIRS {
         let violations = |value| {
             let text = format!("{scenario};rule: {repair}={value}");
             broken(&search(&world(&text, set)))
         };
-        assert_eq!(violations("off"), [violation], "{repair}");
+        assert_eq!(violations("off"), expected, "{repair}");
         assert_eq!(violations("on"), [""; 0], "{repair}");
     }
 }
@@ -144,6 +144,6 @@ fn a_bump_can_be_retried_repeatedly_around_the_last_epoch() {
             broken(&search(&world(&text, RuleSet::Tv1)))
         };
         assert_eq!(violations("on"), [""; 0], "{epoch}");
-        assert_eq!(violations("off"), ["S7"], "{epoch}");
+        assert_eq!(violations("off"), ["S7", "S15"], "{epoch}");
     }
 }

@@ -228,7 +228,7 @@ fn find_hanging_output_is_explained() {
     let way = &report["ways"][0];
     assert_eq!(
         way["condition"],
-        "in the end p0 has an open transaction and L1 broken"
+        "in the end p0 has an open transaction and L1 is violated"
     );
     // The explanation needs no two-phase commit, and no timeout would end the transaction in it.
     assert_eq!(way["scenario"], "leaderless");

@@ -397,7 +397,7 @@ fn a_fenced_producer_is_explained_by_its_recording() {
     }
     let report = json(&fencepost(&["explain", path, "--rules", "tv2", "--json"]));
     let way = &report["ways"][0];
-    assert_eq!(way["condition"], "end_txn answered PRODUCER_FENCED");
+    assert_eq!(way["condition"], "end_txn returns PRODUCER_FENCED");
     let takes_over = |line: &serde_json::Value| {
         let line = line.as_str().unwrap_or_default();
         line.contains("init_producer_id") && line.contains('Q')

@@ -44,15 +44,19 @@ fn spec_and_impl_never_import_each_other() {
             path.display()
         );
     }
-    for manifest in [
-        "spec/Cargo.toml",
-        "spec/models/Cargo.toml",
-        "impl/Cargo.toml",
+    for (manifest, other) in [
+        ("spec/Cargo.toml", "fencepost"),
+        ("spec/models/Cargo.toml", "fencepost"),
+        ("impl/Cargo.toml", "fencepost-spec"),
     ] {
         let text = text(&root().join(manifest));
-        let names_other =
-            text.contains("\nfencepost.workspace") || text.contains("\nfencepost-spec.workspace");
-        assert!(!names_other, "{manifest}");
+        assert!(
+            !text.contains(&format!(
+                "
+{other}.workspace"
+            )),
+            "{manifest}"
+        );
     }
 }
 
@@ -254,7 +258,8 @@ fn the_model_binary_depends_on_no_implementation_crate() {
             "-proof",
             "-runs",
             "-search",
-            "-spec"
+            "-spec",
+            "-spec-models"
         ]
     );
     for heavy in ["kafka-protocol", "openraft", "ring", "rustls", "tokio"] {

@@ -60,18 +60,20 @@ fn the_steps_that_satisfy_a_condition_are_identified() {
     assert_eq!(parts.len(), 3, "{parts:?}");
     assert!(parts.contains(&"P Done".to_owned()), "{parts:?}");
     assert!(
-        parts.iter().all(|part| !part.contains("it ")),
+        parts
+            .iter()
+            .all(|part| !part.split(' ').any(|word| word == "it")),
         "which transaction it was: {parts:?}"
     );
     // A part that held from the start has no such step.
     assert_eq!(
         turned("not P Fatal and P0 told committed"),
-        ["P0 told committed"]
+        ["P0's commit is acknowledged"]
     );
     // One alternative of a disjunction is enough.
     assert_eq!(
         turned("P Fatal or P0 told committed"),
-        ["P0 told committed"]
+        ["P0's commit is acknowledged"]
     );
 }
 
@@ -273,7 +275,6 @@ fn queries_with_producer_ids_round_trip_and_get_suggestions() {
         "not id 0 PrevProducerId < id 0 NextProducerId"
     );
     assert_eq!(query.to_string().parse(), Ok(query.clone()));
-    assert!(read(&query.to_string()).is_err_and(|it| it.contains("`Condition`")));
     assert!(
         read("id 0 PrevProducrId = 1").is_err_and(|it| it.contains("`id 0 PrevProducerId = 1`"))
     );

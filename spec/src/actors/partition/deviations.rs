@@ -1,6 +1,6 @@
 //! Where a partition leader can differ from Kafka 4.4.0. Under Kafka's rules, each function returns false or `None`, and changes nothing.
 
-use super::{Partition, ProducerEntry, Record};
+use super::{Partition, Record};
 use crate::protocol::message::Produce;
 use crate::protocol::types::*;
 use crate::rules::groups::{FetchRules, StorageRules};
@@ -114,10 +114,8 @@ pub(super) mod bug {
     // Storage.
 
     /// A snapshot lacks the open transactions.
-    pub(crate) fn omit_open_transactions(rules: &ProtocolRules, producers: &mut [ProducerEntry]) {
-        if !rules.storage.snapshot_open_txns {
-            producers.iter_mut().for_each(|it| it.open = None);
-        }
+    pub(crate) fn omits_open_transactions(rules: &ProtocolRules) -> bool {
+        !rules.storage.snapshot_open_txns
     }
 
     /// KAFKA-6683: a snapshot of the whole log gets the high watermark's offset.

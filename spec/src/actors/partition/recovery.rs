@@ -41,7 +41,9 @@ impl Partition {
                 entry.batches.drain(..older);
             }
         }
-        bug::omit_open_transactions(rules, &mut producers);
+        if bug::omits_open_transactions(rules) {
+            producers.iter_mut().for_each(|it| it.open = None);
+        }
         let mut offset = self.log_end;
         bug::misplace_snapshot(rules, self, &mut offset);
         self.snapshot = Some(Box::new(Snapshot { offset, producers }));

@@ -201,6 +201,8 @@ fn rarely_generated_scenarios_raise_no_false_alarm() {
         "P: fetch offset;Q: commit offset;faults: producer-crash",
         // The topic's deletion removes the only record of the transaction that Q takes over.
         "P: send p0;Q: commit offset, takes over Q;start: id 0 ongoing at 42/5, client 42/6, next producer id 73;faults: topic-deletion",
+        // Another client repeats the bump that used the last epoch.
+        "P: 2 transactions;start: id 0 at 200/32766, next producer id 1;faults: stranger 1",
     ] {
         let entry =
             fencepost_spec::scenario::named(&format!("{text};rules: tv2-fixed")).expect(text);

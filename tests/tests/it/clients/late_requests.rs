@@ -52,7 +52,10 @@ impl Delay {
             self.result.get_or_insert_with(|| deliver(held));
         }
         let response = request.forward()?;
-        self.has_transaction_ended |= error_code(&request, &response) == 0;
+        // librdkafka 2 is told to bump its epoch after an abort that succeeded.
+        const UNKNOWN_PRODUCER_ID: i16 = 59;
+        self.has_transaction_ended |=
+            matches!(error_code(&request, &response), 0 | UNKNOWN_PRODUCER_ID);
         Ok(response)
     }
 }

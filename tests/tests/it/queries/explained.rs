@@ -179,7 +179,8 @@ fn a_recording_rules_out_causes_that_contradict_it() {
     assert_eq!(way["faults"], serde_json::json!(["timer"]), "{report}");
     assert_eq!(way["scenario"], "timer");
     assert_eq!(way["others"], serde_json::json!([]));
-    let refused = "report: produce to stock-0 was answered INVALID_PRODUCER_EPOCH (exchange 3)";
+    let refused =
+        "report: produce to stock-0 was rejected with INVALID_PRODUCER_EPOCH (exchange 3)";
     assert_eq!(report["refused"], serde_json::json!([refused]));
     // If the abort is rejected too, another instance is one of several possible causes.
     let fenced = text.replace(
