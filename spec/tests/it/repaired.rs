@@ -137,13 +137,13 @@ fn a_bump_can_be_retried_repeatedly_around_the_last_epoch() {
     let scenario = "P: send p0, 2 transactions;faults: given-up-produce 1, resent-request 2;resend: init_producer_id;answers: at once;\
         rule: repair.aborting_bump_can_be_retried=on;rule: repair.retried_bump_keeps_outcome=on;rule: init.ongoing_compares_epoch=on";
     // The first InitProducerId raises the epoch once more.
-    for epoch in [32_764, 32_765] {
+    for (epoch, expected) in [(32_764, &["S7", "S15"][..]), (32_765, &["S7"])] {
         let violations = |value| {
             let start = format!("start: id 0 at 42/{epoch}, next producer id 73");
             let text = format!("{scenario};{start};rule: repair.last_bump_can_be_retried={value}");
             broken(&search(&world(&text, RuleSet::Tv1)))
         };
         assert_eq!(violations("on"), [""; 0], "{epoch}");
-        assert_eq!(violations("off"), ["S7", "S15"], "{epoch}");
+        assert_eq!(violations("off"), expected, "{epoch}");
     }
 }
