@@ -2,7 +2,7 @@
 
 use crate::exit::Failure;
 use crate::model::{Catalogued, Target};
-use fencepost_runs::protocol::{self, Instrumented, Search};
+use fencepost_runs::protocol::Instrumented;
 use fencepost_search::Options;
 use fencepost_spec::system::{Idle, System};
 
@@ -18,17 +18,9 @@ pub fn search(target: Target, options: &Options) -> Result<Option<Vec<Idle>>, Fa
     let Some(entry) = target.scenario.entry() else {
         return Ok(None);
     };
-    let (model, checks) = (
-        &Instrumented::new(System::build(entry, target)),
-        &protocol::checks()?,
-    );
+    let model = Instrumented::new(System::build(entry, target));
     let run = |options| {
-        Search {
-            model,
-            checks,
-            options,
-        }
-        .breadth_first();
+        model.check(options);
         model.activity().idle(&model.world)
     };
     // Usually everything acts within the first few states.

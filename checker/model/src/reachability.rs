@@ -345,7 +345,7 @@ pub fn search(
         actions.push(action);
         state = next;
     }
-    let injected = model.scenario.budgets.spent(state.world.budgets);
+    let injected = model.scenario.budgets.spent(*state.world.budgets);
     Ok((
         report,
         Some(Found {

@@ -82,7 +82,7 @@ pub fn search(
     }
     let (outcome, observed) = match method {
         Some(method) => modes::search(method, run, &target.title(), model, options)?,
-        None => (protocol::search(&model, options)?, Observed::default()),
+        None => (protocol::search(&model, options), Observed::default()),
     };
     searched::<System>(target, outcome, observed)
 }

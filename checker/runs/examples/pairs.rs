@@ -78,6 +78,7 @@ fn search((entry, pair, rules): Run, max_states: Option<u64>) -> Option<Found> {
     let search = Search {
         model: &watched,
         checks: &checks,
+        has_symmetry: false,
         options: &options,
     };
     let (found, met) = search.interaction(pair.faults, false).ok()?;

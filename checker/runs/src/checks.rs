@@ -19,7 +19,5 @@ pub fn property_checks<M: SearchModel<State = State, Action = Action>>(
         move |model, state| u64::from(system(model).violated(state) & !ignored),
         move |model, state| u64::from(system(model).violated_terminally(state) & !ignored),
     )?;
-    Ok(checks
-        .packing(State::encode_all, State::decode_all)
-        .pacing(Fingerprint::of, |state| Fingerprint::of(&state.budgets)))
+    Ok(checks.pacing(Fingerprint::of, |state| Fingerprint::of(&state.budgets)))
 }

@@ -48,7 +48,7 @@ impl Instrumented {
         let checks = instrumented::checks()?.visiting(move |_, state| {
             let digest = state.digest_without_budgets().bits();
             let mut digests = shared.lock().unwrap_or_else(PoisonError::into_inner);
-            match all_injected(faults, budgets, state.budgets) {
+            match all_injected(faults, budgets, *state.budgets) {
                 true => digests.injected.insert(digest),
                 false => digests.others.insert(digest),
             };
@@ -111,7 +111,7 @@ impl Instrumented {
     ) -> Result<WithInteraction, TooManyProperties> {
         let budgets = self.world.scenario.budgets;
         let checks = instrumented::checks()?.witnesses(["struck"], move |_, state: &State| {
-            u64::from(all_injected(faults, budgets, state.budgets))
+            u64::from(all_injected(faults, budgets, *state.budgets))
         })?;
         let mut sum = Sum::new(options, self.empty_outcome(walks)?);
         for part in 0..MAX_ROUNDS {

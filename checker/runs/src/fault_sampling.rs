@@ -172,7 +172,7 @@ impl Instrumented {
         let checks = instrumented::checks()?.witnesses(["struck"], move |_, state| {
             // Budgets only fall during a walk.
             let mut left = noted.lock().unwrap_or_else(PoisonError::into_inner);
-            *left = state.budgets.min(*left);
+            *left = (*state.budgets).min(*left);
             0
         })?;
         let watched = Instrumented::new(world.clone());

@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use crate::cached::Cached;
 use crate::checks::{Found, property_checks};
 
 /// The number of 64-bit words in a bitset of this size.
@@ -87,18 +88,31 @@ impl Instrumented {
 
     /// Takes a step in place, and records it.
     pub fn step(&self, state: &State, action: &Action, next: &mut State) -> bool {
-        let verb = action.verb_number();
-        set(&self.tried, verb);
         let mut cell = None;
         let taken = self.world.take_noting(state, action, next, &mut cell);
+        self.record(action, cell, taken.then_some(next));
+        taken
+    }
+
+    /// [`System::take_in_copy`], recorded.
+    pub(crate) fn step_in_copy(&self, state: &State, action: &Action, next: &mut State) -> bool {
+        let mut cell = None;
+        let taken = self.world.take_in_copy(state, action, next, &mut cell);
+        self.record(action, cell, taken.then_some(next));
+        taken
+    }
+
+    #[inline]
+    fn record(&self, action: &Action, cell: Option<Cell>, next: Option<&State>) {
+        let verb = action.verb_number();
+        set(&self.tried, verb);
         if let Some(cell) = cell {
             self.note(cell);
         }
-        if taken {
+        if let Some(next) = next {
             set(&self.taken, verb);
             self.add_activity(Activity::of(action, next));
         }
-        taken
     }
 
     /// Merges another instance's coverage.
@@ -190,30 +204,42 @@ pub(crate) fn search_unrecorded(
 }
 
 impl Instrumented {
-    /// Searches breadth first.
+    /// Checks every property, breadth first and with cached steps.
+    #[inline(never)]
+    pub fn check(&self, options: &Options) -> Found {
+        Cached::new(self).search(options)
+    }
+
+    /// [`Self::check`] outside the bit mask `ignored`, with one counterexample for each property.
+    #[inline(never)]
+    pub fn check_except(&self, ignored: u32, options: &Options) -> Found {
+        Cached::new(self).except(ignored).search(options)
+    }
+
+    /// [`Self::check`] with checkpoints and a budget in bytes for the visited set.
+    ///
+    /// # Errors
+    /// [`StorageError`] if a checkpoint cannot be written or used.
+    #[inline(never)]
+    pub fn check_within(
+        &self,
+        options: &Options,
+        storage: &Storage<State>,
+        visited_memory: Option<usize>,
+    ) -> Result<Found, StorageError> {
+        Cached::new(self).search_within(options, storage, visited_memory)
+    }
+
+    /// Searches breadth first, with checks that read whole states.
     #[inline(never)]
     pub fn search(&self, checks: &Checks<Self>, options: &Options) -> Found {
         run_bfs(self, checks, options)
     }
 
-    /// Searches breadth first, with checkpoints.
+    /// [`Self::search`] with checkpoints, and a budget in bytes for the visited set.
     ///
     /// # Errors
     /// [`StorageError`] if a checkpoint cannot be written or used.
-    #[inline(never)]
-    pub fn search_stored(
-        &self,
-        checks: &Checks<Self>,
-        options: &Options,
-        storage: &Storage<State>,
-    ) -> Result<Found, StorageError> {
-        self.search_within(checks, options, storage, None)
-    }
-
-    /// As [`Self::search_stored`], with a budget in bytes for the visited set.
-    ///
-    /// # Errors
-    /// As [`Self::search_stored`].
     #[inline(never)]
     pub fn search_within(
         &self,
@@ -268,22 +294,6 @@ impl Instrumented {
             .collect();
         found.ways = by_action.into_values().collect();
         found
-    }
-}
-
-impl Instrumented {
-    /// Searches breadth first until a property outside the bitmask `known` is violated.
-    ///
-    /// # Errors
-    /// Never returns [`TooManyProperties`]: the model is within the limit.
-    pub fn search_news(&self, known: u32, options: &Options) -> Result<Found, TooManyProperties> {
-        let checks = property_checks(|it: &Self| &it.world, known)?;
-        let checks = checks.stepping(|watched, from, action, to| watched.step(from, &action, to));
-        let options = Options {
-            stop_at_first: true,
-            ..options.clone()
-        };
-        Ok(self.search(&checks, &options))
     }
 }
 

@@ -5,6 +5,7 @@
 
 #[doc(hidden)]
 pub mod any_model;
+mod cached;
 mod cells;
 mod checks;
 mod contested;

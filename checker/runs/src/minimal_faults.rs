@@ -27,7 +27,7 @@ pub fn minimal_faults(
             let world = &model.world;
             for id in Id::in_mask(violated(world, state) & wanted) {
                 let mut seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
-                seen.insert((id, world.scenario.budgets.spent(state.world.budgets)));
+                seen.insert((id, world.scenario.budgets.spent(*state.world.budgets)));
             }
             0
         }
@@ -36,8 +36,7 @@ pub fn minimal_faults(
         NAMES.iter().copied(),
         recording(System::violated),
         recording(System::violated_terminally),
-    )?
-    .packing(State::encode_all, State::decode_all);
+    )?;
     let incomplete = search_unrecorded(world, checks, options).incomplete;
     let seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
     let is_minimal = |(id, faults): &(Id, Budgets)| {

@@ -1,6 +1,5 @@
 //! The searches of the protocol model that the commands run. None is generic, so all are compiled here, with full optimization.
 
-use crate::checks::property_checks;
 use crate::{FaultCoverage, instrumented};
 use fencepost_search::{
     Checks, Estimate, LivenessOutcome, Options, Simulation, Storage, StorageError,
@@ -21,20 +20,14 @@ pub use crate::checks::Found;
 pub use crate::fault_interaction::FaultInteraction;
 pub use crate::instrumented::{Instrumented, checks};
 
-/// Checks every property, breadth first and without recording coverage.
-pub fn search(model: &System, options: &Options) -> Result<Found, TooManyProperties> {
+/// Checks every property, breadth first.
+pub fn search(model: &System, options: &Options) -> Found {
     search_except(model, 0, options)
 }
 
-/// Checks every property outside the bit mask `ignored`, breadth first and without recording coverage.
-#[inline(never)]
-pub fn search_except(
-    model: &System,
-    ignored: u32,
-    options: &Options,
-) -> Result<Found, TooManyProperties> {
-    let checks = property_checks(|it: &Instrumented| &it.world, ignored)?;
-    Ok(search_with(model, checks, options))
+/// Checks every property outside the bit mask `ignored`, breadth first.
+pub fn search_except(model: &System, ignored: u32, options: &Options) -> Found {
+    Instrumented::new(model.clone()).check_except(ignored, options)
 }
 
 /// Searches breadth first, without recording coverage.
@@ -62,13 +55,18 @@ pub fn estimate_within(model: &System, limit: Duration) -> (Estimate, bool) {
 pub struct Search<'a> {
     pub model: &'a Instrumented,
     pub checks: &'a Checks<Instrumented>,
+    /// Whether they reduce by symmetry. That renames whole states, so a breadth-first search cannot cache its steps.
+    pub has_symmetry: bool,
     pub options: &'a Options,
 }
 
 impl Search<'_> {
     #[inline(never)]
     pub fn breadth_first(&self) -> Found {
-        self.model.search(self.checks, self.options)
+        if self.has_symmetry {
+            return self.model.search(self.checks, self.options);
+        }
+        self.model.check(self.options)
     }
 
     #[inline(never)]
@@ -77,8 +75,13 @@ impl Search<'_> {
         storage: &Storage<State>,
         visited_memory: Option<usize>,
     ) -> Result<Found, StorageError> {
+        if self.has_symmetry {
+            return self
+                .model
+                .search_within(self.checks, self.options, storage, visited_memory);
+        }
         self.model
-            .search_within(self.checks, self.options, storage, visited_memory)
+            .check_within(self.options, storage, visited_memory)
     }
 
     /// Checks every property, whatever [`Self::checks`] has.

@@ -7,7 +7,6 @@ use thiserror::Error;
 
 use crate::fingerprint::Fingerprint;
 use crate::model::SearchModel;
-use crate::storage::{Codec, Pack, Spill, Unpack};
 
 /// Properties, and witnesses, a run can check: one bit each.
 pub(crate) const MAX_NAMES: usize = 64;
@@ -20,8 +19,8 @@ pub(crate) type Step<M> = Box<
         + Sync,
 >;
 type Canonical<M> = Box<dyn Fn(&M, &<M as Model>::State) -> <M as Model>::State + Send + Sync>;
+type Digester<M> = Box<dyn Fn(&M, &<M as Model>::State) -> Fingerprint + Send + Sync>;
 type Content<S> = fn(&S) -> &dyn Any;
-type Packing<S> = (Pack<S>, Unpack<S>);
 
 /// More names were given than the 64 that one run can check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
@@ -46,7 +45,7 @@ pub struct Checks<M: Model> {
     action_kind: Option<ActionKind<M>>,
     step: Option<Step<M>>,
     canonical: Option<Canonical<M>>,
-    packing: Option<Packing<M::State>>,
+    pub(crate) digester: Option<Digester<M>>,
     pub(crate) pacing: Option<Pacing<M>>,
     pub(crate) content: Option<Content<M::State>>,
 }
@@ -63,7 +62,7 @@ impl<M: Model> Checks<M> {
             action_kind: None,
             step: None,
             canonical: None,
-            packing: None,
+            digester: None,
             pacing: None,
             content: None,
         }
@@ -137,11 +136,13 @@ impl<M: Model> Checks<M> {
         self
     }
 
-    /// Replaces the functions of [`Spill`] with ones for consecutive states, which can encode what they share once. `unpack`
-    /// writes over the start of a list of reusable states, extends it if necessary, and returns the number of states.
+    /// For states whose hash differs between runs: the digest of a breadth-first search sums this function of each state instead.
     #[must_use]
-    pub fn packing(mut self, pack: Pack<M::State>, unpack: Unpack<M::State>) -> Self {
-        self.packing = Some((pack, unpack));
+    pub fn digesting(
+        mut self,
+        digest: impl Fn(&M, &M::State) -> Fingerprint + Send + Sync + 'static,
+    ) -> Self {
+        self.digester = Some(Box::new(digest));
         self
     }
 
@@ -175,14 +176,6 @@ impl<M: Model> Checks<M> {
     ) -> Self {
         self.canonical = Some(Box::new(canonical));
         self
-    }
-
-    /// How a spilled frontier is encoded.
-    pub(crate) fn codec(&self, spill: Spill<M::State>) -> Codec<M::State> {
-        match self.packing {
-            Some((pack, unpack)) => Codec::Segmented(pack, unpack),
-            None => Codec::Each(spill),
-        }
     }
 
     /// Writes the state after `action` over `to`; false when there is none.
@@ -219,6 +212,11 @@ impl<M: Model> Checks<M> {
     /// Whether there is a function for witnesses, with or without names.
     pub(crate) fn has_witnesses(&self) -> bool {
         self.reached.is_some()
+    }
+
+    /// Whether a function must see each state once it is known to be new.
+    pub(crate) fn inspects_new_states(&self) -> bool {
+        self.has_witnesses() || self.digester.is_some()
     }
 
     /// Whether hits are kept per kind of last action.

@@ -66,6 +66,36 @@ impl<S, A> Outcome<S, A> {
         self.witnesses.iter().find(|hit| hit.name == name)
     }
 
+    /// The same outcome, with every trace converted.
+    pub fn map_traces<T, B>(self, convert: impl Fn(Trace<S, A>) -> Trace<T, B>) -> Outcome<T, B> {
+        let convert = |hits: Vec<Hit<S, A>>| {
+            Vec::from_iter(hits.into_iter().map(|hit| Hit {
+                bit: hit.bit,
+                name: hit.name,
+                place: hit.place,
+                trace: convert(hit.trace),
+            }))
+        };
+        Outcome {
+            distinct: self.distinct,
+            generated: self.generated,
+            depth: self.depth,
+            levels: self.levels,
+            digest: self.digest,
+            terminal: self.terminal,
+            deadlocks: self.deadlocks,
+            outside_boundary: self.outside_boundary,
+            seconds: self.seconds,
+            peak_frontier: self.peak_frontier,
+            bytes_per_state: self.bytes_per_state,
+            collision_probability: self.collision_probability,
+            incomplete: self.incomplete,
+            violations: convert(self.violations),
+            ways: convert(self.ways),
+            witnesses: convert(self.witnesses),
+        }
+    }
+
     /// Distinct states a second.
     pub fn per_second(&self) -> f64 {
         self.distinct as f64 / self.seconds.max(1e-9)

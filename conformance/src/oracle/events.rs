@@ -43,7 +43,8 @@ impl Oracle {
             state.budgets = state
                 .budgets
                 .with(Fault::CoordinatorCrash, 1)
-                .with(Fault::Restart, partitions);
+                .with(Fault::Restart, partitions)
+                .into();
             let committed = state.group.as_ref().map(|it| it.committed);
             let mut after = actions
                 .iter()
@@ -93,7 +94,7 @@ impl Oracle {
             .iter()
             .filter_map(|state| {
                 let mut due = state.clone();
-                due.budgets = due.budgets.with(Fault::Timer, 1);
+                due.budgets = due.budgets.with(Fault::Timer, 1).into();
                 self.world.take(&due, &action)
             })
             .collect();
@@ -105,9 +106,9 @@ impl Oracle {
         let passed = self.reachable().into_iter().map(|state| {
             let due = overdue(&state, elapsed);
             due.into_iter().fold(state, |mut state, (fault, action)| {
-                state.budgets = state.budgets.with(fault, 1);
+                state.budgets = state.budgets.with(fault, 1).into();
                 let mut after = world.take(&state, &action).unwrap_or(state);
-                after.budgets = after.budgets.with(fault, 0);
+                after.budgets = after.budgets.with(fault, 0).into();
                 after
             })
         });

@@ -103,7 +103,7 @@ impl Node {
             })),
             Address::Consumer(index) => Kind::Consumer(ConsumerNode {
                 index,
-                consumer: start.consumers[usize::from(index)].clone(),
+                consumer: (*start.consumers[usize::from(index)]).clone(),
             }),
             Address::Manager => Kind::Manager(ManagerNode(start.manager)),
             Address::Controller => Kind::Controller(ControllerNode { version }),

@@ -56,9 +56,9 @@ fn world_state(model: &System, system: &ActorModelState<Node, History>) -> Actor
         group: None,
         consumers: List::new(),
         manager: Manager::default(),
-        network: List::new(),
+        network: List::new().into(),
         version: model.rules.transaction_version,
-        budgets: system.history.budgets,
+        budgets: system.history.budgets.into(),
         ghost_newest: system.history.newest_instance,
         ghost_violated: system.history.violated_by_steps,
     };
@@ -73,14 +73,14 @@ fn world_state(model: &System, system: &ActorModelState<Node, History>) -> Actor
                 state.group.clone_from(&it.group);
                 fetches.extend(&it.fetches);
             }
-            Kind::Consumer(it) => state.consumers.push(it.consumer.clone()),
+            Kind::Consumer(it) => state.consumers.push(it.consumer.clone().into()),
             Kind::Manager(it) => state.manager = it.0,
             Kind::Controller(it) => state.version = it.version,
             Kind::Log(_) | Kind::ArbitraryClient(_) => {}
         }
     }
     for (consumer, fetch) in fetches {
-        state.consumers[usize::from(*consumer)] = fetch.clone();
+        state.consumers[usize::from(*consumer)] = fetch.clone().into();
     }
     for (envelope, copies) in in_flight(&system.network) {
         // Exactly one of a message's alternative deliveries has this form.

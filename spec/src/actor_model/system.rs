@@ -49,7 +49,7 @@ impl ActorSystem {
         let topology = Arc::new(Topology::new(model));
         let start = topology.model.initial();
         let mut history = History {
-            budgets: start.world.budgets,
+            budgets: *start.world.budgets,
             newest_instance: start.world.ghost_newest,
             violated_by_steps: 0,
             violated: 0,
@@ -140,8 +140,8 @@ impl ActorSystem {
             }
             (_, _) => self.handle(last, &before.world, action),
         }?;
-        if let Some(own) = own {
-            own.spend(&mut next.history.budgets);
+        for fault in own.iter().flat_map(Action::faults).flatten() {
+            next.history.budgets.spend(fault);
         }
         let mut after = snapshot(model, &next);
         if model.wastes_producer_id(&before.world, &after.world) {

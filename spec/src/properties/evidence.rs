@@ -1,5 +1,5 @@
 //! Finds the records that demonstrate a violation, to explain a counterexample. The check itself is
-//! [`violated`](super::violated). Properties that no single record demonstrates yield no records.
+//! [`System::violated`]. Properties that no single record demonstrates yield no records.
 
 use super::Id;
 use super::logs::deciding_marker;
@@ -52,7 +52,6 @@ pub fn evidence(world: &System, state: &Actors, id: Id) -> Vec<Place> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::properties::safety;
     use crate::scenario::{RuleSet, find};
     use crate::system::State;
     use fencepost_search::{Checks, Options, run_bfs};
@@ -80,6 +79,6 @@ mod tests {
             assert!(!shown(last).is_empty(), "{}", id.name());
             assert!(shown(before).is_empty(), "{}", id.name());
         }
-        assert_eq!(safety::violated(&world, &world.initial()), 0);
+        assert_eq!(world.violated(&world.initial()), 0);
     }
 }

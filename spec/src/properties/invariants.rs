@@ -2,7 +2,7 @@
 
 use super::{safety, terminal};
 use crate::actors::coordinator::Slot;
-use crate::actors::transaction_log::tail::{as_loaded, has_tail};
+use crate::protocol::message::Message;
 use crate::protocol::property_id::Id;
 use crate::scenario::RuleSet;
 use crate::system::{Action, Actors, State, System};
@@ -11,26 +11,62 @@ use stateright::{Model, Property};
 /// The properties that are checked on cycles, and S1 for its clause that an acknowledged commit becomes visible.
 pub const WITH_LASSOS: [Id; 5] = [Id::L1, Id::L2, Id::L3, Id::L4, Id::S1];
 
+/// What a group of invariants is about. Each group reads little of a state, so a search can cache its result.
+#[derive(Clone, Copy, Debug)]
+pub enum Subject<M = Message> {
+    /// The partitions' records and their outcomes.
+    Logs,
+    /// The producers' epochs and errors.
+    Producers,
+    /// The coordinators' caches, and what the steps so far have violated.
+    Coordinators,
+    /// A message in flight.
+    Message(M),
+}
+
+impl<M: Copy> Subject<M> {
+    /// The properties that any subject violates in a state with this network, as a mask of bits.
+    #[inline]
+    pub fn violated(network: &[M], mut violated_by: impl FnMut(Self) -> u32) -> u32 {
+        let mut violated = violated_by(Self::Logs);
+        violated |= violated_by(Self::Producers) | violated_by(Self::Coordinators);
+        for message in network {
+            violated |= violated_by(Self::Message(*message));
+        }
+        violated
+    }
+}
+
 impl System {
     /// The safety properties that `state` violates, as a mask of bits.
     pub fn violated(&self, state: &State) -> u32 {
-        let check = |id: Id, holds: bool| if holds { 0 } else { id.bit() };
-        self.violated_by_actors(&state.world) | check(Id::S15, self.no_handler_throws(state))
+        Subject::violated(&state.network, |subject| self.violated_by(state, subject))
+    }
+
+    /// The invariants of one subject that `state` violates.
+    #[inline]
+    pub fn violated_by(&self, state: &State, subject: Subject) -> u32 {
+        let may_throw = matches!(subject, Subject::Coordinators);
+        self.violated_in_actors(&state.world, subject)
+            | safety::check(Id::S15, !may_throw || self.no_handler_throws(state))
     }
 
     /// The invariants that the actors' states and the steps so far violate. They depend on no effect of a fault.
     #[doc(hidden)]
     pub fn violated_by_actors(&self, world: &Actors) -> u32 {
-        let mut violated = safety::violated(self, world);
-        if violated & Id::S9.bit() != 0 && has_tail(&world.log) {
-            // The log that S9 replays is the leader's, which includes the records that it has inherited.
-            let mut loaded = world.clone();
-            *loaded.log = as_loaded(&world.log);
-            if safety::state_matches_the_log(self, &loaded) {
-                violated &= !Id::S9.bit();
+        Subject::violated(&world.network, |it| self.violated_in_actors(world, it))
+    }
+
+    #[inline]
+    fn violated_in_actors(&self, world: &Actors, subject: Subject) -> u32 {
+        match subject {
+            Subject::Logs => safety::violated_by_logs(self, world),
+            Subject::Producers => safety::violated_by_producers(self, world),
+            Subject::Coordinators => {
+                safety::violated_by_coordinators(self, world) | world.ghost_violated
             }
+            Subject::Message(message) => safety::violated_by_message(world, &message),
         }
-        violated | world.ghost_violated
     }
 
     /// The properties that `state` violates if it is terminal.

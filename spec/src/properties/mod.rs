@@ -17,6 +17,7 @@ pub use crate::protocol::property_id::{Id, Kind, NAMES, PROPERTIES, Row};
 #[doc(hidden)]
 pub use crate::system::exemptions::excused as is_excused;
 pub use evidence::{Place, evidence};
+pub use invariants::Subject;
 pub(crate) use invariants::invariants;
 #[doc(hidden)]
 pub use invariants::{WITH_LASSOS, Witness, witness};

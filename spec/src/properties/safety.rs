@@ -6,30 +6,50 @@ use super::Id;
 use super::exactly_once::{input_is_lost, out_of_order};
 use super::logs::{DataRecord, Logs, deciding_marker};
 use super::outcome::{commit_requested, outcome};
-use crate::actors::coordinator::{Role, TransactionMetadata};
+use crate::actors::coordinator::{Role, TransactionLog, TransactionMetadata};
 use crate::actors::partition::{Partition, Record, RecordKind, decided, read_committed_view};
 use crate::actors::producer::{Held, Item, Outcome, Producer};
+use crate::actors::transaction_log::tail::{as_loaded, has_tail};
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
 use crate::scenario::seed::Seed;
 use crate::system::exemptions::is_rejected_without_cause;
 use crate::system::{Actors, System};
 
-/// The safety properties that `state` violates, excluding violations recorded during a step.
-pub(super) fn violated(world: &System, state: &Actors) -> u32 {
+pub(super) fn check(id: Id, holds: bool) -> u32 {
+    if holds { 0 } else { id.bit() }
+}
+
+/// The invariants that the partitions' logs violate.
+pub(super) fn violated_by_logs(world: &System, state: &Actors) -> u32 {
     let logs = &mut Logs::default();
     logs.read(world, state);
-    let check = |id: Id, holds: bool| if holds { 0 } else { id.bit() };
     check(Id::S1, no_lost_commit(world, state, logs))
         | check(Id::S2, no_aborted_read(world, state, logs))
         | check(Id::S3, atomicity(logs))
         | check(Id::S4, markers_end_their_own_transaction(logs))
         | check(Id::S6, exactly_once_and_in_order(world, state, logs))
-        | check(Id::S7, accurate_responses(world, state, logs))
-        | check(Id::S8, unique_producer_epochs(state))
-        | check(Id::S9, state_matches_the_log(world, state))
+        | check(Id::S7, errors_are_definite(world, state, logs))
         | check(Id::S11, bounded_last_stable_offset(state, logs))
+}
+
+/// The invariants that the producers violate.
+pub(super) fn violated_by_producers(world: &System, state: &Actors) -> u32 {
+    check(Id::S7, rejections_have_causes(world, state))
+        | check(Id::S8, unique_producer_epochs(state))
         | check(Id::S14, last_epoch_is_reserved(state))
+}
+
+/// The invariants that the coordinators violate.
+pub(super) fn violated_by_coordinators(world: &System, state: &Actors) -> u32 {
+    check(Id::S8, no_cached_epoch_overflows(state))
+        | check(Id::S9, state_matches_the_log(world, state))
+}
+
+/// The invariants that a message in flight violates.
+#[inline]
+pub(super) fn violated_by_message(state: &Actors, message: &Message) -> u32 {
+    check(Id::S8, !carries_foreign_producer_epoch(state, message))
 }
 
 /// S1: consumers receive every committed record below the last stable offset, and whatever was acknowledged is in the log and
@@ -101,21 +121,30 @@ fn exactly_once_and_in_order(world: &System, state: &Actors, logs: &Logs<'_>) ->
         && !input_is_lost(world, state)
 }
 
-/// S7: nothing is committed after a definite error, and every rejection has a cause.
-fn accurate_responses(world: &System, state: &Actors, logs: &Logs<'_>) -> bool {
+/// S7: nothing is committed after a definite error.
+fn errors_are_definite(world: &System, state: &Actors, logs: &Logs<'_>) -> bool {
     let has_committed = |transaction| logs.has_committed(transaction);
-    let mut producers = state.producers.iter();
     !any_transaction(world, state, Outcome::DefiniteError, has_committed)
-        && !producers.any(|producer| is_rejected_without_cause(world, state, producer))
 }
 
-/// S8: no epoch decreases or overflows, and no two instances hold, have held or are about to receive the same one.
-fn unique_producer_epochs(state: &Actors) -> bool {
+/// S7: every rejection has a cause.
+fn rejections_have_causes(world: &System, state: &Actors) -> bool {
+    let mut producers = state.producers.iter();
+    !producers.any(|producer| is_rejected_without_cause(world, state, producer))
+}
+
+/// S8: no coordinator's epoch overflows.
+fn no_cached_epoch_overflows(state: &Actors) -> bool {
     let slots = state
         .coordinators
         .iter()
         .flat_map(|coordinator| &coordinator.slots);
     let mut cached = slots.filter_map(|slot| slot.metadata.as_ref());
+    cached.all(|metadata| metadata.producer_epoch.0 >= 0)
+}
+
+/// S8: no producer's epoch decreases or overflows, and no two instances hold or have held the same one.
+fn unique_producer_epochs(state: &Actors) -> bool {
     let is_unique = |at: usize, producer: &Producer| {
         let overflows = producer
             .identity
@@ -123,29 +152,32 @@ fn unique_producer_epochs(state: &Actors) -> bool {
         let is_shared = state.producers[..at].iter().any(|other| {
             all_held(producer).any(|mine| all_held(other).any(|theirs| mine.overlaps(&theirs)))
         });
-        !(producer.ghost_went_back
-            || overflows
-            || is_shared
-            || receives_foreign_producer_epoch(state, producer))
+        !(producer.ghost_went_back || overflows || is_shared)
     };
     let mut producers = state.producers.iter().enumerate();
-    cached.all(|metadata| metadata.producer_epoch.0 >= 0)
-        && producers.all(|(at, producer)| is_unique(at, producer))
+    producers.all(|(at, producer)| is_unique(at, producer))
 }
 
 /// S9: unless a transition is under way, the current coordinator's cache equals the log.
-pub(crate) fn state_matches_the_log(world: &System, state: &Actors) -> bool {
+fn state_matches_the_log(world: &System, state: &Actors) -> bool {
+    // The log that S9 replays is the leader's, which includes the records that it has inherited.
+    caches_match(world, state, &state.log)
+        || has_tail(&state.log) && caches_match(world, state, &as_loaded(&state.log))
+}
+
+fn caches_match(world: &System, state: &Actors, log: &TransactionLog) -> bool {
     // Kafka 4.4.0 does not log the previous epoch. S7 shows the consequence.
     let logs_last_epoch = world.rules.log.log_last_epoch;
     let comparable = |metadata: TransactionMetadata| TransactionMetadata {
         last_producer_epoch: metadata.last_producer_epoch.filter(|_| logs_last_epoch),
         ..metadata
     };
-    let current = state.coordinators.iter().filter(|coordinator| {
-        coordinator.role == Role::Leader && coordinator.epoch == state.log.epoch
-    });
+    let current = state
+        .coordinators
+        .iter()
+        .filter(|coordinator| coordinator.role == Role::Leader && coordinator.epoch == log.epoch);
     current
-        .flat_map(|coordinator| coordinator.slots.iter().zip(&state.log.committed))
+        .flat_map(|coordinator| coordinator.slots.iter().zip(&log.committed))
         .filter(|(slot, _)| slot.pending.is_none() && !slot.has_failed_epoch_fence)
         .all(|(slot, logged)| slot.metadata.map(comparable) == logged.map(comparable))
 }
@@ -288,16 +320,19 @@ fn all_held(producer: &Producer) -> impl Iterator<Item = Held> {
         .chain(producer.ghost_held())
 }
 
-/// Whether a response that `producer` awaits carries a producer ID and epoch that another instance has held.
-fn receives_foreign_producer_epoch(state: &Actors, producer: &Producer) -> bool {
-    let given = state.network.iter().filter_map(|message| match message {
-        Message::CoordinatorResponse(m) if m.correlation.producer == producer.index => {
-            m.identity.filter(|_| producer.awaits(message))
-        }
-        _ => None,
-    });
-    let others = || state.producers.iter().filter(|q| q.index != producer.index);
-    given
-        .into_iter()
-        .any(|identity| others().any(|q| all_held(q).any(|held| held.contains(identity))))
+/// S8: whether a response that its producer awaits carries a producer ID and epoch that another instance has held.
+fn carries_foreign_producer_epoch(state: &Actors, message: &Message) -> bool {
+    let Message::CoordinatorResponse(response) = message else {
+        return false;
+    };
+    let recipient = usize::from(response.correlation.producer.0);
+    let (Some(identity), Some(producer)) = (response.identity, state.producers.get(recipient))
+    else {
+        return false;
+    };
+    let mut others = state
+        .producers
+        .iter()
+        .filter(|it| it.index != producer.index);
+    producer.awaits(message) && others.any(|it| all_held(it).any(|held| held.contains(identity)))
 }

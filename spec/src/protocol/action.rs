@@ -1,6 +1,6 @@
 //! The steps of the actors.
 
-use crate::protocol::fault::{Budgets, Fault};
+use crate::protocol::fault::Fault;
 use crate::protocol::message::{AppendTxnRecord, MarkerResponse, Message, WriteTxnMarkers};
 use crate::protocol::types::*;
 use crate::protocol::variation::Variation;
@@ -194,14 +194,6 @@ impl Action {
             }
             Self::Varied(Variation::PauseTimeout(..)) => [self.fault(), Some(Fault::Timer)],
             _ => [self.fault(), None],
-        }
-    }
-
-    /// Spends its faults. One that the environment has admitted without a budget is free.
-    #[inline]
-    pub(crate) fn spend(&self, budgets: &mut Budgets) {
-        for fault in self.faults().into_iter().flatten() {
-            budgets.spend(fault);
         }
     }
 

@@ -1,6 +1,7 @@
 //! The states of all actors, and the messages between them.
 
 use super::part::Part;
+use super::tracked::Tracked;
 use crate::actors::consumer::Consumer;
 use crate::actors::coordinator::{
     Coordinator, Role, TransactionLog, TransactionMetadata, TransactionState,
@@ -9,7 +10,7 @@ use crate::actors::group::Group;
 use crate::actors::manager::Manager;
 use crate::actors::partition::Partition;
 use crate::actors::producer::Producer;
-use crate::clone_in_place;
+use crate::protocol::clone_in_place::write_over;
 use crate::protocol::fault::Budgets;
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
@@ -32,29 +33,64 @@ pub struct Actors {
     /// The group, where there is an offsets partition.
     pub group: Option<Part<Group>>,
     /// Stepwise consumers.
-    pub consumers: List<Consumer, 2>,
+    pub consumers: List<Part<Consumer>, 2>,
     /// The external transaction manager.
     pub manager: Manager,
     /// Messages in flight: a multiset, sorted.
-    pub network: List<Message, 6>,
+    pub network: Tracked<List<Message, 6>>,
     /// The finalized `transaction.version`.
     pub version: TransactionVersion,
     /// The remaining fault budgets.
-    pub budgets: Budgets,
+    pub budgets: Tracked<Budgets>,
     /// For each transactional ID, the latest instance to receive its first producer ID and epoch.
     pub ghost_newest: [Option<ProducerIndex>; 2],
     /// The properties that a step has violated, as a bit mask.
     pub ghost_violated: u32,
 }
 
-clone_in_place!(Actors {
-    values: [manager, version, budgets, ghost_newest, ghost_violated],
-    lists: [network],
-    // Each part skips what is equal.
-    lists_of_others: [producers, coordinators, partitions, consumers],
-    others: [log],
-    options: [group],
-});
+impl Clone for Actors {
+    fn clone(&self) -> Self {
+        Self {
+            producers: self.producers.clone(),
+            coordinators: self.coordinators.clone(),
+            log: self.log.clone(),
+            partitions: self.partitions.clone(),
+            group: self.group.clone(),
+            consumers: self.consumers.clone(),
+            network: List::from_slice(&self.network).into(),
+            budgets: self.budgets.clone(),
+            ..*self
+        }
+    }
+
+    /// Each part skips what is equal.
+    fn clone_from(&mut self, source: &Self) {
+        let Self {
+            producers,
+            coordinators,
+            log,
+            partitions,
+            group,
+            consumers,
+            manager,
+            network,
+            version,
+            budgets,
+            ghost_newest,
+            ghost_violated,
+        } = source;
+        write_over(&mut self.producers, producers);
+        write_over(&mut self.coordinators, coordinators);
+        self.log.clone_from(log);
+        write_over(&mut self.partitions, partitions);
+        self.group.clone_from(group);
+        write_over(&mut self.consumers, consumers);
+        write_over(&mut self.network, network);
+        self.budgets.clone_from(budgets);
+        (self.manager, self.version) = (*manager, *version);
+        (self.ghost_newest, self.ghost_violated) = (*ghost_newest, *ghost_violated);
+    }
+}
 
 impl Actors {
     /// The start of a scenario.
@@ -76,12 +112,12 @@ impl Actors {
             consumers: scenario
                 .consumers
                 .iter()
-                .map(|(p, level)| Consumer::new(*p, *level))
+                .map(|(p, level)| Consumer::new(*p, *level).into())
                 .collect(),
             manager: Manager::default(),
-            network: List::new(),
+            network: Tracked::default(),
             version,
-            budgets: scenario.budgets,
+            budgets: scenario.budgets.into(),
             ghost_newest: [None; 2],
             ghost_violated: 0,
         };
@@ -159,10 +195,12 @@ impl Actors {
 
     /// The coordinator that leads and has loaded, if there is one.
     pub fn leader(&self) -> Option<&Coordinator> {
-        self.coordinators
-            .iter()
-            .find(|c| c.role == Role::Leader && c.epoch == self.log.epoch)
-            .map(|c| &**c)
+        let mut coordinators = self.coordinators.iter().map(|it| &**it);
+        coordinators.find(|it| self.is_leader(it))
+    }
+
+    pub(super) fn is_leader(&self, coordinator: &Coordinator) -> bool {
+        coordinator.role == Role::Leader && coordinator.epoch == self.log.epoch
     }
 
     /// The offsets partition's index: the one after the data partitions.
@@ -175,7 +213,7 @@ impl Actors {
     #[inline]
     pub(super) fn send(&mut self, messages: &[Message]) {
         for message in messages {
-            self.network.push(*message);
+            self.network.untracked().push(*message);
         }
     }
 
@@ -186,5 +224,6 @@ impl Actors {
         self.log.seal();
         self.partitions.iter_mut().for_each(Part::seal);
         self.group.iter_mut().for_each(Part::seal);
+        self.consumers.iter_mut().for_each(Part::seal);
     }
 }

@@ -3,7 +3,7 @@
 //! Checkpoints number the candidates, so their order must stay.
 
 use super::routing::is_to_coordinator_role;
-use super::{Actors, State, System};
+use super::{Actors, FaultEffects, State, System};
 use crate::actors::coordinator::{Coordinator, Role};
 use crate::actors::{coordinator, group, manager, partition, producer, transaction_log};
 use crate::protocol::action::Action;
@@ -11,66 +11,165 @@ use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::message::Message;
 use crate::protocol::types::{BrokerId, Identity};
 use crate::protocol::variation::{AppendError, LoadError, MarkerError, Pause, Variation};
+use crate::scenario::Granularity;
 use itertools::Itertools;
+
+/// What offers candidate actions. Each reads little of a state, so a search can cache its list.
+#[derive(Clone, Copy, Debug)]
+pub enum Source<M = Message, A = Action> {
+    /// The deliveries of a message in flight, and the faults that may replace them.
+    Message(M),
+    /// The timers of the transaction log.
+    Log,
+    /// The timers of the producer at this position.
+    Producer(usize),
+    /// The timers of the coordinator at this position, and the changes of its leadership.
+    Coordinator(usize),
+    /// The timers of the partition at this position.
+    Partition(usize),
+    /// The group, the consumers, the controller, the arbitrary client and the external manager.
+    Others,
+    /// The loss of this message, if it is a marker that its coordinator has not sent yet.
+    UnsentMarker(M),
+    /// The coordinators' paused threads.
+    PausedThreads,
+    /// The ways in which a fault may change this step.
+    VariationsOf(A),
+    /// The two steps that exist only as variations.
+    Variations,
+}
 
 impl System {
     /// Every candidate action in `state`, in a fixed order.
     pub fn candidates(&self, state: &State, actions: &mut Vec<Action>) {
-        let start = actions.len();
-        self.offer_ordinary(&state.world, &mut |action| actions.push(action));
-        if !self.scenario.budgets.has_variations() {
-            return;
-        }
-        let ordinary = actions[start..].to_vec();
-        for (position, thread) in (0..).zip(&state.effects.paused) {
-            actions.push(Action::Resume(thread.broker, position));
-        }
-        self.offer_variations(state, ordinary, |variation| {
-            if variation
-                .fault()
-                .is_none_or(|fault| state.world.budgets.has(fault))
-            {
-                actions.push(Action::Varied(variation));
-            }
+        self.collect_candidates(&state.network, actions, |source, actions| {
+            self.offer(state, source, actions);
         });
     }
 
-    /// The deliveries, then each actor's timers.
-    pub fn offer_ordinary(&self, world: &Actors, offer: &mut impl FnMut(Action)) {
+    /// Lets each source add its actions, in order. A search may use its own names for messages and actions.
+    #[inline]
+    pub fn collect_candidates<M: Copy + PartialEq, A: Copy>(
+        &self,
+        network: &[M],
+        actions: &mut Vec<A>,
+        mut offer: impl FnMut(Source<M, A>, &mut Vec<A>),
+    ) {
+        let (scenario, start) = (&self.scenario, actions.len());
+        for message in network.iter().dedup() {
+            offer(Source::Message(*message), actions);
+        }
+        offer(Source::Log, actions);
+        for position in 0..scenario.workloads.len() {
+            offer(Source::Producer(position), actions);
+        }
+        for position in 0..scenario.brokers {
+            offer(Source::Coordinator(position.into()), actions);
+        }
+        for position in 0..scenario.partitions + u8::from(scenario.offsets) {
+            offer(Source::Partition(position.into()), actions);
+        }
+        offer(Source::Others, actions);
+        if scenario.granularity == Granularity::E2 {
+            for message in network.iter().dedup() {
+                offer(Source::UnsentMarker(*message), actions);
+            }
+        }
+        if !scenario.budgets.has_variations() {
+            return;
+        }
+        let ordinary = start..actions.len();
+        offer(Source::PausedThreads, actions);
+        for position in ordinary {
+            offer(Source::VariationsOf(actions[position]), actions);
+        }
+        offer(Source::Variations, actions);
+    }
+
+    /// Adds the candidates of one source.
+    #[inline]
+    pub fn offer(&self, state: &State, source: Source, actions: &mut Vec<Action>) {
+        self.offer_in(&state.world, &state.effects, source, actions);
+    }
+
+    /// The candidates of a model that embeds these actors, in a scenario without variations.
+    pub fn candidates_of_actors(&self, world: &Actors) -> Vec<Action> {
+        let (effects, mut actions) = (FaultEffects::new(true), Vec::new());
+        self.collect_candidates(&world.network, &mut actions, |source, actions| {
+            self.offer_in(world, &effects, source, actions);
+        });
+        actions
+    }
+
+    #[inline]
+    fn offer_in(
+        &self,
+        world: &Actors,
+        effects: &FaultEffects,
+        source: Source,
+        actions: &mut Vec<Action>,
+    ) {
         let budgets = &world.budgets;
-        for message in world.network.iter().dedup() {
-            self.offer_deliveries(world, *message, offer);
-            self.message_faults(budgets, message, &mut *offer);
-        }
-        transaction_log::actor::timers(&world.log, &mut *offer);
-        for producer in &world.producers {
-            let ctx = self.client_context(world, producer.index);
-            producer::actor::timers(producer, &ctx, budgets, &mut *offer);
-        }
-        for coordinator in &world.coordinators {
-            offer_leadership(world, coordinator, offer);
-            coordinator::actor::timers(coordinator, &self.rules, budgets, |timer| {
-                if self.may_fire(world, &timer) {
-                    offer(timer);
+        let offer = &mut |action| actions.push(action);
+        match source {
+            Source::Message(message) => {
+                self.offer_deliveries(world, message, offer);
+                self.message_faults(budgets, &message, offer);
+            }
+            Source::Log => transaction_log::actor::timers(&world.log, offer),
+            Source::Producer(position) => {
+                let producer = &world.producers[position];
+                let ctx = self.client_context(world, producer.index);
+                producer::actor::timers(producer, &ctx, budgets, offer);
+            }
+            Source::Coordinator(position) => {
+                let coordinator = &world.coordinators[position];
+                offer_leadership(world, coordinator, offer);
+                coordinator::actor::timers(coordinator, &self.rules, budgets, |timer| {
+                    if self.may_fire(world, &timer) {
+                        offer(timer);
+                    }
+                });
+            }
+            Source::Partition(position) => {
+                let partition = &world.partitions[position];
+                let is_offsets = self.is_offsets(partition.index);
+                partition::actor::timers(partition, is_offsets, budgets, offer);
+            }
+            Source::Others => self.offer_others(world, offer),
+            Source::UnsentMarker(message) => {
+                if let Message::WriteTxnMarkers(marker) = message
+                    && budgets.loses_only_unsent_markers()
+                    && self.may_be_unsent(world, &marker)
+                {
+                    offer(Action::LoseMarker(marker));
                 }
-            });
+            }
+            Source::PausedThreads => {
+                for (position, thread) in (0..).zip(&effects.paused) {
+                    offer(Action::Resume(thread.broker, position));
+                }
+            }
+            Source::VariationsOf(action) => {
+                self.offer_variations(world, effects, action, affordable(budgets, offer));
+            }
+            Source::Variations => {
+                let mut offer = affordable(budgets, offer);
+                if self.scenario.budgets.has(Fault::LateCallback) && budgets.has(Fault::Election) {
+                    offer(Variation::ElectInPlace(world.log.leader));
+                }
+                if self.scenario.offsets {
+                    offer(Variation::MoveGroup(self.offsets_index()));
+                }
+            }
         }
-        for partition in &world.partitions {
-            partition::actor::timers(
-                partition,
-                self.is_offsets(partition.index),
-                budgets,
-                &mut *offer,
-            );
-        }
+    }
+
+    fn offer_others(&self, world: &Actors, offer: &mut impl FnMut(Action)) {
+        let budgets = &world.budgets;
         if let Some(group) = &world.group {
-            group::actor::timers(
-                group,
-                world.producers.len() as u8,
-                &self.rules.group,
-                budgets,
-                &mut *offer,
-            );
+            let members = world.producers.len() as u8;
+            group::actor::timers(group, members, &self.rules.group, budgets, &mut *offer);
         }
         for consumer in 0..world.consumers.len() as u8 {
             offer(Action::TakeBound(consumer));
@@ -85,16 +184,7 @@ impl System {
             self.arbitrary_requests(world, &mut requests);
             requests.into_iter().for_each(&mut *offer);
         }
-        manager::actor::timers(&world.manager, &mut *offer);
-        if budgets.loses_only_unsent_markers() {
-            for message in world.network.iter().dedup() {
-                if let Message::WriteTxnMarkers(marker) = message
-                    && self.may_be_unsent(world, marker)
-                {
-                    offer(Action::LoseMarker(*marker));
-                }
-            }
-        }
+        manager::actor::timers(&world.manager, offer);
     }
 
     #[inline]
@@ -174,52 +264,43 @@ impl System {
         }
     }
 
-    /// The ways in which a fault may change these steps, and two steps that exist only as variations.
     fn offer_variations(
         &self,
-        state: &State,
-        ordinary: Vec<Action>,
+        world: &Actors,
+        effects: &FaultEffects,
+        action: Action,
         mut offer: impl FnMut(Variation),
     ) {
         use Variation::*;
-        let world = &state.world;
-        let tails = 1..=world.log.appended.len() as u8;
-        for action in ordinary {
-            match action {
-                Action::Elect(broker) => {
-                    for records in tails.clone() {
-                        offer(ElectWithTail(broker, records));
-                    }
+        let tails = || 1..=world.log.appended.len() as u8;
+        match action {
+            Action::Elect(broker) => {
+                for records in tails() {
+                    offer(ElectWithTail(broker, records));
                 }
-                Action::CrashCoordinator(broker) => {
-                    for records in tails.clone() {
-                        offer(CrashWithTail(broker, records));
-                    }
-                }
-                Action::Timeout(broker, id) => {
-                    offer(PauseTimeout(broker, id, Pause::AfterScan));
-                    offer(PauseTimeout(broker, id, Pause::AfterFence));
-                }
-                Action::Load(broker) => {
-                    offer(PauseLoad(broker));
-                    offer(LoadFails(broker, LoadError::CorruptMessage));
-                    offer(LoadFails(broker, LoadError::KafkaStorageError));
-                    for identity in self.fenced_identities(world) {
-                        offer(LoadFailsAfter(broker, identity));
-                    }
-                }
-                Action::Deliver { message, broker } => {
-                    let has_deposed_group = state.effects.deposed_group.is_some();
-                    delivery_variations(message, broker, has_deposed_group, &mut offer);
-                }
-                _ => {}
             }
-        }
-        if self.scenario.budgets.has(Fault::LateCallback) && world.budgets.has(Fault::Election) {
-            offer(ElectInPlace(world.log.leader));
-        }
-        if self.scenario.offsets {
-            offer(MoveGroup(self.offsets_index()));
+            Action::CrashCoordinator(broker) => {
+                for records in tails() {
+                    offer(CrashWithTail(broker, records));
+                }
+            }
+            Action::Timeout(broker, id) => {
+                offer(PauseTimeout(broker, id, Pause::AfterScan));
+                offer(PauseTimeout(broker, id, Pause::AfterFence));
+            }
+            Action::Load(broker) => {
+                offer(PauseLoad(broker));
+                offer(LoadFails(broker, LoadError::CorruptMessage));
+                offer(LoadFails(broker, LoadError::KafkaStorageError));
+                for identity in self.fenced_identities(world) {
+                    offer(LoadFailsAfter(broker, identity));
+                }
+            }
+            Action::Deliver { message, broker } => {
+                let has_deposed_group = effects.deposed_group.is_some();
+                delivery_variations(message, broker, has_deposed_group, &mut offer);
+            }
+            _ => {}
         }
     }
 
@@ -234,6 +315,15 @@ impl System {
                 && !script.two_phase
         });
         fenced.filter_map(|producer| producer.first_identity)
+    }
+}
+
+/// Offers the variations whose fault has a budget.
+fn affordable(budgets: &Budgets, mut offer: impl FnMut(Action)) -> impl FnMut(Variation) {
+    move |variation| {
+        if variation.fault().is_none_or(|fault| budgets.has(fault)) {
+            offer(Action::Varied(variation));
+        }
     }
 }
 

@@ -10,9 +10,9 @@ use crate::protocol::types::*;
 /// S7: whether the producer got a fatal or abortable error without a cause.
 pub fn is_rejected_without_cause(world: &System, state: &Actors, producer: &Producer) -> bool {
     // A partition that evicted the producer may reject its next batch, but not with a fatal error.
-    let may_reject = producer.ghost_gave_up || spent(world, state, Fault::Eviction);
+    let may_reject = || producer.ghost_gave_up || spent(world, state, Fault::Eviction);
     let rejected = (0..8)
-        .filter(|txn| producer.ghost_refused & (1 << txn) != 0 && !may_reject)
+        .filter(|txn| producer.ghost_refused & (1 << txn) != 0 && !may_reject())
         .any(|txn| !excused(world, state, producer, txn));
     let stopped = producer.phase == Phase::Fatal && !may_stop(world, state, producer);
     rejected || stopped

@@ -13,6 +13,7 @@ mod arbitrary_client;
 mod assumptions;
 mod callback;
 mod candidates;
+mod components;
 mod digest;
 pub mod encoding;
 mod environment;
@@ -30,6 +31,7 @@ mod state;
 mod stated_assumptions;
 mod step;
 pub mod symmetry;
+mod tracked;
 
 pub use crate::protocol::action::Action;
 pub use crate::protocol::fault::{Budgets, Fault};
@@ -40,13 +42,16 @@ pub use activity::{Activity, Idle};
 pub use actor_states::Actors;
 #[doc(hidden)]
 pub use callback::Callback;
+pub use candidates::Source;
 pub(crate) use candidates::delivery_variations;
+pub use components::{Accesses, Component, Shared};
 pub(crate) use environment::Admission;
 pub use late_messages::Late;
 pub use part::Part;
 pub use routing::is_to_coordinator_role;
 pub(crate) use state::FaultEffects;
 pub use state::State;
+pub use tracked::Tracked;
 
 use crate::actors::Context;
 use crate::actors::manager::Manager;

@@ -53,11 +53,12 @@ impl System {
     /// The part of [`System::violated_by_step`] that does not depend on the action.
     #[inline]
     pub fn violated_between(&self, before: &Actors, after: &Actors) -> u32 {
-        let mut broken = 0;
+        let (mut broken, mut has_lost_records) = (0, false);
         for (old, new) in before.partitions.iter().zip(&after.partitions) {
             if !new.may_differ(old) {
                 continue;
             }
+            has_lost_records |= new.log_end < old.log_end || old.deleted && !new.deleted;
             if self.appends_for_fenced(before, old, new) {
                 broken |= Id::S5.bit();
             }
@@ -65,7 +66,10 @@ impl System {
                 broken |= Id::S10.bit();
             }
         }
-        for consumer in &after.consumers {
+        for (old, consumer) in before.consumers.iter().zip(&after.consumers) {
+            if !has_lost_records && !consumer.may_differ(old) {
+                continue;
+            }
             let partition = &after.partitions[usize::from(consumer.partition.0)];
             if consumer.position > partition.log_end && !partition.deleted {
                 broken |= Id::S10.bit();

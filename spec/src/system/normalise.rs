@@ -13,35 +13,43 @@ use crate::protocol::types::*;
 use crate::scenario::Granularity;
 
 impl System {
-    /// Normalises a state for comparison.
-    pub(super) fn settle(&self, state: &mut Actors, effects: &mut FaultEffects) {
+    /// Under E2, continues the step from `before` with the deliveries that it has made possible.
+    pub(super) fn settle(&self, before: &Actors, state: &mut Actors, effects: &mut FaultEffects) {
         if self.scenario.granularity == Granularity::E2 {
-            while self.settle_one(state, effects) {}
+            while self.settle_one(before, state, effects) {}
         }
-        if self.scenario.prune {
-            // Most steps leave nothing to drop.
-            while let Some(at) = state.network.iter().position(|m| !is_alive(state, m)) {
-                state.network.remove(at);
-            }
+    }
+
+    /// Drops the messages that no actor awaits, and sorts the others.
+    #[inline]
+    pub(super) fn prune(&self, state: &mut Actors) {
+        // Most steps leave nothing to drop.
+        while let Some(at) = state.network.iter().position(|m| !self.is_alive(state, m)) {
+            state.network.remove(at);
         }
         state.network.sort_short();
     }
 
-    /// Sends one queued marker, or delivers one response to a producer or one WriteTxnMarkers response.
-    fn settle_one(&self, state: &mut Actors, effects: &mut FaultEffects) -> bool {
-        let action = match state
-            .coordinators
-            .iter()
-            .find_map(|coordinator| first_queued(coordinator))
-        {
+    /// Whether a message stays in the network after a step.
+    #[inline]
+    pub fn is_alive(&self, state: &Actors, message: &Message) -> bool {
+        !self.scenario.prune || can_have_effect(state, message)
+    }
+
+    /// Sends one queued marker, or delivers one response to a producer or one WriteTxnMarkers response. The last step has left
+    /// none of these, so this depends only on what the present one has changed and sent.
+    fn settle_one(&self, before: &Actors, state: &mut Actors, effects: &mut FaultEffects) -> bool {
+        let coordinators = state.coordinators.iter().zip(&before.coordinators);
+        let mut changed = coordinators.filter(|(new, old)| new.may_differ(old));
+        let action = match changed.find_map(|(coordinator, _)| first_queued(coordinator)) {
             Some(send_marker) => send_marker,
             None => {
-                let Some(position) = state.network.iter().position(is_immediate) else {
+                let network = state.network.untracked();
+                let Some(position) = network.iter().position(is_immediate) else {
                     return false;
                 };
-                let message = state.network.remove(position);
                 Action::Deliver {
-                    message,
+                    message: network.remove(position),
                     broker: None,
                 }
             }
@@ -63,20 +71,25 @@ impl System {
     /// That makes a difference only once the current coordinator has left the marker's records undecided too. Waiting for that
     /// adds no states to a correct protocol.
     pub(super) fn may_be_unsent(&self, state: &Actors, marker: &WriteTxnMarkers) -> bool {
-        let has_stopped = |leader: &Coordinator| {
-            let slot = &leader.slots[usize::from(marker.transactional_id.0)];
+        let has_stopped = |coordinator: &Coordinator| {
+            let slot = &coordinator.slots[usize::from(marker.transactional_id.0)];
             slot.pending.is_none_or(|it| it.stage == Stage::Abandoned)
                 && slot
                     .metadata
                     .is_some_and(|it| it.state.prepared().is_some())
         };
-        let log = &state.partitions[usize::from(marker.partition.0)].log;
+        let partition = &state.partitions[usize::from(marker.partition.0)];
         let is_undecided = |it: &Record| {
-            it.kind == RecordKind::Data && it.ghost == marker.ghost && decided(log, it).is_none()
+            it.kind == RecordKind::Data
+                && it.ghost == marker.ghost
+                && decided(&partition.log, it).is_none()
         };
         self.scenario.granularity == Granularity::E2
-            && state.leader().is_some_and(has_stopped)
-            && log.iter().any(is_undecided)
+            && state
+                .coordinators
+                .iter()
+                .any(|it| has_stopped(it) && state.is_leader(it))
+            && partition.log.iter().any(is_undecided)
     }
 }
 
@@ -98,7 +111,7 @@ fn is_immediate(message: &Message) -> bool {
 }
 
 /// Whether a message can still change anything.
-fn is_alive(state: &Actors, message: &Message) -> bool {
+fn can_have_effect(state: &Actors, message: &Message) -> bool {
     match message {
         Message::CoordinatorResponse(m) => awaited(state, m.correlation.producer, message),
         Message::ProduceResponse { correlation, .. }

@@ -1,6 +1,7 @@
 //! An actor's part of the state, with a cached digest. A step changes one or two parts, and the others are neither
 //! copied nor rehashed.
 
+use super::tracked::Tracked;
 use fencepost_search::Fingerprint;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::cmp::Ordering;
@@ -34,7 +35,7 @@ impl Digest {
 /// [`Clone::clone_from`] treats parts with equal digests as equal, as a search does with states; `==` compares the
 /// values.
 pub struct Part<T> {
-    value: T,
+    value: Tracked<T>,
     digest: Digest,
 }
 
@@ -48,7 +49,14 @@ impl<T: Hash> Part<T> {
 }
 
 impl<T> Part<T> {
+    /// Whether it was accessed since the last call.
+    pub(super) fn take_access(&mut self) -> bool {
+        self.value.take_access()
+    }
+
     /// A fast check that is false only if the parts are equal. It may be true for equal parts.
+    ///
+    /// It is no access: between a state and its successor, it says only whether the step has borrowed the part mutably.
     pub(super) fn may_differ(&self, other: &Self) -> bool {
         self.digest == Digest::UNKNOWN || self.digest != other.digest
     }
@@ -57,7 +65,7 @@ impl<T> Part<T> {
 impl<T> From<T> for Part<T> {
     fn from(value: T) -> Self {
         Self {
-            value,
+            value: value.into(),
             digest: Digest::UNKNOWN,
         }
     }
@@ -89,6 +97,7 @@ impl<T: Clone> Clone for Part<T> {
     }
 
     fn clone_from(&mut self, source: &Self) {
+        source.value.note_access();
         if self.may_differ(source) {
             self.value.clone_from(&source.value);
             self.digest = source.digest;
@@ -119,6 +128,7 @@ impl<T: Ord> Ord for Part<T> {
 impl<T: Hash> Hash for Part<T> {
     #[inline]
     fn hash<H: Hasher>(&self, state: &mut H) {
+        self.value.note_access();
         let known = self.digest != Digest::UNKNOWN;
         let digest = if known {
             self.digest

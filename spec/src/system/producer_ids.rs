@@ -25,7 +25,8 @@ impl System {
     pub(crate) fn wastes_producer_id(&self, before: &Actors, after: &Actors) -> bool {
         let mut coordinators = before.coordinators.iter().zip(&after.coordinators);
         coordinators.any(|(old, new)| {
-            old.next_producer_id != new.next_producer_id
+            new.may_differ(old)
+                && old.next_producer_id != new.next_producer_id
                 && (new.broker, new.epoch) != (after.log.leader, after.log.epoch)
                 && matches!(
                     self.origin(old.next_producer_id),

@@ -40,7 +40,7 @@ impl DerefMut for State {
 }
 
 /// What faults have left behind, beyond the actors' ordinary state. A new field goes here, and into `digest.rs`.
-#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct FaultEffects {
     pub timed_out: TimedOut,
     /// The coordinators' paused threads, oldest first.

@@ -90,6 +90,37 @@ impl System {
         cell: &mut Option<Cell>,
     ) -> bool {
         next.clone_from(before);
+        let is_enabled = self.advance_actors(before, action, admission, next, cell);
+        if is_enabled {
+            self.prune(&mut next.world);
+        }
+        is_enabled
+    }
+
+    /// The part of [`Self::take_noting`] that does not concern the messages that were in flight before: it turns `next`, a copy of
+    /// `before`, into the successor, but leaves the network unsorted, and with messages that are not [alive](Self::is_alive).
+    pub fn take_in_copy(
+        &self,
+        before: &State,
+        action: &Action,
+        next: &mut State,
+        cell: &mut Option<Cell>,
+    ) -> bool {
+        let Some(admission) = self.admit(&before.world, &before.effects, action) else {
+            return false;
+        };
+        self.advance_actors(before, action, admission, next, cell)
+    }
+
+    #[inline]
+    fn advance_actors(
+        &self,
+        before: &State,
+        action: &Action,
+        admission: Admission,
+        next: &mut State,
+        cell: &mut Option<Cell>,
+    ) -> bool {
         let State { world, effects } = next;
         let mut outbox = Outbox::default();
         let step = self.apply(action, admission, world, effects, &mut outbox);
@@ -99,7 +130,7 @@ impl System {
         }
         world.ghost_violated |= self.violated_by_precedence(before, action, &outbox.out);
         world.send(&outbox.out.messages);
-        self.settle(world, effects);
+        self.settle(before, world, effects);
         world.ghost_violated |= self.violated_by_step(before, action, world);
         if self.rules.allow.older_coordinator {
             Self::forget_coordinators(world);
@@ -119,7 +150,9 @@ impl System {
         effects: &mut FaultEffects,
         outbox: &mut Outbox,
     ) -> Step {
-        action.spend(&mut world.budgets);
+        for fault in action.faults().into_iter().flatten() {
+            world.budgets.spend(fault);
+        }
         if !self.withdraw_messages(world, action) {
             return Step::NotEnabled;
         }
@@ -310,9 +343,12 @@ impl System {
 
 /// Takes one copy of a message out of the network; false if there is none.
 fn take_message(world: &mut Actors, message: &Message) -> bool {
-    let Some(position) = world.network.iter().position(|sent| sent == message) else {
+    let network = world.network.untracked();
+    let Some(position) = network.iter().position(|sent| sent == message) else {
+        // This result holds only for networks that lack the message.
+        world.network.note_access();
         return false;
     };
-    world.network.remove(position);
+    network.remove(position);
     true
 }

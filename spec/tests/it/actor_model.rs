@@ -211,7 +211,7 @@ fn assert_same_states(name: &str, model: &System) -> BTreeSet<Fault> {
             model
                 .scenario
                 .budgets
-                .spent(state.world.budgets)
+                .spent(*state.world.budgets)
                 .faults()
                 .map(|(fault, _)| fault),
         );

@@ -155,21 +155,15 @@ fn several_threads_are_paused_at_once() {
 }
 
 #[test]
-fn a_spilled_frontier_decodes_over_any_earlier_one() {
+fn a_spilled_state_keeps_the_effects_of_faults() {
     let throws = "like: failed-append;rule: log.completion_stays_pending=off";
     for scenario in ["late-callback", "offsets-fail-over", throws] {
-        let (outcome, mut slots) = (search(&world(scenario, Tv2)), Vec::new());
-        let mut states =
-            Vec::from_iter(outcome.violations.iter().flat_map(|hit| &hit.trace.states));
-        for _ in 0..2 {
+        let outcome = search(&world(scenario, Tv2));
+        assert!(!outcome.violations.is_empty(), "{scenario}");
+        for state in outcome.violations.iter().flat_map(|hit| &hit.trace.states) {
             let mut bytes = Vec::new();
-            State::encode_all(&states, &mut bytes);
-            assert_eq!(State::decode_all(&bytes, &mut slots), Some(states.len()));
-            assert!(
-                !states.is_empty() && slots.iter().eq(states.iter().copied()),
-                "{scenario}"
-            );
-            states.rotate_left(1);
+            state.encode(&mut bytes);
+            assert_eq!(State::decode(&bytes).as_ref(), Some(state), "{scenario}");
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Spilling states to disk preserves them.
 
 use super::search::checks;
+use fencepost_runs::instrumented::Instrumented;
 use fencepost_search::{Options, Spill, Storage, run_bfs, run_bfs_stored};
 use fencepost_spec::scenario::{RuleSet, find};
 use fencepost_spec::system::{State, System};
@@ -50,39 +51,11 @@ fn every_state_round_trips_through_its_encoding() {
 }
 
 #[test]
-fn neighbours_round_trip_together_in_less_space() {
-    for (name, rules) in WORLDS {
-        let world = world(name, rules);
-        let (mut level, mut slots) = (vec![world.initial()], Vec::new());
-        let (mut packed, mut apart, mut all) = (0, Vec::new(), Vec::new());
-        while !level.is_empty() {
-            let mut bytes = Vec::new();
-            State::encode_all(&level.iter().collect::<Vec<_>>(), &mut bytes);
-            let count = State::decode_all(&bytes, &mut slots).expect("the states decode");
-            assert_eq!(slots[..count], level, "{name}");
-            let truncated = &bytes[..bytes.len() - 1];
-            assert_eq!(State::decode_all(truncated, &mut slots), None, "{name}");
-            packed += bytes.len();
-            level.iter().for_each(|it| it.encode(&mut apart));
-            let next = level.iter().flat_map(|it| world.enabled(it));
-            let next = next.map(|(_, state)| state).take(64).collect();
-            all.extend(std::mem::replace(&mut level, next));
-        }
-        // Enough distinct values that an index takes two bytes.
-        let mut bytes = Vec::new();
-        State::encode_all(&all.iter().collect::<Vec<_>>(), &mut bytes);
-        assert_eq!(State::decode_all(&bytes, &mut slots), Some(all.len()));
-        assert!(slots == all, "{name}");
-        assert!(packed < apart.len() / 2, "{name}: {packed} bytes");
-    }
-}
-
-#[test]
 fn spilling_the_frontier_does_not_change_the_result() {
     let directory = tempfile::tempdir().expect("a temporary folder");
     for (name, rules) in WORLDS {
         let world = world(name, rules);
-        let result = |threads, keep: Option<usize>, is_packed| {
+        let result = |threads, keep: Option<usize>, is_cached| {
             let options = Options {
                 threads,
                 share: 1,
@@ -101,12 +74,12 @@ fn spilling_the_frontier_does_not_change_the_result() {
                             decode: State::decode,
                         }),
                     };
-                    let checks = match is_packed {
-                        true => checks().packing(State::encode_all, State::decode_all),
-                        false => checks(),
+                    let found = if is_cached {
+                        Instrumented::new(world.clone()).check_within(&options, &storage, None)
+                    } else {
+                        run_bfs_stored(&world, &checks(), &options, &storage)
                     };
-                    run_bfs_stored(&world, &checks, &options, &storage)
-                        .expect("the search can write its files")
+                    found.expect("the search can write its files")
                 }
             };
             let hits = found.violations.iter();
@@ -120,9 +93,9 @@ fn spilling_the_frontier_does_not_change_the_result() {
         };
         let plain = result(1, None, false);
         for (threads, keep) in [(1, 0), (1, 70), (2, 0), (2, 500)] {
-            for is_packed in [false, true] {
-                let spilled = result(threads, Some(keep), is_packed);
-                assert_eq!(spilled, plain, "{name}: {threads}, {keep}, {is_packed}");
+            for is_cached in [false, true] {
+                let spilled = result(threads, Some(keep), is_cached);
+                assert_eq!(spilled, plain, "{name}: {threads}, {keep}, {is_cached}");
             }
         }
     }

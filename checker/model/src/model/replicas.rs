@@ -179,7 +179,7 @@ impl Model for Replicas {
     }
 
     fn budgets_digest(state: &State) -> Fingerprint {
-        Fingerprint::of(&(state.world.budgets, state.faults))
+        Fingerprint::of(&(*state.world.budgets, state.faults))
     }
 
     fn result(&self, state: &State, action: &Action) -> Option<ErrorCode> {

@@ -67,6 +67,7 @@ pub(crate) fn search(
     let search = Search {
         model: &watched,
         checks: &checks,
+        has_symmetry: orbits.as_ref().is_some_and(Orbits::has_any),
         options,
     };
     let (mut resumed, mut met, mut coverage) = (false, None, None);
@@ -149,7 +150,7 @@ pub(crate) fn search(
         seen,
         idle: (!resumed).then(|| watched.activity().idle(&watched.world)),
         sampled_faults: sampled_hits
-            .map(|hit| hit.trace.states[0].world.budgets)
+            .map(|hit| *hit.trace.states[0].world.budgets)
             .collect(),
         met: met.filter(|_| sampled || found.incomplete.is_none()),
         together: coverage,

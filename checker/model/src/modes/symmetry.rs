@@ -34,6 +34,11 @@ impl Orbits {
         }
     }
 
+    /// Whether the world has a symmetry.
+    pub(super) fn has_any(&self) -> bool {
+        !self.symmetries.is_empty()
+    }
+
     /// Makes the checks operate on canonical states. Without symmetries they are unchanged, with no overhead.
     ///
     /// # Errors

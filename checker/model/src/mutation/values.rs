@@ -177,7 +177,7 @@ fn search(at: Run, value: &Value, options: &Options) -> Result<Found, Failure> {
     };
     Ok(fencepost_runs::protocol::search_except(
         &system, ignored, &options,
-    )?)
+    ))
 }
 
 fn killed((entry, rules): Run, found: &Found) -> Option<Killed> {

@@ -173,7 +173,7 @@ impl<'a> Evidence<'a> {
             return false;
         };
         let mut scenario = entry.scenario(rules);
-        scenario.budgets = scenario.budgets.spent(last.budgets);
+        scenario.budgets = scenario.budgets.spent(*last.budgets);
         scenario.waiver(property).is_some()
     }
 }

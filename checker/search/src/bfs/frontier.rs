@@ -216,7 +216,7 @@ impl<S> Frontier<S> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::storage::{Codec, Spill};
+    use crate::storage::Spill;
 
     fn visited(frontier: &Frontier<u64>, positions: Range<usize>) -> Vec<(u64, u64)> {
         let mut seen = Vec::new();
@@ -236,7 +236,7 @@ mod tests {
             encode: |state: &u64, bytes| bytes.extend_from_slice(&state.to_le_bytes()),
             decode: |bytes| Some(u64::from_le_bytes(bytes.try_into().ok()?)),
         };
-        Spool::create(directory, "spool", keep, Codec::Each(spill)).unwrap()
+        Spool::create(directory, "spool", keep, spill).unwrap()
     }
 
     #[test]

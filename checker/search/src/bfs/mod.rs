@@ -109,7 +109,7 @@ pub fn run_bfs_within<M: SearchModel>(
     let spool = |name| {
         let spill = storage.spill.clone();
         spill
-            .map(|spill| Spool::create(&storage.directory, name, spill.keep, checks.codec(spill)))
+            .map(|spill| Spool::create(&storage.directory, name, spill.keep, spill))
             .transpose()
     };
     let spools = [spool("frontier-a.spool")?, spool("frontier-b.spool")?];

@@ -5,7 +5,6 @@ mod journal;
 mod record;
 mod spool;
 
-pub(crate) use codec::{Codec, Pack, Unpack};
 pub(crate) use journal::Journal;
 pub(crate) use record::LevelRecord;
 pub(crate) use spool::{Place, Spool};

@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::{Codec, StorageError};
+use super::{Spill, StorageError};
 use crate::positioned::{read_at, write_at};
 
 /// A file to which any thread appends segments of states, and from which any thread reads them back.
@@ -13,7 +13,7 @@ pub(crate) struct Spool<S> {
     path: PathBuf,
     file: File,
     keep: usize,
-    codec: Codec<S>,
+    codec: Spill<S>,
     end: AtomicU64,
 }
 
@@ -41,7 +41,7 @@ impl<S> Spool<S> {
         directory: &Path,
         name: &str,
         keep: usize,
-        codec: Codec<S>,
+        codec: Spill<S>,
     ) -> Result<Self, StorageError> {
         let path = directory.join(name);
         let open = || {
@@ -78,7 +78,7 @@ impl<S> Spool<S> {
 
     /// Appends a segment.
     pub(crate) fn append(&self, states: &[&S]) -> Result<Place, StorageError> {
-        let bytes = self.codec.encode(states);
+        let bytes = self.codec.encode_segment(states);
         let at = self.end.fetch_add(bytes.len() as u64, Ordering::Relaxed);
         write_at(&self.file, &bytes, at).map_err(|source| self.failed(source))?;
         Ok(Place {
@@ -93,7 +93,9 @@ impl<S> Spool<S> {
     pub(crate) fn read(&self, place: Place, slots: &mut Vec<S>) -> Result<(), StorageError> {
         let mut bytes = vec![0; place.bytes];
         read_at(&self.file, &mut bytes, place.at).map_err(|source| self.failed(source))?;
-        if self.codec.decode(&bytes, slots) == Some(place.states) && slots.len() >= place.states {
+        if self.codec.decode_segment(&bytes, slots) == Some(place.states)
+            && slots.len() >= place.states
+        {
             Ok(())
         } else {
             Err(StorageError::Undecodable)

@@ -318,7 +318,7 @@ fn widens(state: &Actors, action: &Action) -> bool {
 /// A copy of the state without a budget for arbitrary clients, to enumerate the enabled actions without their thousands of requests.
 pub(crate) fn without_arbitrary_clients(state: &State) -> State {
     let mut state = state.clone();
-    state.world.budgets = state.world.budgets.with(Fault::ArbitraryClient, 0);
+    state.world.budgets = state.world.budgets.with(Fault::ArbitraryClient, 0).into();
     state
 }
 

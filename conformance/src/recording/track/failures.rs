@@ -260,7 +260,7 @@ fn is_copy(a: &Message, b: &Message) -> bool {
 
 /// The coordinator may have added the partition (KIP-890) although its response never reached the leader.
 fn fail_verifications(state: &mut State) {
-    for message in &mut state.network {
+    for message in state.network.iter_mut() {
         if let Message::VerifyResponse { error, .. } = message {
             *error = ErrorCode::CoordinatorNotAvailable;
         }

@@ -503,7 +503,7 @@ impl Track {
             ..*request
         };
         for state in &mut self.states {
-            for sent in &mut state.network {
+            for sent in state.network.iter_mut() {
                 if sent == message {
                     *sent = Message::TxnOffsetCommit(without_member);
                 }

@@ -255,7 +255,8 @@ impl Unseen {
             .with(Fault::Timer, 1)
             .with(Fault::IdExpiry, 1)
             .with(Fault::OffsetExpiry, 1)
-            .with(Fault::CoordinatorCrash, 1);
+            .with(Fault::CoordinatorCrash, 1)
+            .into();
         let mut after = actions
             .iter()
             .try_fold(due, |state, action| world.take(&state, action))?;
@@ -264,7 +265,7 @@ impl Unseen {
             after.coordinators[0].next_producer_id = state.coordinators[0].next_producer_id;
         }
         after.coordinators[0].ghost_timed_out.clear();
-        after.budgets = state.budgets;
+        *after.budgets = *state.budgets;
         Some(after)
     }
 }

@@ -14,8 +14,8 @@ use fencepost_spec::types::{BrokerId, PartitionIndex, TransactionalId};
 impl Replicas {
     /// The actions that may be enabled, in a fixed order.
     pub(super) fn candidates(&self, state: &State, actions: &mut Vec<Action>) {
-        self.system
-            .offer_ordinary(&state.world, &mut |step| actions.push(Action::Step(step)));
+        let steps = self.system.candidates_of_actors(&state.world);
+        actions.extend(steps.into_iter().map(Action::Step));
         let topic = self.scenario.topic;
         let add = |number, event| {
             if state.faults.after(event).is_some() {
@@ -129,7 +129,7 @@ impl Replicas {
     /// Fails the requests that wait at the old leader, with the protocol model's own fault, outside its budget.
     fn stop_leader(&self, world: &mut system::State, stop: system::Action) -> Option<()> {
         let fault = stop.fault()?;
-        world.budgets = world.budgets.with(fault, world.budgets.left(fault) + 1);
+        *world.budgets = world.budgets.with(fault, world.budgets.left(fault) + 1);
         *world = self.system.take(world, &stop)?;
         Some(())
     }

@@ -208,7 +208,7 @@ impl Renaming {
         for consumer in &mut state.consumers {
             consumer.partition = self.partition(consumer.partition);
         }
-        for message in &mut state.network {
+        for message in state.network.iter_mut() {
             *message = self.message(*message);
         }
         state.network.sort_short();

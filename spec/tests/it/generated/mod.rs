@@ -2,6 +2,7 @@
 //!
 //! The quick tests use a fixed seed. The ignored ones draw `FENCEPOST_CASES` scenarios from `FENCEPOST_SEED`.
 
+mod cached;
 mod condition_text;
 mod conditions;
 mod facts;

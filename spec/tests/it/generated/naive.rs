@@ -51,9 +51,9 @@ pub(super) fn random_path(world: &System, random: &mut Random) -> Path {
         if path.is_complete || path.actions.len() == LONGEST {
             return path;
         }
-        let budgets = path.states[path.actions.len()].budgets;
+        let budgets = *path.states[path.actions.len()].budgets;
         let is_fault = chance(random, fault_percent);
-        let is_wanted = |(_, next): &(Action, State)| (next.budgets != budgets) == is_fault;
+        let is_wanted = |(_, next): &(Action, State)| (next.budgets != budgets.into()) == is_fault;
         if steps.iter().any(is_wanted) {
             steps.retain(is_wanted);
         }

@@ -265,7 +265,7 @@ impl Search {
             ),
         };
         let mut before = before.clone();
-        before.budgets = before.budgets.with(fault, 1);
+        before.budgets = before.budgets.with(fault, 1).into();
         let stopped = self.model.system.take(&before, &stop);
         let stopped =
             stopped.ok_or_else(|| Mismatch::Refused("the leader cannot stop".to_owned()))?;
