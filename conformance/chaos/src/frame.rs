@@ -3,7 +3,6 @@
 use bytes::{Buf, Bytes};
 use fencepost::batch::scan;
 use fencepost_broker::protocol::compression::decompress;
-use fencepost_broker::protocol::txn_offset_commit::{self, TOPIC_ID_VERSION};
 use fencepost_conformance::recording::{PartitionId, Sent, TopicNames};
 use kafka_protocol::messages::{
     ApiKey, ConsumerGroupHeartbeatRequest, ConsumerProtocolAssignment, JoinGroupRequest,
@@ -62,13 +61,8 @@ impl Frame {
     }
 
     pub(crate) fn lacks_generation(&self) -> bool {
-        let request = if self.version() < Some(TOPIC_ID_VERSION) {
-            self.decode()
-        } else {
-            let body = self.body::<TxnOffsetCommitRequest>();
-            body.and_then(|it| Some(txn_offset_commit::decode(it).ok()?.0))
-        };
-        request.is_some_and(|it: TxnOffsetCommitRequest| it.generation_id < 0)
+        self.decode()
+            .is_some_and(|it: TxnOffsetCommitRequest| it.generation_id_or_member_epoch < 0)
     }
 
     /// The partitions that a ConsumerGroupHeartbeat reports as its member's, if they have changed.

@@ -255,7 +255,7 @@ impl Client {
             .with_group_id(group())
             .with_producer_id(id)
             .with_producer_epoch(epoch)
-            .with_generation_id(m.member.map_or(-1, |it| it.generation.0.into()))
+            .with_generation_id_or_member_epoch(m.member.map_or(-1, |it| it.generation.0.into()))
             .with_member_id(m.member.map(|_| self.member_id.clone()).unwrap_or_default())
             .with_topics(vec![topic]);
         let version = 4 + i16::from(m.version == TransactionVersion::Tv2);

@@ -355,14 +355,21 @@ static END_TXN: Shape = Shape {
     ],
 };
 
-pub(crate) static WRITE_TXN_MARKERS: Shape = Shape {
+static WRITE_TXN_MARKERS: Shape = Shape {
     flexible_from: 1,
     fields: &[Field::always(Array(&[INT64, PARTITION_ERRORS]))],
 };
 
 static TXN_OFFSET_COMMIT: Shape = Shape {
     flexible_from: 3,
-    fields: &[INT32, PARTITION_ERRORS],
+    fields: &[
+        INT32,
+        Field::always(Array(&[
+            Field::between(0, 5, Text),
+            Field::since(6, Fixed(16)),
+            Field::always(Array(&[INT32, INT16])),
+        ])),
+    ],
 };
 
 static DESCRIBE_ACLS: Shape = Shape {
@@ -447,10 +454,11 @@ pub(super) mod tests {
         ProduceResponse, TopicName, WriteTxnMarkersResponse,
     };
     use kafka_protocol::messages::{
-        add_partitions_to_txn_response as add, api_versions_response as api,
-        describe_producers_response as producers, describe_transactions_response as described,
-        fetch_response as fetch, metadata_response as metadata, produce_response as produce,
-        write_txn_markers_response as markers,
+        TxnOffsetCommitResponse, add_partitions_to_txn_response as add,
+        api_versions_response as api, describe_producers_response as producers,
+        describe_transactions_response as described, fetch_response as fetch,
+        metadata_response as metadata, produce_response as produce,
+        txn_offset_commit_response as commit, write_txn_markers_response as markers,
     };
     use kafka_protocol::protocol::{Encodable, StrBytes};
 
@@ -539,11 +547,13 @@ pub(super) mod tests {
             .with_name(name())
             .with_partitions(vec![markers::WritableTxnMarkerPartitionResult::default()]);
         let marker = markers::WritableTxnMarkerResult::default().with_topics(vec![topic]);
-        fits(
-            27,
-            1,
-            &WriteTxnMarkersResponse::default().with_markers(vec![marker]),
-        );
+        let response = WriteTxnMarkersResponse::default().with_markers(vec![marker]);
+        (1..=2).for_each(|version| fits(27, version, &response));
+        let topic = commit::TxnOffsetCommitResponseTopic::default()
+            .with_name(name())
+            .with_partitions(vec![commit::TxnOffsetCommitResponsePartition::default()]);
+        let response = TxnOffsetCommitResponse::default().with_topics(vec![topic]);
+        (0..=6).for_each(|version| fits(28, version, &response));
         let partition = producers::PartitionResponse::default()
             .with_active_producers(vec![producers::ProducerState::default()]);
         let topic = producers::TopicResponse::default()

@@ -2,8 +2,6 @@
 
 use bytes::Bytes;
 use fencepost_broker::protocol::Reader;
-use fencepost_broker::protocol::markers::read_markers;
-use fencepost_broker::protocol::txn_offset_commit::{TOPIC_ID_VERSION, decode};
 use fencepost_wire::read_batch_headers;
 use kafka_protocol::messages::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, ConsumerGroupHeartbeatRequest,
@@ -135,16 +133,13 @@ pub(crate) fn request(
 
 fn txn_offset_commit(
     version: i16,
-    mut frame: Bytes,
+    frame: Bytes,
     names: &TopicNames,
 ) -> Option<TxnOffsetCommitRequest> {
-    if version < TOPIC_ID_VERSION {
-        return body(version, frame);
-    }
-    RequestHeader::decode(&mut frame, TxnOffsetCommitRequest::header_version(version)).ok()?;
-    let (mut request, ids): (TxnOffsetCommitRequest, _) = decode(frame).ok()?;
-    for (topic, id) in request.topics.iter_mut().zip(ids) {
-        topic.name.0 = names.resolve("", id).into();
+    let mut request: TxnOffsetCommitRequest = body(version, frame)?;
+    // Version 6 names its topics by ID.
+    for topic in request.topics.iter_mut().filter(|_| version >= 6) {
+        topic.name.0 = names.resolve("", topic.topic_id).into();
     }
     Some(request)
 }
@@ -184,16 +179,14 @@ fn additions(request: &AddPartitionsToTxnRequest) -> RecordedRequest {
     }
 }
 
-fn markers(version: i16, mut frame: Bytes) -> Option<RecordedRequest> {
-    let header = WriteTxnMarkersRequest::header_version(1);
-    RequestHeader::decode(&mut frame, header).ok()?;
-    let markers = read_markers(version, frame).ok()?;
-    let markers = markers.iter().map(|it| RecordedMarker {
-        producer: (it.producer_id, it.producer_epoch),
-        commit: it.committed,
+fn markers(version: i16, frame: Bytes) -> Option<RecordedRequest> {
+    let request: WriteTxnMarkersRequest = body(version, frame)?;
+    let markers = request.markers.iter().map(|it| RecordedMarker {
+        producer: (it.producer_id.0, it.producer_epoch),
+        commit: it.transaction_result,
         coordinator_epoch: it.coordinator_epoch,
         version: it.transaction_version,
-        partitions: partitions(&it.topics, |(name, indexes)| (name, indexes)),
+        partitions: partitions(&it.topics, |topic| (&topic.name, &topic.partition_indexes)),
     });
     Some(RecordedRequest::WriteTxnMarkers {
         markers: markers.collect(),

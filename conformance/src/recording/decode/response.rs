@@ -2,7 +2,6 @@
 
 use bytes::Bytes;
 use fencepost_broker::protocol::Reader;
-use fencepost_broker::protocol::txn_offset_commit::{TOPIC_ID_VERSION, decode};
 use fencepost_wire::{BatchView, read_batch_headers};
 use kafka_protocol::messages::{
     AddOffsetsToTxnResponse, AddPartitionsToTxnResponse, ConsumerGroupHeartbeatResponse,
@@ -94,7 +93,7 @@ pub(crate) fn response(
         // The response of version 2 is that of version 1.
         27 => Some(marked(&response_body(1, frame)?)),
         28 => {
-            let response = txn_offset_commit(version, frame)?;
+            let response: TxnOffsetCommitResponse = response_body(version, frame)?;
             let errors = response
                 .topics
                 .iter()
@@ -116,14 +115,6 @@ pub(crate) fn response(
         }
         _ => None,
     }
-}
-
-fn txn_offset_commit(version: i16, mut frame: Bytes) -> Option<TxnOffsetCommitResponse> {
-    if version < TOPIC_ID_VERSION {
-        return response_body(version, frame);
-    }
-    ResponseHeader::decode(&mut frame, TxnOffsetCommitResponse::header_version(version)).ok()?;
-    Some(decode(frame).ok()?.0)
 }
 
 /// KIP-939, which the protocol crate lacks.

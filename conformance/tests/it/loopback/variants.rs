@@ -332,7 +332,7 @@ const BUGS: [(&str, Guarantee, Layer); 15] = [
     }),
     ("the generation is ignored", Offsets, |hop| {
         hop.before::<TxnOffsetCommitRequest>(|it| {
-            (it.generation_id, it.member_id) = (-1, "".into())
+            (it.generation_id_or_member_epoch, it.member_id) = (-1, "".into())
         });
     }),
     ("aborts write no marker", NoHangingTransaction, |hop| {

@@ -17,11 +17,13 @@ use super::lost_position::before_lost_records;
 use super::verdicts::Verdicts;
 use crate::metadata_log::registry::Registry;
 use crate::protocol::rejection::RequestError;
-use crate::protocol::txn_offset_commit::{TOPIC_ID_VERSION, decode, encode};
 use crate::security::authorization::acl::Resource;
 use crate::state::pending::Outcome;
 use crate::state::replicas::Replicas;
 use crate::state::topics::Topics;
+
+/// The first version that identifies topics by ID.
+const TOPIC_ID_VERSION: i16 = 6;
 
 pub(super) fn handle(
     mut cx: RequestContext<'_>,
@@ -100,7 +102,7 @@ pub(super) fn handle(
                     },
                     group,
                     member: member_identity(
-                        request.generation_id,
+                        request.generation_id_or_member_epoch,
                         &request.member_id,
                         request.group_instance_id.as_deref(),
                     ),
@@ -113,16 +115,13 @@ pub(super) fn handle(
             })
         }
     }
-    let build =
-        move |outcome: Outcome| response(topics, verdicts.merge(outcome.partition_codes(count)));
-    match ids {
-        None => cx.respond_to_one(build),
-        Some(ids) => cx.respond_encoded(move |mut outcomes| {
-            let body = encode(&build(outcomes.swap_remove(0)), &ids);
-            body.map(Some)
-                .map_err(|it| RequestError::Unencodable(it.to_string()))
-        }),
-    }
+    cx.respond_to_one(move |outcome: Outcome| {
+        let mut response = response(topics, verdicts.merge(outcome.partition_codes(count)));
+        for (topic, id) in response.topics.iter_mut().zip(ids.into_iter().flatten()) {
+            topic.topic_id = id;
+        }
+        response
+    })
 }
 
 /// The request, and its topic IDs if it has them. The name of an unknown ID stays empty.
@@ -130,15 +129,15 @@ fn decode_with_names(
     cx: &RequestContext<'_>,
     catalogue: &Topics,
 ) -> Result<(TxnOffsetCommitRequest, Option<Vec<Uuid>>), RequestError> {
+    let mut request: TxnOffsetCommitRequest = cx.decode()?;
     if cx.version() < TOPIC_ID_VERSION {
-        return Ok((cx.decode()?, None));
+        return Ok((request, None));
     }
-    let (mut request, ids): (TxnOffsetCommitRequest, _) =
-        decode(cx.body.clone()).map_err(|it| RequestError::Malformed(it.to_string()))?;
-    for (topic, id) in request.topics.iter_mut().zip(&ids) {
-        let name = catalogue.resolve("", *id).unwrap_or_default();
+    for topic in &mut request.topics {
+        let name = catalogue.resolve("", topic.topic_id).unwrap_or_default();
         topic.name = messages::TopicName(name.to_owned().into());
     }
+    let ids = request.topics.iter().map(|topic| topic.topic_id).collect();
     Ok((request, Some(ids)))
 }
 

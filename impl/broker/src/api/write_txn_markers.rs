@@ -5,14 +5,14 @@ use fencepost::types::{
     CoordinatorEpoch, ProducerEpoch, ProducerId, RequestId, TopicPartition, TransactionVersion,
 };
 use kafka_protocol::ResponseError;
+use kafka_protocol::messages::write_txn_markers_request::WritableTxnMarker;
 use kafka_protocol::messages::write_txn_markers_response::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
 };
-use kafka_protocol::messages::{TopicName, WriteTxnMarkersResponse};
+use kafka_protocol::messages::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
-use super::context::{Handled, RequestContext, encode};
+use super::context::{Handled, RequestContext};
 use super::convert::{by_topic, topic_partitions, transaction_result};
-use crate::protocol::markers::{AskedMarker, read_markers};
 use crate::security::authorization::acl::{Operation, Resource};
 use crate::state::pending::Outcome;
 use crate::state::queue::{OperatorMarker, Work};
@@ -24,11 +24,11 @@ pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled
         false => cx.access.require(Resource::Cluster),
     };
     let mut markers = Vec::new();
-    for mut marker in read_markers(cx.version(), cx.body.clone())? {
+    for mut marker in cx.decode::<WriteTxnMarkersRequest>()?.markers {
         let topics = marker
             .topics
             .drain(..)
-            .map(|(name, it)| (TopicName(name), it))
+            .map(|topic| (topic.name, topic.partition_indexes))
             .collect();
         for at in topic_partitions(&topics) {
             match verdict.and_then(|()| validate(&marker, &at, replicas)) {
@@ -44,7 +44,7 @@ pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled
         }
         markers.push((marker.producer_id, topics));
     }
-    cx.respond_encoded(|outcomes| {
+    cx.respond_to_all(|outcomes| {
         let mut codes = outcomes.iter().map(Outcome::code);
         let markers = markers.into_iter().map(|(producer_id, topics)| {
             let topics = by_topic(
@@ -62,20 +62,15 @@ pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled
                 },
             );
             WritableTxnMarkerResult::default()
-                .with_producer_id(producer_id.into())
+                .with_producer_id(producer_id)
                 .with_topics(topics)
         });
-        // The codec crate lacks version 2, whose response is the same.
-        encode(
-            1,
-            &WriteTxnMarkersResponse::default().with_markers(markers.collect()),
-        )
-        .map(Some)
+        WriteTxnMarkersResponse::default().with_markers(markers.collect())
     })
 }
 
 fn validate(
-    wire: &AskedMarker,
+    wire: &WritableTxnMarker,
     at: &TopicPartition,
     replicas: &Replicas,
 ) -> Result<WriteTxnMarker, ResponseError> {
@@ -86,12 +81,12 @@ fn validate(
     Ok(marker)
 }
 
-fn from_wire(marker: &AskedMarker) -> Option<WriteTxnMarker> {
+fn from_wire(marker: &WritableTxnMarker) -> Option<WriteTxnMarker> {
     Some(WriteTxnMarker {
         request: RequestId(0),
-        producer_id: ProducerId::from_wire(marker.producer_id)?,
+        producer_id: ProducerId::from_wire(marker.producer_id.0)?,
         producer_epoch: ProducerEpoch::from_wire(marker.producer_epoch)?,
-        result: transaction_result(marker.committed),
+        result: transaction_result(marker.transaction_result),
         coordinator_epoch: CoordinatorEpoch::of_marker(marker.coordinator_epoch)?,
         transaction_version: TransactionVersion::from_level(i16::from(marker.transaction_version))?,
     })

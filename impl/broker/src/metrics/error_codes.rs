@@ -4,8 +4,6 @@ use bytes::Bytes;
 use kafka_protocol::messages::*;
 use kafka_protocol::protocol::{Decodable, Message};
 
-use crate::protocol::txn_offset_commit::{self, TOPIC_ID_VERSION};
-
 /// A response's length and correlation id.
 const HEAD: usize = 8;
 /// The time for which a client is throttled, before the error in most responses that have but one.
@@ -25,7 +23,7 @@ pub fn error_codes(key: i16, version: i16, frame: &Bytes) -> Vec<i16> {
 }
 
 fn read<T: Decodable + Message>(mut body: Bytes, version: i16) -> Option<T> {
-    // The newest versions that this broker writes by hand differ from those before them in requests only.
+    // InitProducerId v6, which the codec lacks, begins as v5 does.
     let version = version.min(T::VERSIONS.max);
     T::decode(&mut body, version).ok()
 }
@@ -92,10 +90,7 @@ fn of_body(api: ApiKey, version: i16, body: Bytes) -> Option<Vec<i16>> {
             whole_or(response.error_code, each!(response.coordinators))
         }
         ApiKey::TxnOffsetCommit => {
-            let response: TxnOffsetCommitResponse = match version {
-                TOPIC_ID_VERSION.. => txn_offset_commit::decode(body).ok()?.0,
-                _ => read(body, version)?,
-            };
+            let response: TxnOffsetCommitResponse = read(body, version)?;
             each!(response.topics, partitions)
         }
         ApiKey::AddPartitionsToTxn => {

@@ -95,7 +95,7 @@ impl Encoder {
                     .with_group_id(GroupId(text(member.group.as_str())))
                     .with_producer_id(producer_id)
                     .with_producer_epoch(epoch)
-                    .with_generation_id(member.generation.map_or(-1, |it| it.get()))
+                    .with_generation_id_or_member_epoch(member.generation.map_or(-1, |it| it.get()))
                     .with_member_id(text(member.member_id.as_str()))
                     .with_topics(topics.collect());
                 self.encode(version, &request)

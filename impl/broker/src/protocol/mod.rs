@@ -1,4 +1,4 @@
-//! The wire protocol: framing, schemas, size limits, and the messages that the codec crate lacks.
+//! The wire protocol: framing, schemas and size limits.
 
 // `apis` and `limits` are public for the test of the largest requests only.
 #[doc(hidden)]
@@ -12,13 +12,10 @@ mod frame;
 pub mod lengths;
 #[doc(hidden)]
 pub mod limits;
-pub mod markers;
 pub mod producer;
 mod reader;
 pub(crate) mod rejection;
 mod schemas;
-#[doc(hidden)]
-pub mod txn_offset_commit;
 
 pub use error::{ErrorCode, WireError};
 // Public for the simulator only.

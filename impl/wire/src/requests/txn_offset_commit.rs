@@ -1,18 +1,17 @@
 //! TxnOffsetCommit: offsets committed in a transaction.
 
-use fencepost_broker::protocol::txn_offset_commit::{TOPIC_ID_VERSION, decode, encode};
 use kafka_protocol::messages::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
 use kafka_protocol::messages::{
-    ApiKey, GroupId, ProducerId, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
+    GroupId, ProducerId, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
 };
 use uuid::Uuid;
 
 use super::{
     ErrorCode, Producer, TopicPartition, WireError, only, text, topic_name, transactional_id,
 };
-use crate::{Connection, Frame};
+use crate::Connection;
 
 /// The committing member, for KIP-447's check (v3 and later).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,14 +75,10 @@ impl Connection {
         commit: &TxnOffsetCommit<'_>,
         topic_id: Uuid,
     ) -> Result<ErrorCode, WireError> {
-        let frame = Frame {
-            api_key: ApiKey::TxnOffsetCommit as i16,
-            api_version: TOPIC_ID_VERSION,
-            request_header: 2,
-            response_header: 1,
-        };
-        let body = encode(&request(TOPIC_ID_VERSION, commit), &[topic_id])?;
-        let (response, ids) = decode(self.call_raw(frame, &body)?)?;
+        let mut request = request(6, commit);
+        request.topics[0].topic_id = topic_id;
+        let response = self.call(6, &request)?;
+        let ids = Vec::from_iter(response.topics.iter().map(|topic| topic.topic_id));
         if ids != [topic_id] {
             return Err(WireError::Malformed(format!(
                 "a response for topic IDs {ids:?}, not {topic_id}"
@@ -109,7 +104,7 @@ fn request(version: i16, commit: &TxnOffsetCommit<'_>) -> TxnOffsetCommitRequest
         .with_topics(vec![topic]);
     if version >= 3 {
         request = request
-            .with_generation_id(commit.member.generation_id)
+            .with_generation_id_or_member_epoch(commit.member.generation_id)
             .with_member_id(text(&commit.member.member_id))
             .with_group_instance_id(commit.member.instance_id.as_deref().map(text));
     }

@@ -1,16 +1,13 @@
-//! WriteTxnMarkers v1 by the protocol crate, v2 (KIP-1228) by hand: v2 only adds a byte, the
-//! transaction version, to the end of each marker.
+//! WriteTxnMarkers. Version 2 adds the transaction version to each marker (KIP-1228).
 
-use bytes::{BufMut, Bytes, BytesMut};
 use kafka_protocol::messages::write_txn_markers_request::{
     WritableTxnMarker, WritableTxnMarkerTopic,
 };
 use kafka_protocol::messages::write_txn_markers_response::WritableTxnMarkerPartitionResult;
-use kafka_protocol::messages::{ProducerId, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
-use kafka_protocol::protocol::{Decodable, Encodable};
+use kafka_protocol::messages::{ProducerId, WriteTxnMarkersRequest};
 
 use super::{ErrorCode, Producer, TopicPartition, TransactionResult, WireError, only, topic_name};
-use crate::{Connection, Frame, preflight, schemas};
+use crate::Connection;
 
 /// A marker for one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,40 +34,11 @@ impl Connection {
         version: i16,
         marker: &Marker,
     ) -> Result<ErrorCode, WireError> {
-        let response = if version <= 1 {
-            self.call(version, &request(marker))?
-        } else {
-            self.write_txn_markers_by_hand(version, marker)?
-        };
+        let response = self.call(version, &request(marker))?;
         let marker = only(response.markers, "markers")?;
         let topic = only(marker.topics, "topics")?;
         let result: WritableTxnMarkerPartitionResult = only(topic.partitions, "partitions")?;
         Ok(ErrorCode(result.error_code))
-    }
-
-    fn write_txn_markers_by_hand(
-        &mut self,
-        version: i16,
-        marker: &Marker,
-    ) -> Result<WriteTxnMarkersResponse, WireError> {
-        let mut encoded = BytesMut::new();
-        request(marker)
-            .encode(&mut encoded, 1)
-            .map_err(|error| WireError::Unencodable(error.to_string()))?;
-        // The v1 body ends with the marker's and the request's empty tagged fields, a byte each.
-        let mut body = BytesMut::from(&encoded[..encoded.len() - 2]);
-        body.put_i8(marker.transaction_version);
-        body.put_slice(&[0, 0]);
-        let frame = Frame {
-            api_key: 27,
-            api_version: version,
-            request_header: 2,
-            response_header: 1,
-        };
-        let mut response: Bytes = self.call_raw(frame, &body)?;
-        preflight::check(&schemas::WRITE_TXN_MARKERS, 1, &response)?;
-        WriteTxnMarkersResponse::decode(&mut response, 1)
-            .map_err(|error| WireError::Malformed(error.to_string()))
     }
 }
 
@@ -83,6 +51,7 @@ fn request(marker: &Marker) -> WriteTxnMarkersRequest {
         .with_producer_epoch(marker.producer.epoch)
         .with_transaction_result(marker.result == TransactionResult::Commit)
         .with_topics(vec![topic])
-        .with_coordinator_epoch(marker.coordinator_epoch);
+        .with_coordinator_epoch(marker.coordinator_epoch)
+        .with_transaction_version(marker.transaction_version);
     WriteTxnMarkersRequest::default().with_markers(vec![written])
 }

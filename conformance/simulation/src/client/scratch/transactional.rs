@@ -281,7 +281,7 @@ impl Transactional {
         // KIP-447: a member that the group does not have.
         let is_zombie = version >= 3 && self.caller.chance(8);
         if is_zombie {
-            (request.generation_id, request.member_id) = (1, text("zombie"));
+            (request.generation_id_or_member_epoch, request.member_id) = (1, text("zombie"));
         }
         let codes = |it: &TxnOffsetCommitResponse| {
             Vec::from_iter(

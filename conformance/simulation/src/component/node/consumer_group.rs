@@ -244,7 +244,7 @@ impl Run {
             let mut pending = commit_txn_offset("t", producer.producer_id, "g", "")
                 .with_producer_epoch(producer.producer_epoch)
                 .with_member_id(name(id))
-                .with_generation_id(epoch);
+                .with_generation_id_or_member_epoch(epoch);
             pending
                 .topics
                 .resize(items.len(), pending.topics[0].clone());
