@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencepost_broker::protocol::ErrorCode;
+use fencepost_codec::ErrorCode;
 use fencepost_conformance::recording::{PartitionId, RecordedRequest};
 use kafka_protocol::ResponseError;
 

@@ -2,8 +2,8 @@
 
 use std::io;
 
-use fencepost_broker::protocol::WireError;
 use fencepost_broker::{BrokerError, testing};
+use fencepost_codec::WireError;
 
 /// Why nothing could be checked. It is never a verdict on the application.
 #[derive(Debug, thiserror::Error)]

@@ -99,7 +99,7 @@ impl Failure {
 
     /// Its part of a fault's name.
     pub(crate) fn name(self) -> String {
-        let code = fencepost_broker::protocol::ErrorCode(self.code as i16).name();
+        let code = fencepost_codec::ErrorCode(self.code as i16).name();
         let effect = if self.effect == Effect::Applied {
             "applied"
         } else {

@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
-use fencepost_broker::protocol::ErrorCode;
+use fencepost_codec::ErrorCode;
 use fencepost_conformance::recording::{PartitionId, RecordedRequest, RecordedResponse, Sent};
 use itertools::Itertools;
 use serde::Serialize;

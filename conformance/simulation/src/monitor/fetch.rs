@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use fencepost::batch::scan;
-use fencepost_broker::protocol::ErrorCode;
+use fencepost_codec::ErrorCode;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::fetch_request::FetchPartition;
 use kafka_protocol::messages::fetch_response::PartitionData;

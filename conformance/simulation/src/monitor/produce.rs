@@ -1,7 +1,7 @@
 //! Produce: every appended batch was sent and is in sequence, and every acknowledged batch was appended.
 
 use fencepost::batch::Compression;
-use fencepost_broker::protocol::ErrorCode;
+use fencepost_codec::ErrorCode;
 use fencepost_storage::Config;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::{DescribeProducersResponse, ProduceResponse};

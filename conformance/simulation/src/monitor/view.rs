@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use fencepost_broker::protocol::ErrorCode;
+use fencepost_codec::ErrorCode;
 use fencepost_storage::Position;
 use kafka_protocol::ResponseError;
 

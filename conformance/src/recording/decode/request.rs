@@ -1,7 +1,7 @@
 //! Decodes the requests that the model covers into events.
 
 use bytes::Bytes;
-use fencepost_broker::protocol::Reader;
+use fencepost_codec::Reader;
 use fencepost_wire::read_batch_headers;
 use kafka_protocol::messages::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, ConsumerGroupHeartbeatRequest,

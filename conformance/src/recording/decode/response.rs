@@ -1,7 +1,7 @@
 //! Decodes response frames into events.
 
 use bytes::Bytes;
-use fencepost_broker::protocol::Reader;
+use fencepost_codec::Reader;
 use fencepost_wire::{BatchView, read_batch_headers};
 use kafka_protocol::messages::{
     AddOffsetsToTxnResponse, AddPartitionsToTxnResponse, ConsumerGroupHeartbeatResponse,

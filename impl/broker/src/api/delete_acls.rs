@@ -13,12 +13,12 @@ use super::context::{Handled, RequestContext};
 use super::convert::{error_fields, text};
 use super::describe_acls::{admit, reject_unknown};
 use crate::metadata_log::record::Record;
-use crate::protocol::limits::MAX_EXPANDED_BYTES;
 use crate::protocol::rejection::ApiError;
 use crate::security::authorization::acl::Acl;
 use crate::security::authorization::authorizer::Authorizer;
 use crate::security::authorization::filter::AclFilter;
 use crate::state::metadata_writer::MetadataWriter;
+use fencepost_codec::limits::MAX_EXPANDED_BYTES;
 
 /// As in Kafka.
 const MAX_MATCHES: usize = 10_000;

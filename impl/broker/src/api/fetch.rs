@@ -11,11 +11,12 @@ use kafka_protocol::protocol::Encodable;
 
 use super::context::{Handled, RequestContext, Response};
 use super::convert::{isolation_level, text};
-use crate::protocol::{Head, ResponseFrame, WireError};
+use crate::protocol::{Head, ResponseFrame};
 use crate::state::fetches::Fetch;
 use crate::state::fetches::read::{FetchLimits, Fetcher};
 use crate::state::fetches::sessions::{Key, Partitions, SessionRequest, SessionResponse, Wanted};
 use crate::state::topics::Topics;
+use fencepost_codec::WireError;
 
 /// The first version with compact lengths and tagged fields (KIP-482).
 const FLEXIBLE_VERSION: i16 = 12;

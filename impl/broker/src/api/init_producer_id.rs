@@ -9,10 +9,10 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::context::{Handled, RequestContext, encode};
 use crate::protocol::producer::on_wire;
-use crate::protocol::{Reader, WireError, malformed};
 use crate::security::authorization::access::{Access, Verdict};
 use crate::security::authorization::acl::{Operation, Resource};
 use crate::state::pending::Outcome;
+use fencepost_codec::{Reader, WireError, malformed};
 
 /// The version that adds two-phase commit. The codec crate does not support it.
 const TWO_PHASE_VERSION: i16 = 6;

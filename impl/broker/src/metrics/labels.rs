@@ -6,8 +6,8 @@ use fencepost::types::{GroupId, TopicName, TopicPartition};
 use kafka_protocol::messages::ApiKey;
 use prometheus_client::encoding::{EncodeLabel, EncodeLabelSet, LabelSetEncoder};
 
-use crate::protocol::ErrorCode;
 use crate::state::budget::Pool;
+use fencepost_codec::ErrorCode;
 
 /// A request type, by API key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -4,10 +4,11 @@ use std::ops::RangeInclusive;
 
 use kafka_protocol::messages::ApiKey::{self, *};
 
-use super::lengths::{self, Shape};
-use super::limits::Size;
 use super::rejection::RequestError;
 use super::schemas::*;
+use fencepost_codec::lengths;
+use fencepost_codec::lengths::Shape;
+use fencepost_codec::limits::Size;
 
 /// The versions of an API that share a schema.
 pub struct Api {
@@ -113,7 +114,12 @@ impl Api {
 
     /// Checks a request body before it is decoded. As in Kafka, trailing bytes are ignored; librdkafka sends some.
     pub(crate) fn check(&self, version: i16, body: &[u8]) -> Result<Size, RequestError> {
-        lengths::check_request(self.key, self.schema, version, body)
+        Ok(lengths::check_request(
+            self.key,
+            self.schema,
+            version,
+            body,
+        )?)
     }
 
     /// Whether a request body is well-formed and within the size limits.

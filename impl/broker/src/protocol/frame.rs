@@ -4,8 +4,9 @@ use bytes::{BufMut, Bytes, BytesMut};
 use fencepost_storage::FileRange;
 use kafka_protocol::messages::ApiKey;
 
-use super::lengths::skip_tagged_fields;
-use super::{Reader, WireError, backup, malformed};
+use super::backup;
+use fencepost_codec::lengths::skip_tagged_fields;
+use fencepost_codec::{Reader, WireError, malformed};
 
 /// A request's header.
 #[derive(Clone, Debug, PartialEq, Eq)]

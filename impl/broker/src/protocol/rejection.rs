@@ -3,10 +3,9 @@
 //! [`ResponseError`] is the broker's one type for error codes.
 
 use fencepost::error_code::ErrorCode;
+use fencepost_codec::{InvalidRequest, WireError};
 use kafka_protocol::ResponseError;
 use thiserror::Error;
-
-use super::error::WireError;
 
 pub(crate) fn error_from_code(code: i16) -> ResponseError {
     ResponseError::try_from_code(code).unwrap_or(ResponseError::Unknown(code))
@@ -61,6 +60,15 @@ pub(crate) enum RequestError {
     RetiredConnection,
     #[error("injected fault")]
     Injected,
+}
+
+impl From<InvalidRequest> for RequestError {
+    fn from(error: InvalidRequest) -> Self {
+        match error {
+            InvalidRequest::Limit(limit, unit) => Self::Limit(limit, unit),
+            InvalidRequest::Malformed(error) => error.into(),
+        }
+    }
 }
 
 impl From<WireError> for RequestError {

@@ -1,7 +1,7 @@
 //! The layout of each supported request, from Kafka's message schemas. Only lengths matter, so a number is given by its size.
 
-use super::lengths::Kind::{Array, Blob, Fixed, Struct, Tagged, Text, Texts, Values};
-use super::lengths::{Field, Shape};
+use fencepost_codec::lengths::Kind::{Array, Blob, Fixed, Struct, Tagged, Text, Texts, Values};
+use fencepost_codec::lengths::{Field, Shape};
 
 const INT8: Field = Field::always(Fixed(1));
 const INT16: Field = Field::always(Fixed(2));

@@ -4,7 +4,7 @@ use fencepost::types::MemberId;
 use fencepost_storage::Random;
 use uuid::Uuid;
 
-use crate::protocol::limits::MAX_STRING_BYTES;
+use fencepost_codec::limits::MAX_STRING_BYTES;
 
 /// Generates topic IDs, member IDs and fetch session IDs.
 #[derive(Debug)]

@@ -17,13 +17,13 @@ use crate::metadata_log::image::Image;
 use crate::metadata_log::record::Record;
 use crate::metadata_log::shard_record::ShardRecord;
 use crate::metadata_log::{METADATA_TOPIC, Note, Notes, config_entry};
-use crate::protocol::ErrorCode;
 use crate::protocol::limits::{check_metadata_size, config_bytes};
 use crate::protocol::rejection::{ApiError, response_error};
 use crate::settings::cluster::check_min_isr;
 use crate::settings::describe::MIN_ISR;
 use crate::settings::dynamic::Scope;
 use crate::settings::topic;
+use fencepost_codec::ErrorCode;
 
 /// The most partitions in one topic.
 const MAX_TOPIC_PARTITIONS: i32 = 10_000;

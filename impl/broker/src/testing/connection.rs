@@ -39,7 +39,7 @@ pub(super) fn check(code: i16) -> Result<(), Error> {
         Some(ErrorCode::None) => Ok(()),
         Some(code) => Err(Error::Refused(code)),
         None => {
-            let name = crate::protocol::ErrorCode(code).name();
+            let name = fencepost_codec::ErrorCode(code).name();
             Err(Error::Io(io::Error::other(format!("{name} ({code})"))))
         }
     }

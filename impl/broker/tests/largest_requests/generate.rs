@@ -7,8 +7,8 @@ use fencepost_storage::Random;
 
 use super::known::KNOWN;
 use crate::protocol::apis::Api;
-use crate::protocol::lengths::{Field, Kind};
-use crate::protocol::limits::MAX_STRING_BYTES;
+use fencepost_codec::lengths::{Field, Kind};
+use fencepost_codec::limits::MAX_STRING_BYTES;
 
 /// A family of requests that differ only in the length of one array. The seed decides each field independently of that length, so
 /// a large request takes the same path through the broker as a small one.

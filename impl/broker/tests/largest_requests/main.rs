@@ -19,10 +19,10 @@ use fencepost_broker::node::Reply;
 use fencepost_broker::{error_codes, protocol, test_support};
 use itertools::Itertools;
 
+use fencepost_codec::limits::{MAX_ELEMENTS, MAX_EXPANDED_BYTES, max_resources};
 use fixture::{LITERAL, PREFIXED, grant, populated, position};
 use generate::Template;
 use protocol::apis::{APIS, Api, QUORUM_APIS};
-use protocol::limits::{MAX_ELEMENTS, MAX_EXPANDED_BYTES, max_resources};
 
 /// The data segment limit of each of the two processes that serve the largest requests.
 const MEMORY_KIB: usize = 768 << 10;

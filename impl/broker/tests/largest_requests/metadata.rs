@@ -5,9 +5,9 @@ use kafka_protocol::ResponseError::InvalidRequest;
 use kafka_protocol::messages::*;
 
 use crate::fixture::{LITERAL, grant, populated};
-use crate::protocol::limits::max_resources;
 use crate::test_support::requests::*;
 use crate::test_support::{Client, Fixture};
+use fencepost_codec::limits::max_resources;
 
 pub(crate) fn change_acls_users_and_configs() {
     let mut node = populated(1, false);

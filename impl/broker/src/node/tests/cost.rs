@@ -7,9 +7,9 @@ use super::generate::Template;
 use super::known::{KNOWN, commit, populate};
 use super::*;
 use crate::protocol::apis::{APIS, Api, QUORUM_APIS};
-use crate::protocol::limits::{MAX_ELEMENTS, MAX_STRING_BYTES};
 use crate::security::authorization::acl::Operation::{Alter, Describe};
 use crate::security::authorization::table::permissions;
+use fencepost_codec::limits::{MAX_ELEMENTS, MAX_STRING_BYTES};
 
 /// Serves a request, and returns the logged reason if that closes its connection.
 fn close_reason(broker: &mut Fixture, frame: Bytes) -> Option<String> {

@@ -21,7 +21,6 @@ use super::producer::Producer;
 use super::reader::Record;
 use crate::faults::command::{Blocks, FaultCommand};
 use crate::faults::injected_errors::{InjectedError, OFFSET_COMMIT, key};
-use crate::protocol;
 use crate::state::hooks::Rights;
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
@@ -213,7 +212,7 @@ fn error_code(name: &str) -> Result<ErrorCode> {
     let errors = ErrorCode::ALL
         .into_iter()
         .filter(|it| *it != ErrorCode::None);
-    let errors = errors.map(|it| (protocol::ErrorCode(it.code()).name(), it));
+    let errors = errors.map(|it| (fencepost_codec::ErrorCode(it.code()).name(), it));
     named("error", name, errors.collect())
 }
 

@@ -93,7 +93,7 @@ fn every_listed_order_exists_and_no_argument_stops_the_broker() {
 fn any_replication_factor_is_an_opt_in() {
     let is_created = |orders: &Orders, factor| {
         let topic = CreatableTopic::default()
-            .with_name(protocol::producer::topic_name("t"))
+            .with_name(crate::protocol::producer::topic_name("t"))
             .with_num_partitions(1)
             .with_replication_factor(factor);
         let request = CreateTopicsRequest::default().with_topics(vec![topic]);

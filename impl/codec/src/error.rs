@@ -1,7 +1,6 @@
 //! Two kinds of failure: error codes in responses, and transport or encoding errors.
 
-use std::fmt;
-use std::io;
+use std::{fmt, io};
 
 use kafka_protocol::error::ResponseError;
 
@@ -111,6 +110,15 @@ impl From<io::Error> for WireError {
     fn from(error: io::Error) -> Self {
         Self::Io(error)
     }
+}
+
+/// Why a request must not be decoded.
+#[derive(Debug)]
+pub enum InvalidRequest {
+    /// It exceeds this limit, which is in this unit.
+    Limit(usize, &'static str),
+    /// It does not match its schema.
+    Malformed(WireError),
 }
 
 #[cfg(test)]

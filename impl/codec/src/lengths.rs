@@ -1,12 +1,10 @@
-//! Validates the lengths in a message before it is decoded. The codec crate allocates each array from its count on the wire, so six
-//! invalid bytes could abort the process.
+//! Validates the lengths in a message before it is decoded, so that no count on the wire decides how much memory is allocated.
 
 use kafka_protocol::messages::ApiKey;
 
-use super::error::WireError;
+use super::error::{InvalidRequest, WireError};
 use super::limits::Size;
 use super::reader::unsigned_varint;
-use super::rejection::RequestError;
 
 /// The type of a field.
 #[derive(Clone, Copy, Debug)]
@@ -118,16 +116,16 @@ pub fn skip_tagged_fields(bytes: &[u8]) -> Result<usize, WireError> {
 }
 
 /// As [`parts`], for a request. The walk stops at the first size limit that the request exceeds.
-pub(super) fn check_request(
+pub fn check_request(
     api: ApiKey,
     shape: &Shape,
     version: i16,
     bytes: &[u8],
-) -> Result<Size, RequestError> {
+) -> Result<Size, InvalidRequest> {
     let mut walk = Walk::new(bytes, version, version >= shape.flexible_from, Some(api));
     let walked = walk.structure(shape.fields);
     walk.size.check(api)?;
-    walked?;
+    walked.map_err(InvalidRequest::Malformed)?;
     Ok(walk.size)
 }
 
