@@ -6,7 +6,7 @@ use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::Path;
 use std::time::Duration;
 
-use fencepost_wire::{ClientConfig, Connection, Endpoint, WireError};
+use fencepost_client::{ClientConfig, Connection, Endpoint, WireError};
 
 use crate::args::ClientArgs;
 use fencepost_model::exit::Failure;

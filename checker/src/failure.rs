@@ -1,8 +1,8 @@
 //! Maps the errors of `fencepost-admin` to exit codes.
 
 use fencepost_admin::Error;
+use fencepost_client::RequestError;
 use fencepost_model::exit::Failure;
-use fencepost_wire::RequestError;
 
 pub(crate) fn of(error: impl Into<Error>) -> Failure {
     match error.into() {

@@ -7,11 +7,11 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use fencepost_broker::backup::{self, Error, Manifest, Network, Options, format_bytes};
+use fencepost_client::{Connection, Endpoint, Frame, WireError};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{print_json, print_text};
 use fencepost_model::progress::{self, Pace};
 use fencepost_storage::{Disk, RealDisk};
-use fencepost_wire::{Connection, Endpoint, Frame, WireError};
 use itertools::Itertools;
 use rustix::fs::Mode;
 use serde_json::json;

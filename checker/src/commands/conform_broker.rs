@@ -4,6 +4,7 @@ use crate::args::{ClientArgs, Conform};
 use crate::bootstrap::{CONNECT_TIMEOUT, first_reachable};
 use crate::failure;
 use fencepost_admin::check_sasl_is_not_required;
+use fencepost_client::{ApiVersionsResponse, Connection, Endpoint};
 use fencepost_conformance::suite::{
     self as cases, Assessment, CaseResult, Configuration, Format, KnownFailures, Level,
     ManagedBroker, Options, Report, SuiteError, Walks,
@@ -12,7 +13,6 @@ use fencepost_model::args::RulesArg;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{print_text, print_verbatim};
 use fencepost_model::{input, interrupt, progress, traces};
-use fencepost_wire::{ApiVersionsResponse, Connection, Endpoint};
 use std::env;
 use std::fmt::Write;
 use std::path::Path;

@@ -2,10 +2,10 @@
 
 use crate::args::Record;
 use crate::bootstrap::{CONNECT_TIMEOUT, first_reachable, resolved};
+use fencepost_client::Connection;
 use fencepost_conformance::recording::Proxy;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::print_verbatim;
-use fencepost_wire::Connection;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::net::TcpListener;

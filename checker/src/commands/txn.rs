@@ -11,8 +11,8 @@ use crate::args::{Txn, TxnCommand};
 use crate::bootstrap::endpoints;
 use crate::failure;
 use fencepost_admin::check_sasl_within;
+use fencepost_client::Cluster;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_wire::Cluster;
 
 /// Runs the subcommand.
 pub(super) fn run(args: &Txn, json: bool) -> Result<Exit, Failure> {

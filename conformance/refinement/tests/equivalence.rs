@@ -1,6 +1,6 @@
 //! The comparison of the two coordinators fails if one rule of the model changes.
 //!
-//! `fencepost conform` runs it unchanged, and `conformance/faults/induction.txt` has bugs of the implementation for it.
+//! `fencepost conform` runs it unchanged, and `tests/faults/induction.txt` has bugs of the implementation for it.
 
 use fencepost_refinement::equivalence::{Difference, parts};
 use fencepost_spec::rules::Setting;

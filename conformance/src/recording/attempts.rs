@@ -3,7 +3,7 @@
 
 use std::collections::HashMap;
 
-use fencepost_wire::ErrorCode;
+use fencepost_client::ErrorCode;
 
 use super::event::{Pair, Sent, Stored};
 

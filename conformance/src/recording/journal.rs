@@ -9,7 +9,7 @@ use fencepost::records::transaction_log::{TransactionLogKey, TransactionLogValue
 use fencepost::types::{ProducerEpoch, TopicPartition};
 use fencepost_broker::node::{Reply, Watch};
 use fencepost_broker::protocol::Head;
-use fencepost_wire::read_batch_headers;
+use fencepost_client::read_batch_headers;
 
 use super::{Event, InternalEventKind, Logged, LoggedState, TopicNames, decode};
 use crate::suite::loopback::{Loopback, LoopbackConfig};

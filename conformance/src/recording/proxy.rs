@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use fencepost_broker::own_user::is_own_user;
+use fencepost_client::{Endpoint, Session, Stream};
 use fencepost_harness::relay;
-use fencepost_wire::{Endpoint, Session, Stream};
 use kafka_protocol::protocol::StrBytes;
 
 use super::event::{Event, RecordedRequest, RecordedResponse};

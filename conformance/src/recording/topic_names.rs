@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use fencepost_wire::Connection;
+use fencepost_client::Connection;
 use kafka_protocol::messages::MetadataRequest;
 use uuid::Uuid;
 

@@ -1,6 +1,6 @@
 //! Errors that prevent a run of the suite.
 
-use fencepost_wire::{Endpoint, WireError};
+use fencepost_client::{Endpoint, WireError};
 
 /// Why there is no report.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -8,9 +8,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use fencepost::types::TransactionVersion;
+use fencepost_client::{Connection, ErrorCode, TopicSpec, WireError};
 use fencepost_harness::Serve;
 use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer, StartError};
-use fencepost_wire::{Connection, ErrorCode, TopicSpec, WireError};
 
 use crate::suite::loopback::{FaultCommand, Loopback, LoopbackConfig};
 

@@ -41,8 +41,8 @@ mod workload;
 pub use case::{Case, Level, Need, Requirement};
 pub use context::Exchange;
 pub use error::SuiteError;
+pub use fencepost_client as wire;
 pub use fencepost_harness::{Serve, kafka_server};
-pub use fencepost_wire as wire;
 pub use guarantees::{Guarantee, GuaranteeResult, Status};
 pub use in_process::{
     InProcessReport, InProcessRun, MUTATION, run_all_in_process, run_fencepost_only_cases,

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use fencepost_wire::{
+use fencepost_client::{
     ApiVersionsResponse, Connection, CoordinatorKey, Endpoint, ErrorCode, InitProducerId, Router,
     WireError,
 };

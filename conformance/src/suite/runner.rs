@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use fencepost_client::{ApiVersionsResponse, Endpoint};
 use fencepost_spec::rules::ProtocolRules;
-use fencepost_wire::{ApiVersionsResponse, Endpoint};
 
 use super::case::{Case, Level, Requirement};
 use super::cases::fencepost_only;

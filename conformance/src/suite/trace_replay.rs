@@ -6,6 +6,7 @@
 use std::net::SocketAddr;
 use std::sync::OnceLock;
 
+use fencepost_client::Endpoint;
 use fencepost_spec::message::Message;
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::Seed;
@@ -15,7 +16,6 @@ use fencepost_spec::types::{
     Ghost, Identity, PartitionIndex, Payload, ProducerId, Sequence, TransactionVersion,
     TransactionalId,
 };
-use fencepost_wire::Endpoint;
 
 use super::case::{Body, Case, Level, Need, Requirement, Script, api};
 use super::context::{Outcome, SendMode, TestContext};

@@ -1,6 +1,6 @@
 //! Which version of a request the suite sends to a broker.
 
-use fencepost_wire::VersionRange;
+use fencepost_client::VersionRange;
 use kafka_protocol::messages::ApiKey;
 
 /// The lowest version that has the same semantics as `version`, apart from error codes.

@@ -60,7 +60,7 @@ mod tests {
     use std::io::{Error, ErrorKind};
 
     use super::*;
-    use fencepost_wire::WireError;
+    use fencepost_client::WireError;
 
     #[test]
     fn only_consecutive_timeouts_abandon_a_run() {

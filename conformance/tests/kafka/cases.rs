@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use fencepost_client::{Connection, ErrorCode, InitProducerId};
 use fencepost_conformance::suite::{
     Format, KnownFailures, Level, Options, Report, Verdict, probe, run, run_concurrently,
 };
@@ -10,7 +11,6 @@ use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer};
 use fencepost_spec::actors::coordinator::EndTxnGuard;
 use fencepost_spec::rules::{EpochRule, ProtocolRules};
 use fencepost_spec::types::TransactionVersion;
-use fencepost_wire::{Connection, ErrorCode, InitProducerId};
 
 use crate::cluster::{Permit, started};
 use crate::neighbour::Neighbour;

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
+use fencepost_client::{GroupMember, InitProducerId, TopicPartition, TxnOffsetCommit};
 use fencepost_harness::kafka_server::KafkaConfig;
-use fencepost_wire::{GroupMember, InitProducerId, TopicPartition, TxnOffsetCommit};
 
 use crate::cluster::{Permit, started};
 use crate::facts::Facts;

@@ -2,12 +2,12 @@
 
 use std::process::Command;
 
+use fencepost_client::{Connection, ErrorCode, TopicSpec};
 use fencepost_conformance::recording::{Event, Proxy, RecordedRequest, Validator};
 use fencepost_conformance::suite::{Configuration, ManagedBroker};
 use fencepost_harness::kafka_server::classpath;
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::types::TransactionVersion;
-use fencepost_wire::{Connection, ErrorCode, TopicSpec};
 
 use crate::cluster::{Permit, started};
 use crate::tape::Tape;

@@ -4,13 +4,13 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use fencepost_conformance::suite::Report;
-use fencepost_harness::wait::{poll_until, wait_until};
-use fencepost_wire::{
+use fencepost_client::{
     ActiveProducer, Backoff, Batch, CommittedOffset, Connection, CoordinatorKey, ErrorCode,
     GroupMember, InitProducerId, IsolationLevel, ListedTransaction, Producer, TopicPartition,
     TopicSpec, TransactionDescription, TransactionResult, TxnOffsetCommit, WireError,
 };
+use fencepost_conformance::suite::Report;
+use fencepost_harness::wait::{poll_until, wait_until};
 
 const TOPIC: &str = "orders";
 const GROUP: &str = "billing";

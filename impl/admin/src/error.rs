@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fencepost_wire::{Connection, Endpoint, RequestError};
+use fencepost_client::{Connection, Endpoint, RequestError};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 

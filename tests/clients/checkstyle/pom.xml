@@ -22,7 +22,7 @@
         <configuration>
           <sourceDirectories>
             <directory>${project.basedir}/../java</directory>
-            <directory>${project.basedir}/../../../conformance/bench/src</directory>
+            <directory>${project.basedir}/../../../checker/bench/src</directory>
             <directory>${project.basedir}/../../../conformance/classes/driver</directory>
             <directory>${project.basedir}/../../../conformance/reproductions</directory>
             <directory>${project.basedir}/../applications</directory>

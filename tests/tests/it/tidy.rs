@@ -44,19 +44,45 @@ fn spec_and_impl_never_import_each_other() {
             path.display()
         );
     }
-    for (manifest, other) in [
-        ("spec/Cargo.toml", "fencepost"),
-        ("spec/models/Cargo.toml", "fencepost"),
-        ("impl/Cargo.toml", "fencepost-spec"),
-    ] {
-        let text = text(&root().join(manifest));
-        assert!(
-            !text.contains(&format!(
-                "
-{other}.workspace"
-            )),
-            "{manifest}"
-        );
+}
+
+/// `spec` and `impl` stand alone, `conformance` uses both, and the programs in `checker` use all three.
+#[test]
+fn crates_depend_only_on_lower_folders() {
+    // Libraries without a command, which the models and the comparisons need.
+    let shared = ["checker/search", "checker/junit", "checker/proof"];
+    let output = Command::new(env!("CARGO"))
+        .current_dir(root())
+        .args(["metadata", "--no-deps", "--offline", "--format-version=1"])
+        .output()
+        .expect("cargo runs");
+    let metadata: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    let workspace = metadata["workspace_root"].as_str().expect("a path");
+    let relative = |path: &serde_json::Value| {
+        let path = path.as_str()?.strip_prefix(workspace)?;
+        Some(path.trim_start_matches('/').to_owned())
+    };
+    let top = |path: &str| path.split('/').next().unwrap_or_default().to_owned();
+    for package in metadata["packages"].as_array().expect("packages") {
+        let from = relative(&package["manifest_path"]).expect("a member");
+        let is_shared = shared.iter().any(|it| from.starts_with(it));
+        let allowed: &[_] = match top(&from).as_str() {
+            _ if is_shared => &["spec"],
+            "spec" => &["spec"],
+            "impl" => &["impl"],
+            "conformance" => &["spec", "impl", "conformance"],
+            "checker" => &["spec", "impl", "conformance", "checker"],
+            _ => continue,
+        };
+        let dependencies = package["dependencies"].as_array().expect("a list").iter();
+        let linked = dependencies.filter(|it| it["kind"] != "dev");
+        for to in linked.filter_map(|it| relative(&it["path"])) {
+            let may_use_shared = top(&from) != "impl" && shared.contains(&to.as_str());
+            assert!(
+                may_use_shared || allowed.contains(&top(&to).as_str()),
+                "{from}: {to}"
+            );
+        }
     }
 }
 
@@ -81,7 +107,7 @@ const SERVER_ONLY: &[(&str, &[&str])] = &[
 /// The simulator stands in for the server's threads. Code behind an entry point that only those call would get no seeds.
 #[test]
 fn the_simulator_uses_the_entry_points_of_the_server() {
-    let [server, simulator] = ["impl/broker/src/server", "conformance/simulation/src"]
+    let [server, simulator] = ["impl/broker/src/server", "impl/simulation/src"]
         .map(|folder| String::from_iter(sources(folder).iter().map(|path| text(path))));
     let files = "broker/src/node/mod broker/src/cluster/member broker/src/commit/mod broker/src/maintenance/mod broker/src/state/checks \
                  broker/src/state/jobs cluster/src/engine storage/src/journal/writer";
@@ -127,7 +153,15 @@ fn the_modules_of_conformance_depend_one_way() {
 
 /// The `src` directory of every crate.
 fn crates() -> BTreeSet<String> {
-    let files = ["checker", "conformance", "impl", "spec", "tests/src"].map(sources);
+    let files = [
+        "checker",
+        "conformance",
+        "impl",
+        "spec",
+        "tests/src",
+        "tests/faults/src",
+    ]
+    .map(sources);
     let mut folders = BTreeSet::new();
     for file in files.concat() {
         if file.ends_with("src/lib.rs") || file.ends_with("src/main.rs") {

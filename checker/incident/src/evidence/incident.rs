@@ -117,7 +117,7 @@ pub struct Rejection {
     pub id: Option<String>,
     /// The request and, for Produce, its partition.
     pub request: String,
-    pub error: fencepost_wire::ErrorCode,
+    pub error: fencepost_client::ErrorCode,
     pub exchange: u64,
 }
 

@@ -344,7 +344,7 @@ fn rejections(
         is_rejection(error).then(|| Rejection {
             id: id.map(printable),
             request: format!("{word}{to}"),
-            error: fencepost_wire::ErrorCode(error),
+            error: fencepost_client::ErrorCode(error),
             exchange,
         })
     };

@@ -1,10 +1,10 @@
 //! `fencepost txn abort`.
 
 use fencepost_admin::txn::{self, Abort, Outcome};
+use fencepost_client::Cluster;
 use fencepost_incident::evidence::printable;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{print_json, print_text};
-use fencepost_wire::Cluster;
 use serde::Serialize;
 
 use crate::failure;

@@ -9,7 +9,7 @@ use fencepost_admin::audit::{
     BLIND_SPOTS, Conflict, Coverage, Finding, Flaw, LogAudit, Outcomes, compare, read_partition,
 };
 use fencepost_admin::txn::{self, is_corrupt, partition_name};
-use fencepost_wire::{Cluster, RequestError, TopicPartition};
+use fencepost_client::{Cluster, RequestError, TopicPartition};
 use serde::Serialize;
 
 use crate::args::Audit;

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use fencepost_wire::{Cluster, TransactionDescription};
+use fencepost_client::{Cluster, TransactionDescription};
 use serde::Serialize;
 
 use crate::failure;

@@ -1,11 +1,11 @@
 //! `fencepost txn hanging`.
 
 use fencepost_admin::txn::hanging::{Options, Report, Transaction, find};
+use fencepost_client::Cluster;
 use fencepost_incident::evidence::printable;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::several;
 use fencepost_model::output::{print_json, print_text};
-use fencepost_wire::Cluster;
 
 use crate::args::Hanging;
 use crate::failure;

@@ -6,7 +6,7 @@ mod response;
 pub(super) use request::{expects_no_response, request};
 pub(super) use response::{response, stored};
 
-use fencepost_wire::BatchView;
+use fencepost_client::BatchView;
 
 use super::event::Pair;
 

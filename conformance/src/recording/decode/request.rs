@@ -1,8 +1,8 @@
 //! Decodes the requests that the model covers into events.
 
 use bytes::Bytes;
+use fencepost_client::read_batch_headers;
 use fencepost_codec::Reader;
-use fencepost_wire::read_batch_headers;
 use kafka_protocol::messages::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, ConsumerGroupHeartbeatRequest,
     DeleteGroupsRequest, DeleteTopicsRequest, EndTxnRequest, FetchRequest, InitProducerIdRequest,
@@ -268,7 +268,7 @@ fn fetch(request: &FetchRequest, names: &TopicNames) -> Option<RecordedRequest> 
 mod tests {
     use super::*;
     use bytes::BytesMut;
-    use fencepost_wire::{Batch, Producer};
+    use fencepost_client::{Batch, Producer};
     use kafka_protocol::messages::TopicName;
     use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
     use kafka_protocol::protocol::{Encodable, StrBytes};

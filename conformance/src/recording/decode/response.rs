@@ -1,8 +1,8 @@
 //! Decodes response frames into events.
 
 use bytes::Bytes;
+use fencepost_client::{BatchView, read_batch_headers};
 use fencepost_codec::Reader;
-use fencepost_wire::{BatchView, read_batch_headers};
 use kafka_protocol::messages::{
     AddOffsetsToTxnResponse, AddPartitionsToTxnResponse, ConsumerGroupHeartbeatResponse,
     DeleteGroupsResponse, DeleteTopicsResponse, EndTxnResponse, FetchResponse,

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 
-use fencepost_wire::ErrorCode;
+use fencepost_client::ErrorCode;
 use serde::Serialize;
 
 use crate::recording::attempts::DUPLICATE_SEQUENCE_NUMBER;

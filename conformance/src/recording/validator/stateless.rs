@@ -1,6 +1,6 @@
 //! Names and stateless checks of requests and responses.
 
-use fencepost_wire::ErrorCode;
+use fencepost_client::ErrorCode;
 use kafka_protocol::ResponseError;
 
 use super::Part;

@@ -1,6 +1,6 @@
 //! InitProducerId.
 
-use fencepost_wire::{InitProducerId, Producer};
+use fencepost_client::{InitProducerId, Producer};
 
 use super::*;
 use crate::suite::context::{Abort, Commit};

@@ -1,7 +1,7 @@
 //! TxnOffsetCommit and what OffsetFetch sees of it.
 
+use fencepost_client::GroupMember;
 use fencepost_spec::types::TransactionResult;
-use fencepost_wire::GroupMember;
 
 use super::*;
 use crate::suite::context::{Abort, Commit, Outcome, TestContext};

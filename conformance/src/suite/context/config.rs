@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
+use fencepost_client::{Endpoint, VersionRange};
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::types::TransactionVersion;
-use fencepost_wire::{Endpoint, VersionRange};
 
 use crate::suite::guarantees::Verdicts;
 use crate::suite::managed_broker::ManagedBroker;

@@ -1,6 +1,6 @@
 //! The faults that a case has injected, and the broker that accepts them.
 
-use fencepost_wire::Router;
+use fencepost_client::Router;
 
 use super::outcome::{Outcome, Stop};
 use crate::oracle::{Held, Oracle};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use fencepost_wire::VersionRange;
+use fencepost_client::VersionRange;
 use kafka_protocol::messages::ApiKey;
 
 use super::outcome::Stop;

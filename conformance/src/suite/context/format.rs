@@ -1,8 +1,8 @@
 //! Formats requests and responses for reports.
 
+use fencepost_client::Producer;
 use fencepost_spec::error_code::ErrorCode as ModelError;
 use fencepost_spec::types::{Identity, ProducerId};
-use fencepost_wire::Producer;
 
 use super::transcript::Exchange;
 use crate::oracle::{Allowed, ModelResponse, Oracle};

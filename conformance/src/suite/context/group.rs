@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use fencepost_wire::{GroupMember, Router};
+use fencepost_client::{GroupMember, Router};
 
 /// A KIP-848 member's name in reports, and its instance ID.
 type ConsumerName = (&'static str, Option<&'static str>);

@@ -18,12 +18,12 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, RwLock};
 use std::time::{Duration, Instant};
 
+use fencepost_client::{ErrorCode, Producer, Router, WireError, timed_out};
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::error_code::ErrorCode as ModelError;
 use fencepost_spec::message::Message;
 use fencepost_spec::system::State;
 use fencepost_spec::types::{Identity, ProducerEpoch};
-use fencepost_wire::{ErrorCode, Producer, Router, WireError, timed_out};
 
 use crate::oracle::{Allowed, ModelResponse, Oracle, Suspicion};
 use crate::suite::guarantees::History;

@@ -1,7 +1,7 @@
 //! A broker's response, and its comparison with the model's.
 
+use fencepost_client::{ErrorCode, Producer};
 use fencepost_spec::error_code::ErrorCode as ModelError;
-use fencepost_wire::{ErrorCode, Producer};
 
 use super::format::producer_text;
 use crate::oracle::{ModelResponse, Oracle};

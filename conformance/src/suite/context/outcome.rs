@@ -4,7 +4,7 @@ use std::fmt;
 use std::io::ErrorKind::{ConnectionRefused, PermissionDenied, TimedOut, WouldBlock};
 use std::time::Duration;
 
-use fencepost_wire::WireError;
+use fencepost_client::WireError;
 
 const CLOSED: &str = "the connection was closed";
 

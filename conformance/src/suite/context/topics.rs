@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use fencepost_wire::{AssignedPartitions, Router, TopicPartition};
+use fencepost_client::{AssignedPartitions, Router, TopicPartition};
 use uuid::Uuid;
 
 use super::outcome::Stop;

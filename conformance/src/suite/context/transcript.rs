@@ -1,6 +1,6 @@
 //! The requests and responses of a case, for its report.
 
-use fencepost_wire::Router;
+use fencepost_client::Router;
 use serde::Serialize;
 
 use super::outcome::ResponseFailure;

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fencepost_client::{CommittedOffset, ErrorCode};
 use fencepost_spec::message::Message;
 use fencepost_spec::types::{Identity, PartitionIndex, TransactionalId};
-use fencepost_wire::{CommittedOffset, ErrorCode};
 
 use super::transactions::{Acceptance, Fate, Transaction, Transactions, Write};
 use super::verdict::Guarantee::{self, *};

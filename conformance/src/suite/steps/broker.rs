@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fencepost_wire::{CoordinatorKey, timed_out};
+use fencepost_client::{CoordinatorKey, timed_out};
 
 use super::setup;
 use crate::oracle::{Elapsed, Held};

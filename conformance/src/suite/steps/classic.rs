@@ -1,7 +1,7 @@
 //! Requests of one classic group member, with the expected response.
 
 use crate::suite::context::{Outcome, Stop, TestContext};
-use fencepost_wire::{CoordinatorKey, ErrorCode, GroupMember};
+use fencepost_client::{CoordinatorKey, ErrorCode, GroupMember};
 
 const CLASSIC: &str = "the classic group protocol";
 

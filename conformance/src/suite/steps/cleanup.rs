@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use fencepost_wire::{CoordinatorKey, ErrorCode, InitProducerId};
+use fencepost_client::{CoordinatorKey, ErrorCode, InitProducerId};
 use kafka_protocol::messages::ApiKey;
 
 use super::controller::administer;

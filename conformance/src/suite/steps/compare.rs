@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
+use fencepost_client::{BatchView, Connection, CoordinatorKey, IsolationLevel, TopicPartition};
 use fencepost_spec::actors::partition::{RecordKind, read_committed_view};
 use fencepost_spec::system::State;
 use fencepost_spec::types::{Offset, TransactionResult};
-use fencepost_wire::{BatchView, Connection, CoordinatorKey, IsolationLevel, TopicPartition};
 use kafka_protocol::messages::ApiKey;
 
 use super::observe::{self, MAX_FETCHES, delivered};
@@ -114,7 +114,7 @@ fn describe_transaction(s: &mut TestContext) -> Outcome {
     let id = s.producers.id();
     let coordinator = s.router.coordinator(CoordinatorKey::Transaction(&id))?;
     let found = coordinator.describe_transaction(&id)?;
-    let response = if found.error == fencepost_wire::ErrorCode::NONE {
+    let response = if found.error == fencepost_client::ErrorCode::NONE {
         let pair = producer_text(&s.oracle, found.producer);
         format!(
             "{} {pair} {} partitions",
@@ -254,7 +254,7 @@ fn fetch_all(
     for _ in 0..MAX_FETCHES {
         let from = batches.last().map_or(start, |batch| batch.last_offset + 1);
         let response = leader.fetch(partition, from, level)?;
-        if response.error != fencepost_wire::ErrorCode::NONE {
+        if response.error != fencepost_client::ErrorCode::NONE {
             return Err(Stop::Wrong(format!("Fetch returns {}", response.error)));
         }
         aborted.extend(response.aborted.unwrap_or_default());

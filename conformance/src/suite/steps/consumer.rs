@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::broker;
 use crate::suite::context::{Outcome, RETRY_DELAY, Stop, TRANSIENT, TestContext};
-use fencepost_wire::{
+use fencepost_client::{
     AssignedPartitions, ConsumerHeartbeat, CoordinatorKey, ErrorCode, GroupMember, timed_out,
 };
 use kafka_protocol::messages::ApiKey;

@@ -1,6 +1,6 @@
 //! Requests for the controller.
 
-use fencepost_wire::{Connection, ErrorCode, WireError};
+use fencepost_client::{Connection, ErrorCode, WireError};
 
 use crate::suite::context::{Stop, TestContext};
 

@@ -2,11 +2,11 @@
 
 use std::cell::Cell;
 
+use fencepost_client as wire;
+use fencepost_client::{CoordinatorKey, ErrorCode, Producer, TransactionToAdd};
 use fencepost_spec::error_code::ErrorCode as ModelError;
 use fencepost_spec::message::{self, Message};
 use fencepost_spec::types::*;
-use fencepost_wire as wire;
-use fencepost_wire::{CoordinatorKey, ErrorCode, Producer, TransactionToAdd};
 use kafka_protocol::messages::ApiKey;
 
 use crate::oracle::OFFSETS;

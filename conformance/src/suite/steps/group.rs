@@ -1,8 +1,8 @@
 //! Requests to the group coordinator.
 
+use fencepost_client::{CoordinatorKey, ErrorCode, GroupMember, TxnOffsetCommit, timed_out};
 use fencepost_spec::message::{self, Message};
 use fencepost_spec::types::*;
-use fencepost_wire::{CoordinatorKey, ErrorCode, GroupMember, TxnOffsetCommit, timed_out};
 use kafka_protocol::messages::ApiKey;
 use uuid::Uuid;
 

@@ -4,7 +4,7 @@ use super::consumer;
 use super::consumer::Consumer;
 use super::controller::administer;
 use crate::suite::context::{Outcome, RETRY_DELAY, TRANSIENT, TestContext};
-use fencepost_wire::{CoordinatorKey, GroupMember, TopicPartition, TopicSpec};
+use fencepost_client::{CoordinatorKey, GroupMember, TopicPartition, TopicSpec};
 
 const KIP: &str = "KIP-848";
 

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use fencepost_wire::{CoordinatorKey, ErrorCode, GroupMember};
+use fencepost_client::{CoordinatorKey, ErrorCode, GroupMember};
 
 use super::consumer;
 use super::consumer::TIMEOUT;

@@ -2,7 +2,7 @@
 
 use crate::suite::context::{Outcome, Stop, TestContext};
 use bytes::Bytes;
-use fencepost_wire::{CoordinatorKey, ErrorCode, GroupMember, JoinParameters, Router, timed_out};
+use fencepost_client::{CoordinatorKey, ErrorCode, GroupMember, JoinParameters, Router, timed_out};
 
 const CLASSIC: &str = "the classic group protocol";
 /// The time allowed for a request to reach a broker that does not report its pending requests.
@@ -212,7 +212,7 @@ fn send_assignments(
 fn join_group(
     s: &mut TestContext,
     client: &mut ClassicMember,
-) -> Result<fencepost_wire::JoinGroupDetails, Stop> {
+) -> Result<fencepost_client::JoinGroupDetails, Stop> {
     send_join(s, client)?;
     let group = s.group.id();
     let wire = client.router.coordinator(CoordinatorKey::Group(&group))?;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant, SystemTime};
 
+use fencepost_client::{Batch, BatchView, CoordinatorKey, ErrorCode, Producer};
 use fencepost_spec::types::PartitionIndex;
-use fencepost_wire::{Batch, BatchView, CoordinatorKey, ErrorCode, Producer};
 use kafka_protocol::messages::ApiKey;
 
 use super::coordinator;

@@ -3,10 +3,10 @@
 use std::sync::LazyLock;
 use std::time::SystemTime;
 
+use fencepost_client::{Batch, ErrorCode, IsolationLevel, Marker, TopicPartition, timed_out};
 use fencepost_spec::error_code::ErrorCode as ModelError;
 use fencepost_spec::message::{self, Message};
 use fencepost_spec::types::*;
-use fencepost_wire::{Batch, ErrorCode, IsolationLevel, Marker, TopicPartition, timed_out};
 use kafka_protocol::messages::ApiKey;
 
 use super::controller::administer;

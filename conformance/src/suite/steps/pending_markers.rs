@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use fencepost_wire::CoordinatorKey;
+use fencepost_client::CoordinatorKey;
 
 use super::{broker, setup};
 use crate::oracle::Held;

@@ -2,11 +2,11 @@
 
 use std::time::{Duration, Instant};
 
-use fencepost_spec::types::TransactionResult;
-use fencepost_wire::{
+use fencepost_client::{
     CoordinatorKey, ErrorCode, InitProducerId, IsolationLevel, Router, TopicPartition, TopicSpec,
     timed_out,
 };
+use fencepost_spec::types::TransactionResult;
 use kafka_protocol::messages::ApiKey;
 use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use kafka_protocol::messages::{CreateTopicsRequest, TopicName};

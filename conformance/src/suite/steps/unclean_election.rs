@@ -1,6 +1,6 @@
 //! Partition checks that the model does not cover: unclean elections and multi-record batches.
 
-use fencepost_wire::{Batch, IsolationLevel};
+use fencepost_client::{Batch, IsolationLevel};
 
 use crate::suite::context::format::pair;
 use crate::suite::context::{Outcome, TestContext};

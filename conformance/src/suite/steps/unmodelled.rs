@@ -1,7 +1,7 @@
 //! Requests whose responses the model does not cover: limits, corruption and disk failures.
 
 use bytes::{Bytes, BytesMut};
-use fencepost_wire::{
+use fencepost_client::{
     Batch, CoordinatorKey, ErrorCode, GroupMember, IsolationLevel, TopicPartition,
     TransactionToAdd, TxnOffsetCommit,
 };
@@ -177,11 +177,11 @@ pub(crate) fn expect_error(s: &mut TestContext, api: Api, allowed: &str) -> Outc
     let partition = s.topics.partition();
     let error = match api {
         Api::Init => {
-            let plain = fencepost_wire::InitProducerId::plain(&id);
+            let plain = fencepost_client::InitProducerId::plain(&id);
             s.router.any()?.init_producer_id(4, plain)?.error
         }
         Api::End => {
-            let commit = fencepost_wire::TransactionResult::Commit;
+            let commit = fencepost_client::TransactionResult::Commit;
             s.router.any()?.end_txn(4, &id, producer, commit)?.error
         }
         Api::AddOffsets => {
@@ -217,7 +217,7 @@ pub(crate) fn expect_error(s: &mut TestContext, api: Api, allowed: &str) -> Outc
                 .error
         }
         Api::EndTv2 => {
-            let commit = fencepost_wire::TransactionResult::Commit;
+            let commit = fencepost_client::TransactionResult::Commit;
             s.router.any()?.end_txn(5, &id, producer, commit)?.error
         }
         Api::AddByBroker => {
@@ -263,9 +263,9 @@ pub(crate) fn take_producer_ids(
 }
 
 fn plain_producer_id(s: &mut TestContext) -> Result<i64, Stop> {
-    let plain = fencepost_wire::InitProducerId {
+    let plain = fencepost_client::InitProducerId {
         transactional_id: None,
-        ..fencepost_wire::InitProducerId::plain("")
+        ..fencepost_client::InitProducerId::plain("")
     };
     loop {
         let response = s.router.any()?.init_producer_id(2, plain)?;
@@ -286,9 +286,9 @@ fn plain_producer_id(s: &mut TestContext) -> Result<i64, Stop> {
 /// Requests idempotent producer IDs until the block is exhausted, checking the last ID and the error.
 pub(crate) fn use_up_producer_ids(s: &mut TestContext, allowed: &str) -> Result<Option<i64>, Stop> {
     const MOST: usize = 5_000;
-    let plain = fencepost_wire::InitProducerId {
+    let plain = fencepost_client::InitProducerId {
         transactional_id: None,
-        ..fencepost_wire::InitProducerId::plain("")
+        ..fencepost_client::InitProducerId::plain("")
     };
     let mut error = ErrorCode::NONE;
     let mut last = None;
@@ -313,9 +313,9 @@ pub(crate) fn use_up_producer_ids(s: &mut TestContext, allowed: &str) -> Result<
 /// An unauthorized InitProducerId v6 with enable2Pc.
 pub(crate) fn init_two_phase_rejected(s: &mut TestContext, allowed: &str) -> Outcome {
     let id = s.producers.id();
-    let flags = fencepost_wire::InitProducerId {
+    let flags = fencepost_client::InitProducerId {
         enable_2pc: true,
-        ..fencepost_wire::InitProducerId::plain(&id)
+        ..fencepost_client::InitProducerId::plain(&id)
     };
     let response = s.router.any()?.init_producer_id(6, flags)?;
     let error = response.error.to_string();
@@ -325,9 +325,9 @@ pub(crate) fn init_two_phase_rejected(s: &mut TestContext, allowed: &str) -> Out
 /// InitProducerId v6 with keepPreparedTxn where it cannot be served.
 pub(crate) fn init_keep_prepared_rejected(s: &mut TestContext, allowed: &str) -> Outcome {
     let id = s.producers.id();
-    let flags = fencepost_wire::InitProducerId {
+    let flags = fencepost_client::InitProducerId {
         keep_prepared: true,
-        ..fencepost_wire::InitProducerId::plain(&id)
+        ..fencepost_client::InitProducerId::plain(&id)
     };
     let response = s.router.any()?.init_producer_id(6, flags)?;
     let error = response.error.to_string();
@@ -382,7 +382,7 @@ pub(crate) fn described(s: &mut TestContext, id: &str, allowed: &str) -> Outcome
 /// InitProducerId with a transactional ID of this length.
 pub(crate) fn init_long(s: &mut TestContext, letters: usize, allowed: &str) -> Outcome {
     let id = "x".repeat(letters);
-    let request = fencepost_wire::InitProducerId::plain(&id);
+    let request = fencepost_client::InitProducerId::plain(&id);
     let response = s.router.any()?.init_producer_id(4, request)?;
     let words = format!("InitProducerId v4 with an ID of {letters} bytes");
     s.expect(

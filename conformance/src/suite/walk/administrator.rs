@@ -1,8 +1,8 @@
 //! Administration between a walk's requests. The broker must have no internal step left.
 
+use fencepost_client::{CoordinatorKey, ErrorCode};
 use fencepost_spec::types::Payload;
 use fencepost_storage::Random;
-use fencepost_wire::{CoordinatorKey, ErrorCode};
 use kafka_protocol::messages::ApiKey;
 use kafka_protocol::messages::DeleteRecordsRequest;
 use kafka_protocol::messages::delete_records_request::{

@@ -2,11 +2,11 @@
 //!
 //! The broker must have no internal step left, or the parts could see different states.
 
-use fencepost_spec::types::Identity;
-use fencepost_storage::Random;
-use fencepost_wire::{
+use fencepost_client::{
     Connection, CoordinatorKey, ErrorCode, TopicPartition, TransactionToAdd, WireError,
 };
+use fencepost_spec::types::Identity;
+use fencepost_storage::Random;
 use kafka_protocol::messages::ApiKey;
 use kafka_protocol::messages::describe_producers_request::TopicRequest;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use fencepost_client::{ErrorCode, IsolationLevel, read_batches};
 use fencepost_storage::Random;
-use fencepost_wire::{ErrorCode, IsolationLevel, read_batches};
 use kafka_protocol::messages::ApiKey;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
 use kafka_protocol::messages::fetch_response::PartitionData;

@@ -3,9 +3,9 @@
 //! It advances only a clock that it controls, so no verdict depends on the machine's speed. Any other broker must still describe
 //! the requested timeout, and a start time that stays the same throughout a transaction.
 
+use fencepost_client::CoordinatorKey;
 use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_storage::Random;
-use fencepost_wire::CoordinatorKey;
 use kafka_protocol::messages::ApiKey;
 
 use super::pick;

@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fencepost::types::TransactionVersion;
-use fencepost_wire::Connection;
+use fencepost_client::Connection;
 
 use crate::suite::context::{RunConfig, rules_of};
 use crate::suite::loopback::{Loopback, LoopbackConfig};

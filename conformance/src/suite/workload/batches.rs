@@ -7,9 +7,9 @@ use std::time::SystemTime;
 
 use bytes::{Buf, Bytes};
 use fencepost::batch::{Codecs, Compression};
+use fencepost_client::{self as wire, BatchView, ControlRecord, WireError};
 use fencepost_storage::Random;
 use fencepost_storage::compression::KafkaCodecs;
-use fencepost_wire::{self as wire, BatchView, ControlRecord, WireError};
 
 /// In the order of their numbers in a batch's attributes.
 pub(super) const CODECS: [Compression; 5] = {

@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use fencepost::batch::Compression;
+use fencepost_client::{ErrorCode, Router, TopicPartition, WireError};
 use fencepost_storage::Random;
-use fencepost_wire::{ErrorCode, Router, TopicPartition, WireError};
 use kafka_protocol::ResponseError::{self, *};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::{ApiKey, MetadataRequest, TopicName};

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use fencepost_wire::{CoordinatorKey, ErrorCode, Producer, WireError};
+use fencepost_client::{CoordinatorKey, ErrorCode, Producer, WireError};
 use kafka_protocol::messages::{self, GroupId, offset_fetch_request, txn_offset_commit_request};
 use offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,

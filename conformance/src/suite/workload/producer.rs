@@ -5,9 +5,9 @@ use std::ops::Range;
 use std::time::{Duration, Instant, SystemTime};
 
 use fencepost::batch::Compression;
+use fencepost_client::TransactionResult::{self, Abort, Commit};
+use fencepost_client::{self as wire, CoordinatorKey, ErrorCode, InitProducerId, WireError};
 use fencepost_simulation::history::Kind;
-use fencepost_wire::TransactionResult::{self, Abort, Commit};
-use fencepost_wire::{self as wire, CoordinatorKey, ErrorCode, InitProducerId, WireError};
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{self, ProduceRequest, TransactionalId};

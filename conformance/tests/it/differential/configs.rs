@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use fencepost_broker::{Broker, Settings};
+use fencepost_client::{Connection, CoordinatorKey};
 use fencepost_harness::kafka_server::KafkaServer;
 use fencepost_harness::wait::wait_until;
-use fencepost_wire::{Connection, CoordinatorKey};
 use kafka_protocol::messages::create_partitions_request::{
     CreatePartitionsAssignment, CreatePartitionsTopic,
 };

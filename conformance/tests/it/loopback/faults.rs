@@ -1,5 +1,5 @@
 //! Faults injected between the broker's I/O layer and its state machines, each with the case that must detect it. For faults
-//! inside the state machines, see `conformance/faults/found/cases.rs`.
+//! inside the state machines, see `tests/faults/found/cases.rs`.
 
 use fencepost::coordinator::{
     self, AddPartitionsToTxn, AddPartitionsToTxnForm, EndTxn, InitProducerId,

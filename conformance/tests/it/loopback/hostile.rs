@@ -5,8 +5,8 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 use fencepost::types::TransactionVersion;
+use fencepost_client::{Connection, Frame, VersionRange};
 use fencepost_conformance::suite::loopback::Loopback;
-use fencepost_wire::{Connection, Frame, VersionRange};
 
 use super::broker;
 

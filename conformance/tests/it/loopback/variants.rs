@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use bytes::{Buf, Bytes};
 use fencepost::types::TransactionVersion::{self, V1, V2};
+use fencepost_client::{Connection, Producer, read_batches};
 use fencepost_conformance::suite::Guarantee::{self, *};
 use fencepost_conformance::suite::{
     Assessment, Format, KnownFailures, Level, Options, Status, Verdict, assess,
 };
-use fencepost_wire::{Connection, Producer, read_batches};
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::*;
 

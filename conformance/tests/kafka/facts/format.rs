@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use fencepost_wire::{
+use fencepost_client::{
     ErrorCode, FetchResponse, IsolationLevel, Producer, TopicPartition, TransactionLogValue,
     transaction_log_key,
 };

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer, StartError};
-use fencepost_harness::wait::wait_until;
-use fencepost_wire::{
+use fencepost_client::{
     Connection, CoordinatorKey, ErrorCode, InitProducerId, IsolationLevel, TopicPartition,
     TopicSpec,
 };
+use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer, StartError};
+use fencepost_harness::wait::wait_until;
 use kafka_protocol::ResponseError;
 
 /// How long a coordinator may take to load.

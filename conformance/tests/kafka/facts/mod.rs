@@ -14,9 +14,9 @@ mod words;
 use std::path::Path;
 use std::{env, fs};
 
+use fencepost_client::{ErrorCode, InitProducerId};
 use fencepost_conformance::answers::{Answer, CLUSTERS, HEAD};
 use fencepost_harness::kafka_server::KafkaConfig;
-use fencepost_wire::{ErrorCode, InitProducerId};
 
 use crate::cluster::{Permit, started};
 pub(crate) use harness::Facts;

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use fencepost::types::{Offset, TransactionResult};
 use fencepost_admin::audit::{Decision, Flaw, LogAudit, read_live};
-use fencepost_conformance::answers::Answer;
-use fencepost_wire::{
+use fencepost_client::{
     Batch, ErrorCode, GroupMember, InitProducerId, IsolationLevel, Marker, PartitionErrors,
     Producer, TopicPartition, TransactionToAdd, TxnOffsetCommit,
 };
+use fencepost_conformance::answers::Answer;
 
 use super::harness::Facts;
 use super::session::Session;

@@ -3,7 +3,7 @@
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
-use fencepost_wire::{
+use fencepost_client::{
     Batch, ErrorCode, Producer, TopicPartition, TransactionLogValue, transaction_log_key,
 };
 

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use fencepost_conformance::answers::Answer;
-use fencepost_harness::wait::wait_until;
-use fencepost_wire::{
+use fencepost_client::{
     Batch, Connection, EndTxnResponse, ErrorCode, GroupMember, InitProducerId, Marker,
     ProduceResponse, Producer, TopicPartition, TransactionDescription, TransactionResult,
 };
+use fencepost_conformance::answers::Answer;
+use fencepost_harness::wait::wait_until;
 
 use super::harness::{FAR_EPOCH, Facts, TIMEOUT};
 use super::words;

@@ -1,9 +1,9 @@
 //! Reaches the state in which a recorded session begins. Every request on the way must succeed.
 
-use fencepost_harness::wait::wait_until;
-use fencepost_wire::{
+use fencepost_client::{
     Batch, ErrorCode, InitProducerId, Marker, Producer, TopicPartition, TransactionResult,
 };
+use fencepost_harness::wait::wait_until;
 
 use super::harness::{FAR_EPOCH, Facts, TIMEOUT};
 use super::session::Session;

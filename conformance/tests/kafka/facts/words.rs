@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use fencepost_wire::TransactionResult;
+use fencepost_client::TransactionResult;
 
 /// The number that follows `prefix`, as in `seq 3` or `clientTV=2`.
 pub(super) fn number_after<T: FromStr>(text: &str, prefix: &str) -> Option<T> {

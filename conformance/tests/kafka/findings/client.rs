@@ -4,7 +4,7 @@
 
 use std::thread;
 
-use fencepost_wire::{
+use fencepost_client::{
     Batch, ErrorCode, FetchResponse, GroupMember, InitProducerId, IsolationLevel, Marker, Producer,
     TopicPartition, TransactionResult, TxnOffsetCommit,
 };

@@ -1,6 +1,6 @@
 //! The counterexample of the consumer group model.
 
-use fencepost_wire::{ConsumerHeartbeat, ErrorCode, GroupMember, TxnOffsetCommit};
+use fencepost_client::{ConsumerHeartbeat, ErrorCode, GroupMember, TxnOffsetCommit};
 use uuid::Uuid;
 
 use super::client::{Client, ok};

@@ -2,8 +2,8 @@
 
 use std::thread;
 
-use fencepost_wire::TransactionResult::{Abort, Commit};
-use fencepost_wire::{Batch, ErrorCode, TopicPartition, WireError};
+use fencepost_client::TransactionResult::{Abort, Commit};
+use fencepost_client::{Batch, ErrorCode, TopicPartition, WireError};
 
 use super::client::{Client, RETRIABLE, ok};
 use super::experiment::{Experiment, experiments};

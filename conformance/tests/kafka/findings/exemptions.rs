@@ -2,8 +2,8 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use fencepost_wire::TransactionResult::{Abort, Commit};
-use fencepost_wire::{
+use fencepost_client::TransactionResult::{Abort, Commit};
+use fencepost_client::{
     Batch, Connection, InitProducerId, Producer, TopicPartition, TransactionLogValue,
     transaction_log_key,
 };

@@ -11,10 +11,10 @@ use fencepost_admin::cluster::Admin;
 use fencepost_broker::node::FaultCommand;
 use fencepost_broker::testing::Control;
 use fencepost_broker::{Broker, Settings};
+use fencepost_client::Connection;
 use fencepost_cluster::{Sharding, init_shard};
 use fencepost_harness::free_address;
 use fencepost_storage::{Disk, RealDisk};
-use fencepost_wire::Connection;
 use tempfile::TempDir;
 
 use super::proxy::Proxy;

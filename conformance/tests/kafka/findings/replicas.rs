@@ -2,8 +2,8 @@
 //! On Fencepost, a follower of shard 0 lags instead.
 
 use bytes::Bytes;
-use fencepost_wire::TransactionResult::{Abort, Commit};
-use fencepost_wire::{
+use fencepost_client::TransactionResult::{Abort, Commit};
+use fencepost_client::{
     Batch, BatchView, Connection, ErrorCode, IsolationLevel, Producer, TopicPartition,
     transaction_log_key,
 };

@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicI32, AtomicU32, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer, StartError};
-use fencepost_wire::{
+use fencepost_client::{
     Connection, CoordinatorKey, ErrorCode, IsolationLevel, TopicPartition, TopicSpec,
 };
+use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer, StartError};
 use kafka_protocol::messages::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };

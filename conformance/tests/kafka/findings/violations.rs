@@ -3,8 +3,8 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use fencepost_wire::InitProducerId;
-use fencepost_wire::TransactionResult::{Abort, Commit};
+use fencepost_client::InitProducerId;
+use fencepost_client::TransactionResult::{Abort, Commit};
 
 use super::client::{Client, ok};
 use super::elections;

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use fencepost::batch::{BatchError, RecordBatch};
-use fencepost_wire::{Connection, ErrorCode, IsolationLevel, TopicPartition, WireError};
+use fencepost_client::{Connection, ErrorCode, IsolationLevel, TopicPartition, WireError};
 
 use super::LogAudit;
 

@@ -3,7 +3,7 @@
 use std::io::ErrorKind::{PermissionDenied, UnexpectedEof, WouldBlock};
 use std::time::{Duration, Instant};
 
-use fencepost_wire::{Connection, Endpoint, WireError};
+use fencepost_client::{Connection, Endpoint, WireError};
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::{
     AddRaftVoterRequest, DescribeQuorumRequest, EndQuorumEpochRequest, MetadataRequest, TopicName,

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use fencepost_wire::{Connection, Endpoint};
+use fencepost_client::{Connection, Endpoint};
 use kafka_protocol::messages::DescribeLogDirsRequest;
 
 /// The broker's tagged field of DescribeLogDirs, with its Unix time in milliseconds.

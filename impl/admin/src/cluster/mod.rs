@@ -11,7 +11,7 @@ mod status;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use fencepost_wire::Endpoint;
+use fencepost_client::Endpoint;
 use kafka_protocol::messages::{
     AddRaftVoterRequest, EndQuorumEpochRequest, RemoveRaftVoterRequest, add_raft_voter_request,
     end_quorum_epoch_request,

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use fencepost_wire::{Cluster, Connection, Endpoint, IsolationLevel, RequestError, TopicPartition};
+use fencepost_client::{
+    Cluster, Connection, Endpoint, IsolationLevel, RequestError, TopicPartition,
+};
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::offset_for_leader_epoch_request::{

@@ -1,6 +1,6 @@
 //! Fences the producer of a transactional ID with InitProducerId, which aborts an undecided transaction.
 
-use fencepost_wire::{Cluster, Connection, InitProducerId, Producer, RequestError};
+use fencepost_client::{Cluster, Connection, InitProducerId, Producer, RequestError};
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::InitProducerIdRequest;
 use serde::Serialize;

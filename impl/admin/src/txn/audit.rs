@@ -2,8 +2,8 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use fencepost_wire::cluster::PerPartition;
-use fencepost_wire::{Cluster, IsolationLevel, RequestError, TopicPartition};
+use fencepost_client::cluster::PerPartition;
+use fencepost_client::{Cluster, IsolationLevel, RequestError, TopicPartition};
 use kafka_protocol::ResponseError;
 
 use crate::audit::{LiveError, LogAudit, audit_live};

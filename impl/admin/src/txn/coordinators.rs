@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 
 use fencepost::coordinator::partition_for;
-use fencepost_wire::cluster::BrokerId;
-use fencepost_wire::{Cluster, Connection, RequestError, TransactionDescription};
+use fencepost_client::cluster::BrokerId;
+use fencepost_client::{Cluster, Connection, RequestError, TransactionDescription};
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::DescribeAclsRequest;
 use kafka_protocol::protocol::StrBytes;

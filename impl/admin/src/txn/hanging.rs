@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use fencepost_wire::{Cluster, RequestError, TopicPartition};
+use fencepost_client::{Cluster, RequestError, TopicPartition};
 use serde::Serialize;
 
 use super::producers::{self, OpenTransaction};

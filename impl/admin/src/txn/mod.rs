@@ -9,7 +9,7 @@ mod verdict;
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use fencepost_wire::{RequestError, TopicPartition};
+use fencepost_client::{RequestError, TopicPartition};
 
 pub use abort::{Abort, Outcome, abort};
 pub use audit::{audit, before_now, is_corrupt, last_stable_offsets};

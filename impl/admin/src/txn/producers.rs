@@ -1,7 +1,7 @@
 //! Open transactions as partition leaders hold them, and the abort marker that ends one (KIP-664).
 
-use fencepost_wire::cluster::{PerPartition, take};
-use fencepost_wire::{
+use fencepost_client::cluster::{PerPartition, take};
+use fencepost_client::{
     Cluster, Connection, Marker, Producer, RequestError, TopicPartition, TransactionResult,
 };
 use kafka_protocol::messages::describe_producers_request::TopicRequest;

@@ -1,6 +1,6 @@
 //! Decides from the coordinator's state whether an open transaction is hanging, and whether aborting it is safe.
 
-use fencepost_wire::{TopicPartition, TransactionDescription};
+use fencepost_client::{TopicPartition, TransactionDescription};
 
 use super::age_ms;
 
@@ -91,7 +91,7 @@ fn by_deadline(coordinator: &TransactionDescription) -> Verdict {
 
 #[cfg(test)]
 mod tests {
-    use fencepost_wire::{ErrorCode, Producer};
+    use fencepost_client::{ErrorCode, Producer};
 
     use super::*;
 

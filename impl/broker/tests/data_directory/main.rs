@@ -18,7 +18,7 @@ use fencepost_storage::{Options, RealDisk};
 
 /// The path of a format's sample.
 fn sample(version: u32) -> PathBuf {
-    let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data_directory");
+    let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/data_directories");
     tests.join(format!("format-{version}"))
 }
 

@@ -1,4 +1,4 @@
-//! Engines on simulated disks, without the broker. The simulator in `conformance/simulation` adds that, and random faults.
+//! Engines on simulated disks, without the broker. The simulator in `impl/simulation` adds that, and random faults.
 
 mod cluster;
 mod discard;

@@ -27,7 +27,7 @@ fn crash(cluster: &mut Cluster, node: i32) {
 #[test]
 fn a_format_1_directory_grows_into_a_cluster_with_a_crash_after_each_step() {
     let data = TempDir::new().unwrap();
-    let sample = root().join("impl/broker/tests/data_directory/format-1/.");
+    let sample = root().join("tests/data_directories/format-1/.");
     assert!(
         Command::new("cp")
             .arg("-R")

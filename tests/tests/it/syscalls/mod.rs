@@ -1,7 +1,7 @@
 //! Durability of the real `fencepost serve` binary, observed with strace.
 //!
 //! `kill -9` preserves the page cache and the simulator replaces the disk, so neither notices a missing fsync.
-//! `conformance/faults/syscalls.txt` lists bugs that these checks must detect.
+//! `tests/faults/syscalls.txt` lists bugs that these checks must detect.
 
 mod durability;
 mod sendfile;

@@ -1,6 +1,6 @@
 //! Rebalances with pending, absent static and not yet rejoined members.
 
-use fencepost_wire::JoinParameters;
+use fencepost_client::JoinParameters;
 
 use super::multi_member::{PLAIN, STATIC, alone, assigned};
 use super::{Case, fencepost_case};

@@ -1,6 +1,6 @@
 //! Groups: members and generations beyond the one of the other cases.
 
-use fencepost_wire::GroupMember;
+use fencepost_client::GroupMember;
 
 use super::{Case, fencepost_case, of_generation};
 use crate::suite::context::Commit;

@@ -1,6 +1,6 @@
 //! Coordinator elections, and the mapping of IDs to log partitions.
 
-use fencepost_wire::InitProducerId;
+use fencepost_client::InitProducerId;
 
 use super::{Case, fencepost_case};
 use crate::suite::context::{Abort, Commit};

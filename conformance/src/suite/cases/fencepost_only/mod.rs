@@ -14,7 +14,7 @@ mod recovery;
 mod size;
 mod time;
 
-use fencepost_wire::GroupMember;
+use fencepost_client::GroupMember;
 
 use super::{Case, Level, Need, Outcome, TestContext, core};
 use crate::suite::managed_broker::Configuration;

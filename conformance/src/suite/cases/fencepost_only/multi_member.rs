@@ -1,6 +1,6 @@
 //! Rebalances, timeouts and leadership in multi-member groups.
 
-use fencepost_wire::JoinParameters;
+use fencepost_client::JoinParameters;
 
 use super::{Case, fencepost_case};
 use crate::suite::context::{Outcome, TestContext};

@@ -1,6 +1,6 @@
 //! Recovery after clean and unclean restarts.
 
-use fencepost_wire::GroupMember;
+use fencepost_client::GroupMember;
 
 use super::{Case, fencepost_case, of_generation};
 use crate::suite::context::{Abort, Commit};

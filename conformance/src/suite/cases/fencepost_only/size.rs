@@ -1,6 +1,6 @@
 //! Size limits of requests, batches and responses.
 
-use fencepost_wire::InitProducerId;
+use fencepost_client::InitProducerId;
 
 use super::{Case, fencepost_case};
 use crate::suite::loopback::{Blocks, FaultCommand};

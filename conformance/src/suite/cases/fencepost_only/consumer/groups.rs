@@ -1,6 +1,6 @@
 //! What operators do with consumer groups, and groups that change their protocol.
 
-use fencepost_wire::GroupMember;
+use fencepost_client::GroupMember;
 
 use super::{Case, consumer_case};
 use crate::suite::steps::{

@@ -29,7 +29,7 @@ pub(super) const CASES: &[Case] = &[
             consumer::converges_to(s, &mut a, "epoch 2 with 1")?;
             consumer::group_becomes(s, "Stable 2/2 uniform; ? 2 has 0; a 2 has 1")?;
             group_admin::offset_commit(s, 7, &old, 4, "NONE")?;
-            let ahead = fencepost_wire::GroupMember {
+            let ahead = fencepost_client::GroupMember {
                 generation_id: 3,
                 ..old.clone()
             };

@@ -1,6 +1,6 @@
 //! Offsets of members, by their epochs.
 
-use fencepost_wire::GroupMember;
+use fencepost_client::GroupMember;
 use kafka_protocol::messages::ApiKey;
 use uuid::Uuid;
 

@@ -9,9 +9,9 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use fencepost::batch::{Codecs, Compression, NewBatch, NewRecord};
 use fencepost::types::{Offset, Timestamp};
+use fencepost_client::{Connection, ErrorCode, Frame};
 use fencepost_storage::Random;
 use fencepost_storage::compression::KafkaCodecs;
-use fencepost_wire::{Connection, ErrorCode, Frame};
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{FetchRequest, FetchResponse, ProduceRequest, ProduceResponse};

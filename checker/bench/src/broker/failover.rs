@@ -4,7 +4,7 @@ use std::collections::btree_map::{BTreeMap, Entry};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use fencepost_wire::{Connection, InitProducerId};
+use fencepost_client::{Connection, InitProducerId};
 use kafka_protocol::messages::MetadataRequest;
 use serde::Deserialize;
 

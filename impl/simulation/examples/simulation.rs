@@ -1,4 +1,4 @@
-//! Simulates the first seeds of a single broker, a cluster and shards. `conformance/coverage/run` measures which code they reach.
+//! Simulates the first seeds of a single broker, a cluster and shards. `tests/coverage/run` measures which code they reach.
 
 use fencepost_simulation::{cluster, single};
 

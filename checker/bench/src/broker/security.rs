@@ -1,6 +1,6 @@
 //! The brokers that show the cost of TLS and of ACLs.
 
-use fencepost_wire::{Connection, ErrorCode, Frame};
+use fencepost_client::{Connection, ErrorCode, Frame};
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::create_acls_request::AclCreation;
 use kafka_protocol::messages::{CreateAclsRequest, CreateAclsResponse};

@@ -1,6 +1,6 @@
 //! The system-call checks detect every fault of `syscalls.txt`.
 
-#[path = "../../../tests/tests/it/syscalls/durability/mod.rs"]
+#[path = "../../tests/it/syscalls/durability/mod.rs"]
 mod durability;
 
 use fencepost::fault::Fault;

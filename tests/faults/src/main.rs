@@ -28,7 +28,7 @@ const MANIFEST: [(&str, &str); 3] = [
     // These packages compile only with the switches.
     (
         "\nmembers = [",
-        "\nmembers = [\"conformance/faults/found\", \"conformance/faults/found/simulation\", ",
+        "\nmembers = [\"tests/faults/found\", \"tests/faults/found/simulation\", ",
     ),
     // The copy shares the target directory, to reuse its dependencies. Without another version, it would overwrite the real crates too.
     (
@@ -98,7 +98,7 @@ mod tests {
             let text = std::fs::read_to_string(root.join(&file));
             let text = text.unwrap_or_else(|error| panic!("{file}: {error}"));
             if let Err(error) = patched(&file, text, &faults) {
-                panic!("conformance/faults: {error}");
+                panic!("tests/faults: {error}");
             }
         }
         Ok(())

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::thread;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use fencepost_wire::{Batch, Connection, ErrorCode, Frame, InitProducerId, TransactionResult};
+use fencepost_client::{Batch, Connection, ErrorCode, Frame, InitProducerId, TransactionResult};
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
 use kafka_protocol::protocol::{Decodable, Encodable};
@@ -182,7 +182,7 @@ impl Producer {
 
     fn commit(&mut self) -> Attempt<ErrorCode> {
         let coordinator = node(&mut self.nodes, self.coordinator)?;
-        let fencepost_wire::EndTxnResponse { error, producer } = coordinator.end_txn(
+        let fencepost_client::EndTxnResponse { error, producer } = coordinator.end_txn(
             5,
             &self.transactional_id,
             self.batch.producer,

@@ -6,9 +6,9 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 use std::{env, io, thread};
 
+use fencepost_client::{ClientConfig, Endpoint};
 use fencepost_harness::kafka_server::{KafkaServer, StartError};
 use fencepost_harness::{Serve, free_address};
-use fencepost_wire::{ClientConfig, Endpoint};
 use tempfile::TempDir;
 
 use super::cgroup::{Cgroup, Throttling};

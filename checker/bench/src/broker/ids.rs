@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use fencepost::types::TransactionVersion;
 use fencepost_broker::testing::{Error, Producer};
-use fencepost_wire::{Connection, CoordinatorKey};
+use fencepost_client::{Connection, CoordinatorKey};
 
 use super::client::Program;
 use super::figure::Figure;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::time::Duration;
 
-use fencepost_wire::{Backoff, Connection, CoordinatorKey, ErrorCode, FindCoordinatorResponse};
+use fencepost_client::{Backoff, Connection, CoordinatorKey, ErrorCode, FindCoordinatorResponse};
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::CreateTopicsRequest;
 use kafka_protocol::messages::create_topics_request::CreatableTopic;

@@ -11,11 +11,11 @@ use fencepost::types::{IsolationLevel, Offset};
 use fencepost_broker::protocol::compression::decompress;
 use fencepost_broker::testing::{self, Control};
 use fencepost_broker::{Broker, Settings};
-use fencepost_conformance::recording::PartitionId;
-use fencepost_wire::{
+use fencepost_client::{
     Connection, ErrorCode, GroupMember, InitProducerId, Marker, Producer, TopicPartition,
     TransactionResult,
 };
+use fencepost_conformance::recording::PartitionId;
 use kafka_protocol::messages::{ApiKey, ConsumerGroupHeartbeatRequest, GroupId};
 use tempfile::TempDir;
 
