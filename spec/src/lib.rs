@@ -58,16 +58,15 @@
 //! | [`system`] | The actors, the network and the fault budgets as one compact state: the model that is searched by default |
 //! | [`actor_model`] | The same actors in stateright's `ActorModel`, without reductions |
 //! | [`properties`], [`coverage`] | What a search checks and counts |
-//! | [`rules`], [`mutants`] | Kafka's behaviour as a value, and edits of it that inject bugs |
+//! | [`rules`] | Kafka's behaviour as a value |
 //! | [`scenario`] | The actors and fault budgets of a run |
 //! | [`types`], [`error_code`], [`message`] | The values that actors exchange |
 //! | [`trace`], [`spelling`] | A path as text, and corrections of names |
 //!
-//! The crate `fencepost-spec-models` has seven other models, such as those of Fencepost's journal and of Kafka's replication.
+//! The crate `fencepost-spec-models` has the mutants, and seven other models, such as those of Fencepost's journal and of Kafka's replication.
 
 pub mod actor_model;
 pub mod actors;
-pub mod mutants;
 pub mod properties;
 mod protocol;
 pub mod rules;

@@ -77,11 +77,7 @@ pub fn nearest<'a>(word: &str, mut known: impl Iterator<Item = &'a str>) -> Vec<
 }
 
 /// What an error expects in place of `word`: `kind` with suggestions, or a small vocabulary in full where none is near.
-pub(crate) fn expected<'a>(
-    kind: &str,
-    word: &str,
-    mut known: impl Iterator<Item = &'a str>,
-) -> String {
+pub fn expected<'a>(kind: &str, word: &str, mut known: impl Iterator<Item = &'a str>) -> String {
     expectation(kind, &ranked(word, &mut known))
 }
 

@@ -16,7 +16,7 @@ pub struct Unreadable {
 }
 
 /// The non-empty lines, trimmed and without comments, with their numbers (from 1).
-pub(crate) fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
+pub fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let lines = text
         .lines()
         .map(|text| text.split('#').next().unwrap_or_default().trim());
@@ -24,7 +24,7 @@ pub(crate) fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
 }
 
 /// `key: value`, with any white space around the colon: no word of an action ends with one.
-pub(crate) fn header_line(text: &str) -> Option<(&str, &str)> {
+pub fn header_line(text: &str) -> Option<(&str, &str)> {
     let (key, value) = text.split_once(':')?;
     let key = key.trim_end();
     (!key.contains(char::is_whitespace)).then(|| (key, value.trim()))

@@ -14,7 +14,7 @@ use fencepost_model::output::{print_json, print_text};
 use fencepost_model::traces::{NotEnabled, Trace, replay};
 use fencepost_model::{actor_model, address, names, select, warnings};
 use fencepost_spec::properties::Id;
-use fencepost_spec::trace::Expect;
+use fencepost_spec_models::trace_file::Expect;
 use serde::Serialize;
 use std::path::PathBuf;
 

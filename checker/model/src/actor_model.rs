@@ -9,7 +9,7 @@ use fencepost_search::Options;
 use fencepost_spec::actor_model::{self, ActorSystem};
 use fencepost_spec::properties::{Id, Kind};
 use fencepost_spec::system::System;
-use fencepost_spec::trace::Expect;
+use fencepost_spec_models::trace_file::Expect;
 use stateright::Model as _;
 use std::time::Instant;
 

@@ -12,8 +12,8 @@ use fencepost_search::{Options, Reason};
 use fencepost_spec::properties::WITH_LASSOS;
 use fencepost_spec::scenario::Seed;
 use fencepost_spec::system::{Action, Budgets, Idle, System};
-use fencepost_spec::trace::Expect;
 use fencepost_spec_models::query::{Condition, QueryModel, key_steps};
+use fencepost_spec_models::trace_file::Expect;
 use serde::Serialize;
 use std::collections::BTreeSet;
 

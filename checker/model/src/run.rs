@@ -6,9 +6,9 @@ use crate::numbers::count;
 use crate::progress::{self, progress};
 use crate::select::Run;
 use fencepost_search::{Options, TooManyProperties};
-use fencepost_spec::mutants::Mutant;
 use fencepost_spec::scenario::Entry;
 use fencepost_spec::system::System;
+use fencepost_spec_models::mutants::Mutant;
 use std::time::Duration;
 
 pub use fencepost_runs::Found;

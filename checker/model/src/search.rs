@@ -11,7 +11,7 @@ use fencepost_search::{Checks, Hit, HitPlace, Options, Outcome, Reason, Verdict}
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::pairs::Faults;
 use fencepost_spec::system::System;
-use fencepost_spec::trace::Expect;
+use fencepost_spec_models::trace_file::Expect;
 use serde::Serialize;
 
 pub struct Searched {

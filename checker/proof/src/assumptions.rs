@@ -2,11 +2,11 @@
 
 use crate::protocol::Version;
 use fencepost_spec::message::Message;
-use fencepost_spec::mutants::Mutant;
 use fencepost_spec::rules::{Clients, ProtocolRules};
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, RuleSet};
 use fencepost_spec::system::{Action, Actors, System};
 use fencepost_spec::types::TransactionVersion;
+use fencepost_spec_models::mutants::Mutant;
 
 /// The assumptions, each of which is a guard or the absence of an action in the abstract protocol.
 pub const ASSUMPTIONS: [&str; 26] = [

@@ -9,7 +9,7 @@ use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::print_text;
 use fencepost_model::reports::{self, Destination};
 use fencepost_model::{interrupt, traces, wrap};
-use fencepost_spec::trace::TraceFile;
+use fencepost_spec_models::trace_file::TraceFile;
 use std::path::Path;
 
 const COMMAND: &str = "fencepost replay";

@@ -7,8 +7,9 @@ use fencepost_model::model::Source;
 use fencepost_model::output::bold;
 use fencepost_model::reports::{self, Destination};
 use fencepost_model::traces::{self, Trace};
-use fencepost_spec::mutants;
-use fencepost_spec::trace::{Line, TraceFile};
+use fencepost_spec::trace::Line;
+use fencepost_spec_models::mutants;
+use fencepost_spec_models::trace_file::TraceFile;
 use serde::Serialize;
 use std::path::Path;
 

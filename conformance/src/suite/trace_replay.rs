@@ -11,11 +11,11 @@ use fencepost_spec::message::Message;
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::Seed;
 use fencepost_spec::system::{Action, Actors};
-use fencepost_spec::trace::TraceFile;
 use fencepost_spec::types::{
     Ghost, Identity, PartitionIndex, Payload, ProducerId, Sequence, TransactionVersion,
     TransactionalId,
 };
+use fencepost_spec_models::trace_file::TraceFile;
 
 use super::case::{Body, Case, Level, Need, Requirement, Script, api};
 use super::context::{Outcome, SendMode, TestContext};

@@ -11,13 +11,17 @@
 //! | [`replicas`] | The protocol's actors with Kafka's followers: the ISR, elections and compaction |
 //! | [`offsets`] | One group's committed offsets, in more detail than [`group`](fencepost_spec::actors::group) |
 //! | [`consumer_group`] | KIP-848 member epochs, which fence transactional offset commits |
+//! | [`mutants`] | Edits of the protocol model's rules that inject bugs |
+//! | [`trace_file`] | A saved path, with its scenario, rules and mutant |
 //! | [`query`] | Conditions: descriptions of the states to search for |
 
 pub mod cluster;
 pub mod connections;
 pub mod consumer_group;
 pub mod journal;
+pub mod mutants;
 pub mod offsets;
 pub mod query;
 pub mod replicas;
 pub mod shards;
+pub mod trace_file;

@@ -169,7 +169,6 @@ impl fmt::Display for Setting {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::mutants::MUTANTS;
     use crate::protocol::types::TransactionVersion::{Tv1, Tv2};
     use std::collections::BTreeSet;
 
@@ -198,24 +197,6 @@ mod tests {
                     changed.set(&setting);
                     assert_eq!(right.settings_to(&changed), [setting]);
                 }
-            }
-        }
-    }
-
-    #[test]
-    fn every_mutant_is_a_list_of_settings() {
-        for version in [Tv1, Tv2] {
-            let right = ProtocolRules::kafka(version);
-            for mutant in MUTANTS {
-                let mut edited = right.clone();
-                mutant.apply(&mut edited);
-                let mut by_hand = right.clone();
-                for setting in right.settings_to(&edited) {
-                    let read = Setting::read(&setting.to_string());
-                    assert_eq!(read.as_ref(), Ok(&setting));
-                    by_hand.set(&setting);
-                }
-                assert_eq!(by_hand, edited, "{}", mutant.id);
             }
         }
     }

@@ -26,8 +26,7 @@ pub use fixes::{TRUNK, TRUNK_NOTE, TV2_FIXED};
 pub use known_violations::Cause;
 pub use known_violations::{KNOWN_VIOLATIONS, KnownViolation};
 pub use lookup::find;
-pub use user_defined::named;
-pub(crate) use user_defined::of_trace;
+pub use user_defined::{named, of_trace};
 
 /// The scenarios that are too large to search, and are only walked at random.
 #[doc(hidden)]

@@ -23,7 +23,7 @@ pub fn named(text: &str) -> Result<&'static Entry, Unreadable> {
 }
 
 /// The scenario of a trace under these rules, which need not be one that a search accepts.
-pub(crate) fn of_trace(text: &str, rules: RuleSet) -> Result<&'static Entry, Unreadable> {
+pub fn of_trace(text: &str, rules: RuleSet) -> Result<&'static Entry, Unreadable> {
     let entry = read(text, Purpose::Replay)?;
     let is_only_tv2 = !entry.has_line("rules") && has_takeover(&entry.scenario(RuleSet::Tv2));
     match is_only_tv2 && rules != RuleSet::Tv2 {

@@ -1,6 +1,6 @@
 //! Replays a trace on the model: each line must be the text of an action that is enabled.
 
-use super::{Line, TraceFile, position_of_line};
+use super::Line;
 use crate::properties::Id;
 use crate::protocol::action::Action;
 use crate::system::{State, System};
@@ -32,14 +32,21 @@ pub struct NotEnabled {
     pub enabled: Vec<Line>,
 }
 
-impl TraceFile {
-    /// Replays it on the model.
-    ///
-    /// # Errors
-    /// [`NotEnabled`] for the first line that is not the text of an enabled action.
-    pub fn replay(&self) -> Result<Replayed, NotEnabled> {
-        self.system().replay(&self.lines)
+/// The position of a trace's line among the lines of the enabled actions, whichever release wrote it.
+pub fn position_of_line(line: &str, enabled: &[String]) -> Option<usize> {
+    let line = line.split_whitespace().collect::<Vec<_>>().join(" ");
+    let position = |line: &str| enabled.iter().position(|it| it.eq_ignore_ascii_case(line));
+    if let Some(exact) = position(&line) {
+        return Some(exact);
     }
+    // The request of an arbitrary client had no transactional ID.
+    let with_id = format!("{line} id=");
+    if let Some(found) = enabled.iter().position(|it| it.starts_with(&with_id)) {
+        return Some(found);
+    }
+    // The model returned a similar error in place of each of these two.
+    let line = line.replace("error=INVALID_REQUEST", "error=UNSUPPORTED_VERSION");
+    position(&line.replace("error=NOT_LEADER_OR_FOLLOWER", "error=KAFKA_STORAGE_ERROR"))
 }
 
 impl System {

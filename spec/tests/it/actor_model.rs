@@ -3,10 +3,10 @@
 use super::search::{checks, search, world};
 use fencepost_search::{Fingerprint, Options, run_bfs};
 use fencepost_spec::actor_model::{ActorSystem, Report};
-use fencepost_spec::mutants::{Expect, MUTANTS};
 use fencepost_spec::properties::{Id, Kind, PROPERTIES};
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, RuleSet, find};
 use fencepost_spec::system::{Fault, System};
+use fencepost_spec_models::mutants::{Expect, MUTANTS};
 use stateright::{Checker, Model, Path};
 use std::collections::{BTreeSet, HashSet};
 use std::hash::Hash;

@@ -193,7 +193,7 @@ fn a_stored_trace_opens_although_a_search_rejects_its_scenario_or_rules() {
         let text = format!(
             "story: s\nscenario: {scenario}\nrules: tv1\nmutant: none\nexpect: holds\n\nP start\n"
         );
-        let trace = fencepost_spec::trace::TraceFile::read(&text).expect(scenario);
+        let trace = fencepost_spec_models::trace_file::TraceFile::read(&text).expect(scenario);
         assert_eq!(trace.rules, Tv1);
     }
 }

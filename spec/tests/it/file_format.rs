@@ -2,9 +2,9 @@
 
 use super::search::checks;
 use fencepost_search::{Options, run_bfs};
-use fencepost_spec::mutants;
 use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, find, named};
 use fencepost_spec::system::{Fault, System};
+use fencepost_spec_models::mutants;
 
 /// The state limit that keeps this test fast.
 const QUICK: u64 = 1_000;

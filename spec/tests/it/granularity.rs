@@ -3,9 +3,9 @@
 
 use super::search::{broken, checks, search, world};
 use fencepost_search::{Observer, Options, run_bfs_observed};
-use fencepost_spec::mutants::MUTANTS;
 use fencepost_spec::scenario::{CATALOGUE, Granularity, RuleSet, Scenario};
 use fencepost_spec::system::{State, System};
+use fencepost_spec_models::mutants::MUTANTS;
 use std::collections::BTreeSet;
 
 /// The scenarios that are small at E0 too.

@@ -3,10 +3,11 @@
 
 use super::liveness;
 use super::search::search;
-use fencepost_spec::mutants::{self, Cannot, Expect, FAIR_PLANS, GUARDS, NO_GUARDS, Side};
 use fencepost_spec::properties::{Id, Kind};
 use fencepost_spec::rules::Rule;
 use fencepost_spec::scenario::find;
+use fencepost_spec_models::mutants;
+use fencepost_spec_models::mutants::{Cannot, Expect, FAIR_PLANS, GUARDS, NO_GUARDS, Side};
 use std::collections::BTreeSet;
 
 #[test]
@@ -24,7 +25,7 @@ fn every_rule_is_classified_as_guard_or_non_guard() {
     let forgotten: Vec<_> = rules.difference(&known).collect();
     assert!(
         forgotten.is_empty(),
-        "{forgotten:?} is in neither GUARDS nor NO_GUARDS (spec/src/mutants/guards.rs)"
+        "{forgotten:?} is in neither GUARDS nor NO_GUARDS (spec/models/src/mutants/guards.rs)"
     );
     let gone: Vec<_> = known.difference(&rules).collect();
     assert!(gone.is_empty(), "{gone:?} is no longer a rule");

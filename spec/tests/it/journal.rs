@@ -226,7 +226,7 @@ fn a_counterexample_is_written_read_and_replayed() {
         scenario: entry,
         rules: RuleSet::Tv2,
         mutant: Some(mutant),
-        expect: trace::Expect::Violates(vec![Id::S10]),
+        expect: fencepost_spec_models::trace_file::Expect::Violates(vec![Id::S10]),
         lines: (1..)
             .zip(hit.trace.actions.iter().map(Action::to_string))
             .collect(),

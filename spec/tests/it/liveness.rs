@@ -4,12 +4,13 @@
 //! independently of the search.
 
 use fencepost_search::{Goal, Liveness, LivenessOutcome, Options, Strength, run_liveness};
-use fencepost_spec::mutants::{self, FAIR_PLANS};
 use fencepost_spec::properties::fair::{
     FAIR_CLASSES, FAIR_SCENARIOS, ON_CYCLES, fair_class, is_settled,
 };
 use fencepost_spec::scenario::{RuleSet, find};
 use fencepost_spec::system::{Action, State, System};
+use fencepost_spec_models::mutants;
+use fencepost_spec_models::mutants::FAIR_PLANS;
 
 pub(crate) fn fair() -> Liveness<System> {
     let mut liveness = Liveness::new();

@@ -2,10 +2,10 @@
 
 use super::search::{broken, checks, search};
 use fencepost_search::{Observer, Options, run_bfs, run_bfs_observed};
-use fencepost_spec::mutants::MUTANTS;
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, RuleSet, find};
 use fencepost_spec::system::symmetry::Renaming;
 use fencepost_spec::system::{State, System};
+use fencepost_spec_models::mutants::MUTANTS;
 use std::collections::HashSet;
 
 fn world(entry: &Entry, set: RuleSet) -> System {
@@ -121,7 +121,7 @@ fn check_world(
 
 #[test]
 fn every_mutant_has_the_same_verdict_with_symmetry() {
-    use fencepost_spec::mutants::Expect;
+    use fencepost_spec_models::mutants::Expect;
     let mut reduced = 0;
     for mutant in MUTANTS {
         for plan in mutant.plans {

@@ -6,7 +6,7 @@ use fencepost_lockstep::{Options, ReplayError, Run, replay, run_case, run_offset
 use fencepost_spec_models::offsets::catalogue;
 use fencepost_spec::scenario::RuleSet::{self, Tv1, Tv2, Upgrade};
 use fencepost_spec::scenario::find;
-use fencepost_spec::trace::TraceFile;
+use fencepost_spec_models::trace_file::TraceFile;
 use std::collections::BTreeSet;
 
 /// The scenario and rule set that expose each fault.

@@ -3,9 +3,8 @@
 use crate::support::{code, command, json, stderr};
 use fencepost_proof::induction::{self, Induction, Solver};
 use fencepost_proof::{Protocol, Version, assumptions};
-use fencepost_spec::mutants;
-use fencepost_tests::cpu;
-use fencepost_tests::setup;
+use fencepost_spec_models::mutants;
+use fencepost_tests::{cpu, setup};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 

@@ -13,7 +13,7 @@ use fencepost_model::traces::Cause;
 use fencepost_spec::properties::{PROPERTIES, Row};
 use fencepost_spec::scenario::pairs::Faults;
 use fencepost_spec::scenario::{CROWDS, Profile, overflow};
-use fencepost_spec::trace::Expect;
+use fencepost_spec_models::trace_file::Expect;
 use maud::{Markup, html};
 use std::collections::BTreeMap;
 

@@ -12,7 +12,7 @@ use fencepost_search::{Checks, Options};
 use fencepost_spec::properties::witness::{self, WITNESSES, Witness};
 use fencepost_spec::properties::{self, Id, Kind, PROPERTIES, Row};
 use fencepost_spec::system::{State, System};
-use fencepost_spec::trace::Expect;
+use fencepost_spec_models::trace_file::Expect;
 use serde::Serialize;
 use std::path::Path;
 

@@ -7,7 +7,7 @@ use crate::reports::{self, Destination};
 use crate::traces::{Cause, NotEnabled, Replay, Trace, replay, text};
 use crate::{builtin_traces, names, wrap};
 use fencepost_junit::{Case, Outcome, Verdict};
-use fencepost_spec::trace::Expect;
+use fencepost_spec_models::trace_file::Expect;
 use serde::Serialize;
 use std::path::Path;
 

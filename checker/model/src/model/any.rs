@@ -13,8 +13,9 @@ use fencepost_search::Fingerprint;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::properties::{Id, Place};
 use fencepost_spec::system::Actors;
-use fencepost_spec::trace::{Expect, Fact, Line};
+use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec_models::query::Condition;
+use fencepost_spec_models::trace_file::Expect;
 
 impl Model for AnyModel {
     fn setting(&self) -> Option<String> {

@@ -10,8 +10,9 @@ use fencepost_search::{Fingerprint, SearchModel};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::properties::{Id, NAMES, Place};
 use fencepost_spec::system::Actors;
-use fencepost_spec::trace::{Expect, Fact, Line};
+use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec_models::query::{Condition, Observable};
+use fencepost_spec_models::trace_file::Expect;
 use std::fmt::Debug;
 
 /// A model with a catalogue of scenarios and mutants.

@@ -9,12 +9,14 @@ use crate::harm::{self, Harm, History};
 use crate::modes;
 use crate::notation::{self, Event, Row};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::mutants::{self, FAIR_PLANS, MUTANTS};
 use fencepost_spec::properties::{Id, Place, evidence, witness};
 use fencepost_spec::scenario::{self, Entry};
 use fencepost_spec::system::{Action, Actors, NAMES, State, System};
-use fencepost_spec::trace::{Expect, Fact, Line};
+use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec_models::mutants;
+use fencepost_spec_models::mutants::{FAIR_PLANS, MUTANTS};
 use fencepost_spec_models::query::Condition;
+use fencepost_spec_models::trace_file::Expect;
 
 impl Catalogued for System {
     type Entry = Entry;

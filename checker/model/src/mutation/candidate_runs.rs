@@ -9,11 +9,11 @@ use fencepost_search::Digest;
 use fencepost_spec::actors::coordinator::EndTxnRow;
 use fencepost_spec::coverage::{Cell, CellRequest, CellState};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::mutants::{MUTANTS, Mutant};
 use fencepost_spec::rules::precedence::Precedence;
 use fencepost_spec::rules::{Clients, ProtocolRules, Setting};
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, find};
 use fencepost_spec::types::{TransactionResult, TransactionVersion};
+use fencepost_spec_models::mutants::{MUTANTS, Mutant};
 use std::collections::{BTreeSet, HashSet};
 
 /// Scenarios that cover what the default set does not: cells of the EndTxn tables, group members whose transaction has timed out

@@ -5,8 +5,8 @@ use crate::exit::Failure;
 use crate::model::{self, Target};
 use crate::run;
 use crate::search::search;
-use fencepost_spec::mutants::{Cannot, GUARDS, Guard, Side};
 use fencepost_spec::properties::{Id, Kind};
+use fencepost_spec_models::mutants::{Cannot, GUARDS, Guard, Side};
 use serde::Serialize;
 
 /// A guard in the report.

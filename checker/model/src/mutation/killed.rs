@@ -39,7 +39,7 @@ pub(crate) fn again(value: &Value, limits: &Limits) -> Result<Option<Trial>, Fai
 #[cfg(test)]
 mod tests {
     use super::*;
-    use fencepost_spec::mutants::SURVIVORS;
+    use fencepost_spec_models::mutants::SURVIVORS;
 
     fn values_of(keys: &[&str]) -> Vec<Value> {
         let keys: Vec<_> = keys.iter().map(|key| (*key).to_owned()).collect();

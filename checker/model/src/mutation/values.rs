@@ -8,11 +8,11 @@ use crate::run;
 use crate::select::{self, Run};
 use fencepost_runs::protocol::Found;
 use fencepost_search::Options;
-use fencepost_spec::mutants::{SURVIVORS, Survivor};
 use fencepost_spec::properties::Id;
 use fencepost_spec::rules::precedence::Precedence;
 use fencepost_spec::rules::{ProtocolRules, Rule};
 use fencepost_spec::types::TransactionVersion;
+use fencepost_spec_models::mutants::{SURVIVORS, Survivor};
 use serde::Serialize;
 
 /// The state limit per run in the first pass. Most values cause a violation within it.

@@ -6,7 +6,8 @@ use crate::model::{self, MUTANTS, Model, Target};
 use crate::{builtin_traces, input};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{RuleSet, TV2_FIXED};
-use fencepost_spec::trace::{Expect, Parts, TraceFile, Unreadable};
+use fencepost_spec::trace::Unreadable;
+use fencepost_spec_models::trace_file::{Expect, Parts, TraceFile};
 use std::path::Path;
 use std::{fmt, fs};
 

@@ -11,7 +11,7 @@ use crate::notation::Event;
 use fencepost_spec::properties::Id;
 use fencepost_spec::rules::Client;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::trace::Expect;
+use fencepost_spec_models::trace_file::Expect;
 
 impl Defect {
     /// The defect for whose condition `find` has found this trace.

@@ -12,7 +12,7 @@ use crate::exit::Failure;
 use crate::harm::Harm;
 use crate::model::{AnyModel, AnyState, Model, Target};
 use fencepost_spec::properties::{Id, WITH_LASSOS};
-use fencepost_spec::trace::Expect;
+use fencepost_spec_models::trace_file::Expect;
 use serde::Serialize;
 use stateright::Model as _;
 use thiserror::Error;

@@ -3,10 +3,11 @@
 use super::*;
 use crate::Version::{self, Tv1, Tv2};
 use fencepost_search::Random;
-use fencepost_spec::mutants::{self, Expect, MUTANTS, Mutant};
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::{self, RuleSet};
 use fencepost_spec::system::{Action, Fault, System};
+use fencepost_spec_models::mutants;
+use fencepost_spec_models::mutants::{Expect, MUTANTS, Mutant};
 
 fn world(scenario: &str, version: Version, mutant: Option<&str>) -> System {
     let mutant = mutant.map(|it| mutants::find(it).expect(it));

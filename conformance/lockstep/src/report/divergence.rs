@@ -1,12 +1,13 @@
 //! A step on which the two sides diverge, and the trace that leads to it.
 
 use crate::map::with_ghosts;
-use fencepost_spec::mutants::Mutant;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{Entry, RuleSet};
 use fencepost_spec::system;
 use fencepost_spec::system::{Actors, System};
-use fencepost_spec::trace::{Expect, Fact, Line, TraceFile, changes, facts};
+use fencepost_spec::trace::{Fact, Line, changes, facts};
+use fencepost_spec_models::mutants::Mutant;
+use fencepost_spec_models::trace_file::{Expect, TraceFile};
 use serde::Serialize;
 use stateright::Model;
 use std::path::{Path, PathBuf};

@@ -5,7 +5,8 @@ use crate::report::divergence::Location;
 use crate::step::Comparison;
 use crate::{Counters, Deviation, Divergence, Edge, Exclusion, Exclusions, Mismatch, deviations};
 use fencepost_spec::system::{Action, State};
-use fencepost_spec::trace::{Line, NotEnabled, TraceFile};
+use fencepost_spec::trace::{Line, NotEnabled};
+use fencepost_spec_models::trace_file::TraceFile;
 use stateright::Model;
 use thiserror::Error;
 

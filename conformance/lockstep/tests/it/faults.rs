@@ -4,7 +4,7 @@ use fencepost_lockstep::{Deviation, Options, ReplayError, replay, run_case_count
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{RuleSet, named};
 use fencepost_spec::system::{Fault, System};
-use fencepost_spec::trace::{Expect, TraceFile};
+use fencepost_spec_models::trace_file::{Expect, TraceFile};
 use stateright::{Checker, Model, Property};
 
 const MEMBER: &str = "like: offsets-fail-over";

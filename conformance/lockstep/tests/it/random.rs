@@ -8,7 +8,7 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::{Entry, RuleSet, find};
 use fencepost_spec::system::System;
-use fencepost_spec::trace::TraceFile;
+use fencepost_spec_models::trace_file::TraceFile;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestCaseError, TestError, TestRng, TestRunner};
 use std::cell::RefCell;

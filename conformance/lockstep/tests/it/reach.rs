@@ -8,7 +8,7 @@ use fencepost_search::Random;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, named, pairs};
 use fencepost_spec::system::System;
-use fencepost_spec::trace::TraceFile;
+use fencepost_spec_models::trace_file::TraceFile;
 use std::path::Path;
 
 const MEMBER: &str = "fetch offset, send p0, commit offset, 1 input";

@@ -3,9 +3,10 @@
 use super::catalogue::{self, Entry};
 use super::mutants::{self, Mutant};
 use super::{Action, State};
+use crate::trace_file::{Expect, Parts};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::trace::{Expect, Parts, Unreadable};
+use fencepost_spec::trace::Unreadable;
 use std::fmt;
 use thiserror::Error;
 

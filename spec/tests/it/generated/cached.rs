@@ -5,9 +5,9 @@ use crate::search::world;
 use fencepost_runs::Found;
 use fencepost_runs::instrumented::{Instrumented, checks};
 use fencepost_search::Options;
-use fencepost_spec::mutants::MUTANTS;
 use fencepost_spec::scenario::{CATALOGUE, Entry};
 use fencepost_spec::system::System;
+use fencepost_spec_models::mutants::MUTANTS;
 
 /// Everything that a search reports, apart from times and sizes.
 fn report(model: &Instrumented, found: Found) -> impl PartialEq + use<> {

@@ -3,7 +3,7 @@
 #![no_main]
 
 use fencepost_spec::scenario;
-use fencepost_spec::trace::TraceFile;
+use fencepost_spec_models::trace_file::TraceFile;
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
     let _ = TraceFile::read(text);

@@ -10,9 +10,9 @@ use fencepost_spec::message::{Correlation, Message};
 use fencepost_spec::properties::{Kind, PROPERTIES};
 use fencepost_spec::scenario::{CATALOGUE, Granularity, Profile};
 use fencepost_spec::system::{Action, State, System};
-use fencepost_spec::trace::TraceFile;
 use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use fencepost_spec::types::{Identity, TransactionVersion, TransactionalId};
+use fencepost_spec_models::trace_file::TraceFile;
 use serde_json::{Value, json};
 
 use crate::evidence::history::Batch;

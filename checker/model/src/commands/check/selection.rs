@@ -9,7 +9,7 @@ use crate::select;
 use crate::traces::known_defect;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{Profile, overflow, pairs};
-use fencepost_spec::trace::Expect;
+use fencepost_spec_models::trace_file::Expect;
 
 /// The positional arguments, resolved.
 pub(super) struct Selection {

@@ -10,7 +10,7 @@ use crate::regression::Comparison;
 use crate::traces::{Trace, replay, text};
 use crate::{program, wrap};
 use fencepost_spec::system::System;
-use fencepost_spec::trace::Expect;
+use fencepost_spec_models::trace_file::Expect;
 
 /// One run, for `--verbose`. A known violation takes one line unless its scenario was `named`.
 pub(super) fn of_run(run: &RunReport, named: bool) -> Result<String, Failure> {

@@ -2,12 +2,14 @@
 
 use super::super::plan::{equivalent, killed};
 use super::Mutant;
-use crate::actors::coordinator::{EndTxnCell, EndTxnGuard, EndTxnRow, Freshness, TransactionState};
-use crate::properties::Id::*;
-use crate::protocol::error_code::ErrorCode;
-use crate::protocol::types::{TransactionResult, TransactionVersion};
-use crate::rules::EpochRule;
-use crate::scenario::RuleSet::*;
+use fencepost_spec::actors::coordinator::{
+    EndTxnCell, EndTxnGuard, EndTxnRow, Freshness, TransactionState,
+};
+use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::properties::Id::*;
+use fencepost_spec::rules::EpochRule;
+use fencepost_spec::scenario::RuleSet::*;
+use fencepost_spec::types::{TransactionResult, TransactionVersion};
 
 pub(super) const M01A: Mutant = Mutant {
     id: "M01a",

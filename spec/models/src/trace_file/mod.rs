@@ -13,13 +13,18 @@
 //!
 //! `#` begins a comment that goes to the end of the line.
 
-use super::expect::{self, Expect};
-use super::{Line, Unreadable};
+mod earlier_releases;
+mod expect;
+#[cfg(test)]
+mod tests;
+
+pub use expect::Expect;
+
 use crate::mutants::{self, MUTANTS, Mutant};
-use crate::scenario::{self, CATALOGUE, Entry, RuleSet};
-use crate::spelling;
-use crate::syntax::{header_line, lines};
-use crate::system::System;
+use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet};
+use fencepost_spec::system::System;
+use fencepost_spec::trace::{Line, NotEnabled, Replayed, Unreadable, header_line, lines};
+use fencepost_spec::{scenario, spelling};
 use std::{fmt, iter};
 
 /// Whether a header has a whole scenario in place of a name.
@@ -91,6 +96,14 @@ impl TraceFile {
             expect: parts.expect()?,
         };
         Ok(trace.with_rules_of_its_release())
+    }
+
+    /// Replays it on the model.
+    ///
+    /// # Errors
+    /// [`NotEnabled`] for the first line that is not the text of an enabled action.
+    pub fn replay(&self) -> Result<Replayed, NotEnabled> {
+        self.system().replay(&self.lines)
     }
 
     /// The system in which it runs.

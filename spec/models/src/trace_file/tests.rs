@@ -1,6 +1,7 @@
-use super::vocabulary::{VERBS, find_verb};
 use super::*;
-use crate::scenario::{CATALOGUE, RuleSet};
+use fencepost_spec::scenario::{CATALOGUE, RuleSet};
+use fencepost_spec::trace::vocabulary::{VERBS, find_verb};
+use fencepost_spec::trace::{Change, actors, changes, facts, vocabulary};
 use std::collections::BTreeSet;
 
 #[test]
@@ -30,7 +31,7 @@ fn every_actor_name_parses_to_its_kind() {
 fn fact_names_are_unique_within_a_state() {
     let folder = concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/../tests/traces/counterexample"
+        "/../../tests/traces/counterexample"
     );
     let mut seen = 0;
     for entry in std::fs::read_dir(folder).expect("the trace directory exists") {
@@ -195,7 +196,7 @@ fn the_changes_of_a_step_cover_its_actor_and_the_network() {
 fn the_previous_producer_id_is_shown_after_a_rotation() {
     let path = concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/../tests/traces/tour/8_last_epoch.trace"
+        "/../../tests/traces/tour/8_last_epoch.trace"
     );
     let text = &std::fs::read_to_string(path).expect("a saved trace");
     let run = TraceFile::read(text)

@@ -1,24 +1,7 @@
 //! Traces of releases whose producer or broker differed from today's. A trace names its rule set, but not the release that wrote it.
 
 use super::{Expect, TraceFile};
-use crate::rules::Setting;
-
-/// The position of a trace's line among the lines of the enabled actions, whichever release wrote it.
-pub fn position_of_line(line: &str, enabled: &[String]) -> Option<usize> {
-    let line = line.split_whitespace().collect::<Vec<_>>().join(" ");
-    let position = |line: &str| enabled.iter().position(|it| it.eq_ignore_ascii_case(line));
-    if let Some(exact) = position(&line) {
-        return Some(exact);
-    }
-    // The request of an arbitrary client had no transactional ID.
-    let with_id = format!("{line} id=");
-    if let Some(found) = enabled.iter().position(|it| it.starts_with(&with_id)) {
-        return Some(found);
-    }
-    // The model returned a similar error in place of each of these two.
-    let line = line.replace("error=INVALID_REQUEST", "error=UNSUPPORTED_VERSION");
-    position(&line.replace("error=NOT_LEADER_OR_FOLLOWER", "error=KAFKA_STORAGE_ERROR"))
-}
+use fencepost_spec::rules::Setting;
 
 impl TraceFile {
     /// This trace with the rules that its release implied, if only they make it replay as it expects.
@@ -108,7 +91,7 @@ mod tests {
 
     #[test]
     fn a_released_trace_of_our_broker_replays_without_the_fixes_that_were_optional() {
-        let text = include_str!("../../../tests/traces/kafka/S5_expired_id_tv1.trace");
+        let text = include_str!("../../../../tests/traces/kafka/S5_expired_id_tv1.trace");
         let mut trace = TraceFile::read(text).unwrap();
         trace.scenario = trace.scenario.on_fencepost();
         assert!(!trace.is_as_expected());

@@ -1,8 +1,8 @@
 //! The scenarios in which a mutant is checked, and the expected results.
 
-use crate::properties::Id;
-use crate::rules::ProtocolRules;
-use crate::scenario::RuleSet;
+use fencepost_spec::properties::Id;
+use fencepost_spec::rules::ProtocolRules;
+use fencepost_spec::scenario::RuleSet;
 
 /// One check of a mutant.
 #[derive(Clone, Copy, Debug)]

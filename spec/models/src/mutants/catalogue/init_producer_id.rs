@@ -2,9 +2,9 @@
 
 use super::super::plan::killed;
 use super::Mutant;
-use crate::properties::Id::*;
-use crate::rules::EpochRule;
-use crate::scenario::RuleSet::*;
+use fencepost_spec::properties::Id::*;
+use fencepost_spec::rules::EpochRule;
+use fencepost_spec::scenario::RuleSet::*;
 
 pub(super) const M07: Mutant = Mutant {
     id: "M07",

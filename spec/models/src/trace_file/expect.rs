@@ -1,7 +1,7 @@
 //! The `expect` header.
 
-use super::Unreadable;
-use crate::protocol::property_id::{Id, PROPERTIES};
+use fencepost_spec::properties::{Id, PROPERTIES};
+use fencepost_spec::trace::Unreadable;
 use std::fmt;
 
 /// What a trace is expected to show.

@@ -15,7 +15,7 @@ mod partition;
 mod storage;
 
 use super::plan::Plan;
-use crate::rules::ProtocolRules;
+use fencepost_spec::rules::ProtocolRules;
 
 /// An edit of the correct rules.
 #[derive(Clone, Copy, Debug)]

@@ -4,12 +4,12 @@
 //! A guard's two mutants need not edit the same rule: a missing guard and an overly strict one are often two rules (for
 //! a marker at the epoch of the open transaction, M05 and M06a).
 
-use crate::scenario::RuleSet;
+use fencepost_spec::scenario::RuleSet;
 
 /// A guard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Guard {
-    /// Its key in [`crate::rules::ProtocolRules`].
+    /// Its key in [`fencepost_spec::rules::ProtocolRules`].
     pub rule: &'static str,
     /// The mutant that violates a safety property.
     pub safety: Side,

@@ -2,8 +2,8 @@
 
 use super::super::plan::{equivalent, killed};
 use super::Mutant;
-use crate::properties::Id::*;
-use crate::scenario::RuleSet::*;
+use fencepost_spec::properties::Id::*;
+use fencepost_spec::scenario::RuleSet::*;
 
 pub(super) const M23A: Mutant = Mutant {
     id: "M23a",

@@ -1,8 +1,8 @@
 //! Checks of mutants on fair cycles. Every retriable error is actually sent, so a livelock is a cycle, and a deadlock
 //! is a state that a fair run never leaves.
 
-use crate::properties::Id;
-use crate::scenario::RuleSet;
+use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::RuleSet;
 
 /// One liveness check of a mutant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,9 +2,9 @@
 
 use super::super::plan::{equivalent, killed};
 use super::Mutant;
-use crate::properties::Id::*;
-use crate::rules::OpenRule;
-use crate::scenario::RuleSet::*;
+use fencepost_spec::properties::Id::*;
+use fencepost_spec::rules::OpenRule;
+use fencepost_spec::scenario::RuleSet::*;
 
 pub(super) const M02: Mutant = Mutant {
     id: "M02",

@@ -13,7 +13,7 @@ pub struct Survivor {
 }
 
 impl Survivor {
-    /// Whether this entry covers the value: a [setting](crate::rules::Setting) or a [swap](crate::rules::precedence::Swap).
+    /// Whether this entry covers the value: a [setting](fencepost_spec::rules::Setting) or a [swap](fencepost_spec::rules::precedence::Swap).
     pub fn covers(&self, value: &impl fmt::Display) -> bool {
         value.to_string().starts_with(self.value)
     }
@@ -389,14 +389,14 @@ pub const SURVIVORS: &[Survivor] = &[
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::protocol::types::TransactionVersion::Tv2;
-    use crate::rules::ProtocolRules;
-    use crate::rules::precedence::Precedence;
+    use fencepost_spec::rules::ProtocolRules;
+    use fencepost_spec::rules::precedence::Precedence;
+    use fencepost_spec::types::TransactionVersion::Tv2;
 
     #[test]
     fn every_survivor_matches_a_rule_value_or_guard_swap() {
         let right = ProtocolRules::with_kip_939(Tv2);
-        let others = crate::rules::Rule::all().flat_map(|rule| right.mutations(rule));
+        let others = fencepost_spec::rules::Rule::all().flat_map(|rule| right.mutations(rule));
         let others: Vec<_> = others.map(|it| it.to_string()).collect();
         let swaps = Precedence::swaps();
         for survivor in SURVIVORS {
