@@ -1,5 +1,7 @@
 //! Human-readable number formatting.
 
+use std::time::{Duration, UNIX_EPOCH};
+
 /// A count: `1,234`, `56,789`, `8.5 million`.
 pub fn count(n: u64) -> String {
     if n >= 1_000_000 {
@@ -31,35 +33,14 @@ pub fn several(n: usize, what: &str) -> String {
 
 /// Formats a timestamp to the second; `None` if it is implausible for a log.
 pub fn utc(ms: i64) -> Option<String> {
-    const DAY: i64 = 86_400;
     const YEAR_10000: i64 = 253_402_300_800;
     let seconds = ms.div_euclid(1000);
     if !(1..YEAR_10000).contains(&seconds) {
         return None;
     }
-    let (mut days, rest) = (seconds / DAY, seconds % DAY);
-    let is_leap = |year: i64| year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-    let mut year = 1970;
-    while days >= 365 + i64::from(is_leap(year)) {
-        days -= 365 + i64::from(is_leap(year));
-        year += 1;
-    }
-    let february = 28 + i64::from(is_leap(year));
-    let mut month = 1;
-    for length in [31, february, 31, 30, 31, 30, 31, 31, 30, 31, 30] {
-        if days < length {
-            break;
-        }
-        days -= length;
-        month += 1;
-    }
-    Some(format!(
-        "{year}-{month:02}-{:02} {:02}:{:02}:{:02} UTC",
-        days + 1,
-        rest / 3600,
-        rest / 60 % 60,
-        rest % 60
-    ))
+    let time = UNIX_EPOCH + Duration::from_secs(seconds.unsigned_abs());
+    let text = humantime::format_rfc3339_seconds(time).to_string();
+    Some(text.replace('T', " ").replace('Z', " UTC"))
 }
 
 #[cfg(test)]

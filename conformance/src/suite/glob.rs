@@ -11,31 +11,7 @@ pub(super) fn matches(pattern: &str, text: &str) -> bool {
         };
         return text.split('/').next() == Some(area);
     }
-    let (pattern, text): (Vec<char>, Vec<char>) =
-        (pattern.chars().collect(), text.chars().collect());
-    let (mut at, mut on) = (0, 0);
-    let mut star: Option<(usize, usize)> = None;
-    while on < text.len() {
-        match pattern.get(at) {
-            Some('*') => {
-                star = Some((at, on));
-                at += 1;
-            }
-            Some(wanted) if *wanted == '?' || *wanted == text[on] => {
-                at += 1;
-                on += 1;
-            }
-            Some(_) | None => match star {
-                Some((back, taken)) => {
-                    at = back + 1;
-                    on = taken + 1;
-                    star = Some((back, taken + 1));
-                }
-                None => return false,
-            },
-        }
-    }
-    pattern[at..].iter().all(|rest| *rest == '*')
+    wildmatch::WildMatch::new(pattern).matches(text)
 }
 
 #[cfg(test)]

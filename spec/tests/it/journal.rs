@@ -6,7 +6,6 @@ use fencepost_search::{Checks, Observer, Options, Outcome, run_bfs, run_bfs_obse
 use fencepost_spec::properties::{self, Id};
 use fencepost_spec::scenario::{Profile, RuleSet};
 use fencepost_spec::system::{self, System};
-use fencepost_spec::trace;
 use fencepost_spec::types::TransactionVersion;
 use fencepost_spec_models::journal::catalogue::{CATALOGUE, find};
 use fencepost_spec_models::journal::mutants::{Expect, MUTANTS, Plan};

@@ -1,30 +1,42 @@
 //! The CSV report.
 
-use std::fmt::Write;
-
 use crate::suite::result::Report;
 
-/// A header, then one line per case.
-pub(super) fn render(report: &Report) -> String {
-    let mut text = "id,name,level,requirement,verdict,seconds,steps,reason\n".to_owned();
+/// A header, then one line for each case and for each broken guarantee, which is given by its name and reason.
+pub(super) fn render<'a>(
+    report: &Report,
+    broken: impl Iterator<Item = (&'a str, &'a str)>,
+) -> String {
+    let mut writer = csv::Writer::from_writer(Vec::new());
+    let mut write = |fields: [&str; 8]| {
+        let line = fields.map(|field| field.replace('\n', " "));
+        writer.write_record(line).expect("memory is writable");
+    };
+    write([
+        "id",
+        "name",
+        "level",
+        "requirement",
+        "verdict",
+        "seconds",
+        "steps",
+        "reason",
+    ]);
     for case in &report.cases {
-        let _ = writeln!(
-            text,
-            "{},{},{},{},{},{:.3},{},{}",
-            case.id,
-            case.name,
-            case.level,
-            case.requirement,
+        write([
+            &case.id.to_string(),
+            &case.name.to_string(),
+            &case.level.to_string(),
+            &case.requirement.to_string(),
             case.verdict.name(),
-            case.seconds,
-            case.steps,
-            quoted(&case.reason)
-        );
+            &format!("{:.3}", case.seconds),
+            &case.steps.to_string(),
+            &case.reason,
+        ]);
     }
-    text
-}
-
-/// A field in quotes, with the quotes in it doubled.
-pub(super) fn quoted(field: &str) -> String {
-    format!("\"{}\"", field.replace('"', "\"\"").replace('\n', " "))
+    for (name, reason) in broken {
+        write(["guarantee", name, "", "MUST", "fail", "0", "0", reason]);
+    }
+    let bytes = writer.into_inner().expect("memory is writable");
+    String::from_utf8(bytes).expect("every field is text")
 }

@@ -73,7 +73,7 @@ impl Report {
             Format::Text => text::render(self),
             Format::Junit => self.outcome().junit(),
             Format::Json => json::render(self),
-            Format::Csv => csv::render(self),
+            Format::Csv => csv::render(self, std::iter::empty()),
             Format::Html => html::render(self, ""),
         }
     }
@@ -92,11 +92,11 @@ impl Assessment {
                 json::render(&outcome.after(&assessment))
             }
             Format::Csv => {
-                self.with(Status::Broken)
-                    .fold(csv::render(&self.report), |text, row| {
-                        let reason = csv::quoted(&row.reason);
-                        format!("{text}guarantee,{},,MUST,fail,0,0,{reason}\n", row.name)
-                    })
+                let broken = self.with(Status::Broken);
+                csv::render(
+                    &self.report,
+                    broken.map(|row| (row.name, row.reason.as_str())),
+                )
             }
             Format::Html => html::render(&self.report, &(self.findings() + &self.outcome().text())),
         }
