@@ -126,6 +126,11 @@ impl RequestContext<'_> {
         Ok(())
     }
 
+    /// Whether the connection fence has rejected the request.
+    pub(super) fn is_fenced(&self) -> bool {
+        self.operations.fenced.is_some()
+    }
+
     /// Passes an authorized InitProducerId through the connection fence. `content` is the same in its retry.
     pub(super) fn admit_init(
         &mut self,

@@ -229,14 +229,9 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         now,
     };
     match key {
-        ApiKey::Produce => produce::handle(
-            cx,
-            &replicas.topics,
-            store,
-            &config.topology,
-            image,
-            first_batches,
-        ),
+        ApiKey::Produce => {
+            produce::handle(cx, &replicas.topics, store, config, image, first_batches)
+        }
         ApiKey::Fetch => fetch::handle(cx, &replicas.topics),
         ApiKey::ListOffsets => list_offsets::handle(cx, replicas, store, jobs),
         ApiKey::Metadata => metadata::handle(

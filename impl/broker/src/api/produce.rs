@@ -13,7 +13,8 @@ use itertools::Itertools;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::ProduceResponse;
 use kafka_protocol::messages::produce_response::{
-    BatchIndexAndErrorMessage, PartitionProduceResponse, TopicProduceResponse,
+    BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse,
+    TopicProduceResponse,
 };
 
 use super::context::{Handled, RequestContext};
@@ -21,15 +22,18 @@ use crate::metadata_log::image::Image;
 use crate::protocol::rejection::RequestError;
 use crate::security::authorization::acl::Resource;
 use crate::state::checks::{RejectedBatch, transaction_of};
+use crate::state::config::NodeConfig;
 use crate::state::pending::Outcome;
 use crate::state::queue::Work;
 use crate::state::rejections::lacks_replicas;
 use crate::state::store::Store;
 use crate::state::topics::{Topics, is_internal};
-use crate::state::topology::Topology;
 
 /// The first version that identifies topics by ID (KIP-516).
 const TOPIC_ID_VERSION: i16 = 13;
+
+/// The first version whose response can name a partition's leader (KIP-951).
+const LEADER_HINT_VERSION: i16 = 10;
 
 /// A batch that may go to its partition.
 struct Admitted {
@@ -39,11 +43,18 @@ struct Admitted {
     records: CheckedRecords,
 }
 
+/// Why a batch has not gone to its partition.
+enum Rejection {
+    Batch(RejectedBatch),
+    /// The connection fence wants a retry at this same leader.
+    Retry(LeaderIdAndEpoch),
+}
+
 pub(super) fn handle(
     mut cx: RequestContext<'_>,
     topics: &Topics,
     store: &mut Store,
-    topology: &Topology,
+    config: &NodeConfig,
     image: &Image,
     first_batches: &mut FirstBatches,
 ) -> Handled {
@@ -52,6 +63,7 @@ pub(super) fn handle(
         .take()
         .ok_or_else(|| RequestError::Malformed("the body cannot be decoded".to_owned()))?;
     let (request, mut checked) = (writes.request, writes.records.into_iter());
+    let topology = &config.topology;
     store.check_health();
     let transaction = transaction_of(&request).map_or(Ok(()), |it| cx.access.require(it));
     let (mut batches, mut layout) = (Vec::new(), Vec::new());
@@ -117,7 +129,18 @@ pub(super) fn handle(
             .min();
         cx.admit_tv1(id, claim, RequestKind::Produce, lowest)?;
     }
+    // The fence rejects the first writes after every TV1 abort, which must not cost franz-go a metadata refresh each time.
+    let names_leader = cx.is_fenced()
+        && cx.lookup.software.needs_leader_hint()
+        && cx.version() >= LEADER_HINT_VERSION;
     let rejections = batches.into_iter().map(|batch| match batch {
+        Ok(Admitted { at, .. }) if names_leader => {
+            cx.reject(ResponseError::NotLeaderOrFollower);
+            let leader = LeaderIdAndEpoch::default()
+                .with_leader_id(topology.node.into())
+                .with_leader_epoch(topics.epoch_of(&at).get());
+            Some(Rejection::Retry(leader))
+        }
         Ok(Admitted {
             at,
             acks,
@@ -134,7 +157,7 @@ pub(super) fn handle(
         }
         Err(rejected) => {
             cx.reject(rejected.error);
-            Some(rejected)
+            Some(Rejection::Batch(rejected))
         }
     });
     let rejections = rejections.collect_vec();
@@ -150,6 +173,11 @@ pub(super) fn handle(
             }
         });
     }
+    let endpoints = if names_leader {
+        endpoints(&cx, config)
+    } else {
+        Vec::new()
+    };
     cx.respond_to_all(|outcomes| {
         let mut results = outcomes.into_iter().zip(rejections);
         let responses = layout.into_iter().map(|(name, id, indexes)| {
@@ -165,8 +193,22 @@ pub(super) fn handle(
                 .with_topic_id(id)
                 .with_partition_responses(partitions.collect())
         });
-        ProduceResponse::default().with_responses(responses.collect())
+        ProduceResponse::default()
+            .with_responses(responses.collect())
+            .with_node_endpoints(endpoints)
     })
+}
+
+/// The address of this node, which accompanies a leader hint.
+fn endpoints(cx: &RequestContext<'_>, config: &NodeConfig) -> Vec<NodeEndpoint> {
+    let brokers = cx.brokers(config).into_iter();
+    let own = brokers.filter(|(id, ..)| *id == config.topology.node);
+    Vec::from_iter(own.map(|(id, host, port)| {
+        NodeEndpoint::default()
+            .with_node_id(id)
+            .with_host(host)
+            .with_port(port)
+    }))
 }
 
 fn admit(
@@ -221,10 +263,7 @@ fn transactional_producer(admitted: &Admitted) -> Option<(ProducerId, ProducerEp
         .map(|it| (it.producer_id, it.producer_epoch))
 }
 
-fn partition_response(
-    outcome: &Outcome,
-    rejected: Option<RejectedBatch>,
-) -> PartitionProduceResponse {
+fn partition_response(outcome: &Outcome, rejected: Option<Rejection>) -> PartitionProduceResponse {
     let response = PartitionProduceResponse::default();
     if let Outcome::Produced(produced) = outcome {
         return response
@@ -240,8 +279,10 @@ fn partition_response(
         // acknowledged record. With 0 it aborts or bumps its epoch, once it has an acknowledged record in the partition.
         return response.with_log_start_offset(0);
     }
-    let Some(rejected) = rejected else {
-        return response;
+    let rejected = match rejected {
+        Some(Rejection::Batch(rejected)) => rejected,
+        Some(Rejection::Retry(leader)) => return response.with_current_leader(leader),
+        None => return response,
     };
     if rejected.records.is_empty() {
         return response.with_error_message(rejected.message.map(Into::into));

@@ -90,6 +90,19 @@ impl Software {
         }
     }
 
+    /// Whether the client retries a batch only after its next metadata refresh, up to 5 s later, unless the response names the
+    /// partition's leader (KIP-951).
+    pub(crate) fn needs_leader_hint(self) -> bool {
+        match self {
+            Self::FranzGo => true,
+            Self::PossiblyKafkaJs
+            | Self::Java
+            | Self::Librdkafka1
+            | Self::Librdkafka2
+            | Self::Other => false,
+        }
+    }
+
     /// Whether Metadata may list a leader that has stopped, which librdkafka needs. Under TV1, franz-go looks for another
     /// transaction coordinator only once its own has left Metadata.
     pub(crate) fn tolerates_former_leaders(self) -> bool {

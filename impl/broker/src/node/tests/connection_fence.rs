@@ -271,3 +271,29 @@ fn after_an_abort_on_another_shard_kafkajs_gets_an_error_that_it_retries() {
         Some(UnknownTopicOrPartition)
     );
 }
+
+#[test]
+fn after_an_abort_franz_go_is_told_to_retry_at_the_same_leader() {
+    let (mut broker, producer, connection) = after(
+        &[Send(AddPartitions), Send(Abort), Send(AddPartitions)],
+        true,
+    );
+    let mut send = || {
+        let mut request = Request::new(Produce.frame(11, producer), Session::anonymous());
+        request.lookup.software = Software::FranzGo;
+        broker.step(Event::Request {
+            connection,
+            request,
+        });
+        broker.receive::<ProduceRequest>(11, connection).unwrap()
+    };
+    let response = send();
+    let rejected = &response.responses[0].partition_responses[0];
+    assert_eq!(rejected.error_code, NotLeaderOrFollower.code());
+    assert!(rejected.current_leader.leader_epoch >= 0);
+    assert_eq!(
+        rejected.current_leader.leader_id,
+        response.node_endpoints[0].node_id
+    );
+    assert_eq!(first_error(&send()), None);
+}
