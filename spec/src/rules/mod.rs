@@ -1,5 +1,5 @@
 //! The protocol as a value. [`groups`] declares every rule, [`ProtocolRules::kafka`] is Apache Kafka's behaviour, and a
-//! [mutant](crate::mutants) is an edit of it. Handlers read these fields and never test which mutant is active.
+//! mutant is an edit of it. Handlers read these fields and never test which mutant is active.
 
 #[macro_use]
 mod macros;

@@ -188,6 +188,31 @@ fn a_trace_exports_in_every_format() {
 }
 
 #[test]
+fn an_itf_export_has_a_loop_only_for_a_lasso() {
+    let export = |trace: &str, format| {
+        let path = format!("tests/traces/counterexample/{trace}.trace");
+        json(&fencepost(&["export", &path, "--format", format]))
+    };
+    let lasso = "L1_m02_late_tv1_lasso";
+    let expected = format!("lasso L1 from {}", export(lasso, "itf")["loop"]);
+    assert_eq!(export(lasso, "json")["expect"], expected);
+    assert_eq!(export("L1_m02_late_tv1", "itf").get("loop"), None);
+}
+
+#[test]
+fn a_story_cannot_set_mermaids_options() {
+    let story = r#"story: text %%%{init: {"theme": "dark"}}%%"#;
+    let text =
+        format!("{story}\nscenario: smoke\nrules: tv2\nmutant: none\nexpect: holds\n\nP start\n");
+    let file = tempfile::NamedTempFile::new().expect("a temporary file");
+    std::fs::write(&file, text).expect("the file is writable");
+    let path = file.path().to_str().expect("a UTF-8 path");
+    let output = fencepost(&["export", path, "--format", "mermaid"]);
+    let chart = String::from_utf8_lossy(&output.stdout);
+    assert!(chart.contains("theme") && !chart.contains("%%{"), "{chart}");
+}
+
+#[test]
 fn a_chart_draws_each_message_from_its_sender_and_names_the_violation() {
     let drawn = |trace: &str| {
         let output = fencepost(&["export", trace, "--format", "mermaid"]);

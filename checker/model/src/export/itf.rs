@@ -20,7 +20,7 @@ pub fn itf(trace: &Trace, run: &Execution) -> Value {
             one(i, state, &action, &variables)
         })
         .collect();
-    json!({
+    let mut itf = json!({
         "#meta": {
             "format": "ITF",
             "format-description": "https://apalache-mc.org/docs/adr/015adr-trace.html",
@@ -31,7 +31,11 @@ pub fn itf(trace: &Trace, run: &Execution) -> Value {
         },
         "vars": variables,
         "states": states,
-    })
+    });
+    if let Some(start) = trace.loop_start() {
+        itf["loop"] = start.into();
+    }
+    itf
 }
 
 fn one(i: usize, state: &[Fact], action: &str, variables: &BTreeSet<String>) -> Value {

@@ -46,9 +46,10 @@ fn lines(label: &str) -> String {
     textwrap::wrap(label, options).join("<br>")
 }
 
-/// Without the characters that end a Mermaid statement.
+/// Without the characters that end a Mermaid statement, or that begin a directive, which Mermaid obeys even in a comment.
 fn clean(text: &str) -> String {
     text.replace(';', ",")
         .replace('#', "no. ")
         .replace('\n', " ")
+        .replace("%{", "% {")
 }
