@@ -278,9 +278,10 @@ fn after_an_abort_franz_go_is_told_to_retry_at_the_same_leader() {
         &[Send(AddPartitions), Send(Abort), Send(AddPartitions)],
         true,
     );
+    let introduction = frame(3, &api_versions("kgo"));
+    assert!(!is_rejected(&mut broker, connection, introduction));
     let mut send = || {
-        let mut request = Request::new(Produce.frame(11, producer), Session::anonymous());
-        request.lookup.software = Software::FranzGo;
+        let request = Request::new(Produce.frame(11, producer), Session::anonymous());
         broker.step(Event::Request {
             connection,
             request,
