@@ -12,7 +12,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::cached::Cached;
 use crate::checks::{Found, property_checks};
 
 /// The number of 64-bit words in a bitset of this size.
@@ -204,32 +203,6 @@ pub(crate) fn search_unrecorded(
 }
 
 impl Instrumented {
-    /// Checks every property, breadth first and with cached steps.
-    #[inline(never)]
-    pub fn check(&self, options: &Options) -> Found {
-        Cached::new(self).search(options)
-    }
-
-    /// [`Self::check`] outside the bit mask `ignored`, with one counterexample for each property.
-    #[inline(never)]
-    pub fn check_except(&self, ignored: u32, options: &Options) -> Found {
-        Cached::new(self).except(ignored).search(options)
-    }
-
-    /// [`Self::check`] with checkpoints and a budget in bytes for the visited set.
-    ///
-    /// # Errors
-    /// [`StorageError`] if a checkpoint cannot be written or used.
-    #[inline(never)]
-    pub fn check_within(
-        &self,
-        options: &Options,
-        storage: &Storage<State>,
-        visited_memory: Option<usize>,
-    ) -> Result<Found, StorageError> {
-        Cached::new(self).search_within(options, storage, visited_memory)
-    }
-
     /// Searches breadth first, with checks that read whole states.
     #[inline(never)]
     pub fn search(&self, checks: &Checks<Self>, options: &Options) -> Found {

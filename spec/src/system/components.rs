@@ -46,10 +46,10 @@ pub struct Accesses {
     pub network: bool,
 }
 
-/// Runs `$body` for each actor's part, with its position among the components and its variant of [`Component`].
+/// Runs `$body` for each actor's part, with its position among the components, and the conversions to and from a [`Component`].
 macro_rules! for_each_part {
-    ($world:expr, |$position:ident, $part:ident, $variant:ident| $body:expr) => {
-        for_each_part!(@ $position, $part, $variant, $body;
+    ($world:expr, |$position:ident, $part:ident, $wrap:pat_param, $unwrap:pat_param| $body:expr) => {
+        for_each_part!(@ $position, $part, $wrap, $unwrap, $body;
             Producer in $world.producers.iter_mut(),
             Coordinator in $world.coordinators.iter_mut(),
             Log in std::iter::once(&mut $world.log),
@@ -57,11 +57,14 @@ macro_rules! for_each_part {
             Group in $world.group.iter_mut(),
             Consumer in $world.consumers.iter_mut())
     };
-    (@ $position:ident, $part:ident, $variant:ident, $body:expr; $($name:ident in $parts:expr),*) => {{
+    (@ $position:ident, $part:ident, $wrap:pat_param, $unwrap:pat_param, $body:expr; $($name:ident in $parts:expr),*) => {{
         let mut $position = 1;
         $(for $part in $parts {
-            #[allow(unused_imports)]
-            use Component::$name as $variant;
+            let $wrap = Component::$name;
+            let $unwrap: fn(&Component) -> &_ = |component| match component {
+                Component::$name(part) => part,
+                _ => unreachable!("the states of a scenario have the same actors"),
+            };
             $position += 1;
             $body;
         })*
@@ -97,9 +100,9 @@ impl State {
         if is_wanted(1) {
             components.push((1, Component::Budgets(*self.budgets)));
         }
-        for_each_part!(self.world, |position, part, Variant| {
+        for_each_part!(self.world, |position, part, wrap, _| {
             if is_wanted(position) {
-                components.push((position, Variant(part.clone())));
+                components.push((position, wrap(part.clone())));
             }
         });
         components
@@ -115,10 +118,8 @@ impl State {
         (*world.budgets, world.ghost_newest) = (*budgets, shared.ghost_newest);
         world.ghost_violated = shared.ghost_violated;
         self.effects.clone_from(&shared.effects);
-        for_each_part!(world, |position, part, Variant| {
-            let Variant(source) = at(position) else {
-                unreachable!("the states of a scenario have the same actors");
-            };
+        for_each_part!(world, |position, part, _, unwrap| {
+            let source = unwrap(at(position));
             if part.may_differ(source) {
                 part.clone_from(source);
             }
@@ -128,7 +129,7 @@ impl State {
     /// What was accessed since the last call.
     pub fn take_accesses(&mut self) -> Accesses {
         let mut components = u64::from(self.world.budgets.take_access()) << 1;
-        for_each_part!(self.world, |position, part, Variant| {
+        for_each_part!(self.world, |position, part, _, _| {
             components |= u64::from(part.take_access()) << position;
         });
         Accesses {

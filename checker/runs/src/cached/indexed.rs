@@ -17,7 +17,7 @@ pub(super) struct Tables {
 
 /// The numbers of a state's components, then those of its messages in the order of the network.
 #[derive(PartialEq, Eq, Hash)]
-pub(crate) struct Indexed(pub(super) SmallVec<[Id; 18]>);
+pub(super) struct Indexed(pub(super) SmallVec<[Id; 18]>);
 
 impl Clone for Indexed {
     fn clone(&self) -> Self {

@@ -29,8 +29,36 @@ use thread_local::ThreadLocal;
 /// The nodes that one thread's cache may have: some tens of megabytes.
 const CAPACITY: usize = 1 << 21;
 
+impl Instrumented {
+    /// Checks every property, breadth first and with cached steps.
+    #[inline(never)]
+    pub fn check(&self, options: &Options) -> Found {
+        Cached::new(self).search(options)
+    }
+
+    /// [`Self::check`] outside the bit mask `ignored`, with one counterexample for each property.
+    #[inline(never)]
+    pub fn check_except(&self, ignored: u32, options: &Options) -> Found {
+        Cached::new(self).except(ignored).search(options)
+    }
+
+    /// [`Self::check`] with checkpoints and a budget in bytes for the visited set.
+    ///
+    /// # Errors
+    /// [`StorageError`] if a checkpoint cannot be written or used.
+    #[inline(never)]
+    pub fn check_within(
+        &self,
+        options: &Options,
+        storage: &Storage<State>,
+        visited_memory: Option<usize>,
+    ) -> Result<Found, StorageError> {
+        Cached::new(self).search_within(options, storage, visited_memory)
+    }
+}
+
 /// The protocol model over [`Indexed`] states.
-pub(crate) struct Cached<'a> {
+struct Cached<'a> {
     model: &'a Instrumented,
     /// The properties to check, as a bit mask.
     checked: u32,
@@ -42,7 +70,7 @@ pub(crate) struct Cached<'a> {
 
 impl<'a> Cached<'a> {
     /// Checks every property, and classifies violations by their last action. It records coverage in `model`.
-    pub(crate) fn new(model: &'a Instrumented) -> Self {
+    fn new(model: &'a Instrumented) -> Self {
         Self {
             model,
             checked: u32::MAX,
@@ -54,7 +82,7 @@ impl<'a> Cached<'a> {
     }
 
     /// Keeps one counterexample for each property outside the bit mask `ignored`.
-    pub(crate) fn except(self, ignored: u32) -> Self {
+    fn except(self, ignored: u32) -> Self {
         Self {
             checked: !ignored,
             keeps_ways: false,
@@ -62,12 +90,12 @@ impl<'a> Cached<'a> {
         }
     }
 
-    pub(crate) fn search(&self, options: &Options) -> Found {
+    fn search(&self, options: &Options) -> Found {
         self.decoded(run_bfs(self, &self.checks(), options))
     }
 
     /// With checkpoints, and a budget in bytes for the visited set.
-    pub(crate) fn search_within(
+    fn search_within(
         &self,
         options: &Options,
         storage: &Storage<State>,
