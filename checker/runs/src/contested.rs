@@ -23,7 +23,7 @@ pub fn contested(
         let (system, state, mut candidates) = (&model.world, state, Vec::new());
         system.candidates(state, &mut candidates);
         for action in &candidates {
-            let response = |order| system.first_rejection(state, action, order);
+            let response = |order| system.first_rejection(&state.world, action, order);
             let Some(kafkas) = response(&Precedence::KAFKA) else {
                 continue;
             };

@@ -13,6 +13,7 @@ use fencepost_spec::actors::partition::Partition;
 use fencepost_spec::actors::producer::{ErrorClass, classify};
 use fencepost_spec::message::Message;
 use fencepost_spec::properties::{Id, Kind};
+use fencepost_spec::system::World;
 use serde::Serialize;
 
 #[derive(Clone, Copy, Serialize)]

@@ -409,12 +409,18 @@ impl Model {
         action: Action,
         out: &mut Out,
     ) -> Result<system::State, Unmodelled> {
-        *state.world.coordinators[0] = coordinator.clone();
+        // A paused thread stays with `state`, so that it can resume on a later coordinator.
+        let paused = std::mem::take(&mut state.world.coordinators[0].paused);
+        *state.world.coordinators[0] = Coordinator {
+            paused,
+            ..coordinator.clone()
+        };
         state.world.log.epoch = coordinator.epoch;
         *out = self.0.output(&state, &action);
         let next = self.0.take(&state, &action);
         let next = next.ok_or("an error for an append that no transition awaits")?;
         coordinator.clone_from(&next.world.coordinators[0]);
+        coordinator.paused.clear();
         Ok(next)
     }
 }

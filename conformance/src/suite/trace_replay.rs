@@ -134,7 +134,7 @@ fn timed_plan(file: &TraceFile) -> Result<Vec<Timed>, NotDrivable> {
     for (step, action) in (1..).zip(&actions) {
         if let Action::Deliver { message, .. } = action
             && file.scenario.changes_environment()
-            && world.is_lost(&state, message)
+            && world.is_lost(&state.world, message)
         {
             return Err(reject(
                 step,

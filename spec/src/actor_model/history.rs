@@ -3,11 +3,10 @@
 use crate::protocol::fault::Budgets;
 use crate::protocol::property_id::Id;
 use crate::protocol::types::ProducerIndex;
-use crate::system::{State, System};
 use std::fmt;
 
 /// The remaining fault budgets, and what the properties need to know about the path to a state.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub struct History {
     pub(super) budgets: Budgets,
     /// [`Actors::ghost_newest`](crate::system::Actors::ghost_newest).
@@ -18,14 +17,6 @@ pub struct History {
     pub(super) violated: u32,
     /// What the state violates if no action is enabled, such as S1 for an acknowledged commit that lacks a marker.
     pub(super) violated_if_terminal: u32,
-}
-
-impl History {
-    /// Evaluates the properties of a state that no synchronous message is about to change.
-    pub(super) fn evaluate(&mut self, model: &System, state: &State) {
-        self.violated = model.violated(state);
-        self.violated_if_terminal = model.violated_terminally(state);
-    }
 }
 
 impl fmt::Debug for History {

@@ -1,7 +1,7 @@
 //! The protocol as stateright actors, searched by stateright's own checker and browsable in its Explorer.
 //!
 //! Each producer, coordinator, partition leader and consumer is a [`Node`]: a [`stateright::actor::Actor`] that owns its state,
-//! exchanges [`Packet`]s and arms [`Timer`]s. It only lends its state to the timers and steps of [`crate::actors`].
+//! exchanges [`Packet`]s and arms [`Timer`]s. Its state and handlers are those of [`crate::actors`].
 //! [`ActorSystem`] holds the resulting [`ActorModel`](stateright::actor::ActorModel) and adds what no single actor can know:
 //!
 //! - **Fault budgets and assumptions.** A fault is enabled only while its budget lasts, and a client never contacts a coordinator
@@ -10,7 +10,9 @@
 //!   an envelope in the network, and delivering one withdraws the others.
 //! - **Atomic steps of two actors.** Loading the transaction log, for example, is a synchronous message, which is delivered before
 //!   any other step.
-//! - **Properties.** A [`History`] variable records the violations.
+//!
+//! The assumptions and the properties read stateright's state in place, as a [`World`](crate::system::World). A [`History`] variable
+//! holds the fault budgets and the violations.
 //!
 //! Every delivery is a step and no message is pruned, whatever the scenario specifies, so this model checks the reductions of
 //! the compact one. It has no liveness properties, because stateright does not search for cycles.
@@ -27,16 +29,21 @@
 //! assert_eq!(report.violated(), [Id::S1, Id::S3]);
 //! ```
 
+mod environment;
 mod history;
 mod node;
-mod nodes;
+mod node_state;
 mod packet;
 mod search;
-mod snapshot;
+mod state;
 mod system;
 mod topology;
+
+pub use environment::SystemAction;
 pub use history::History;
-pub use node::{Node, NodeState};
+pub use node::Node;
+pub use node_state::NodeState;
 pub use packet::{Packet, Timer};
 pub use search::{Counterexample, Report};
-pub use system::{ActorSystem, SystemAction, SystemState};
+pub use state::SystemState;
+pub use system::ActorSystem;

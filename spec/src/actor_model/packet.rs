@@ -57,6 +57,7 @@ impl fmt::Debug for Packet {
             Input::MarkerFailed(marker) => {
                 write!(f, "marker_failed partition=p{}", marker.partition.0)
             }
+            Input::CacheLost(epoch) => write!(f, "cache_lost epoch={}", epoch.0),
             Input::Elected(epoch) => write!(f, "elected epoch={}", epoch.0),
             Input::Deposed(leader, epoch) => {
                 write!(f, "deposed leader={} epoch={}", leader.0, epoch.0)

@@ -1,6 +1,8 @@
 //! A search by stateright's breadth-first checker, and its results in the terms of this crate.
 
-use super::system::{ActorSystem, SystemAction, SystemState};
+use super::environment::SystemAction;
+use super::state::SystemState;
+use super::system::ActorSystem;
 use crate::properties::Id;
 use crate::protocol::message::Message;
 use crate::protocol::short_list::ShortList;
@@ -116,13 +118,11 @@ impl ActorSystem {
         let mut state = self.system().initial();
         for action in &mut actions {
             if let Action::Resume(broker, at) = action {
-                let mut own = (0..)
-                    .zip(&state.effects.paused)
-                    .filter(|(_, thread)| thread.broker == *broker);
-                *at = own
-                    .nth(usize::from(*at))
-                    .expect("the model has the same threads")
-                    .0;
+                let position = state
+                    .pause_order
+                    .threads()
+                    .position(|it| it == (*broker, *at));
+                *at = position.expect("the model has the same threads") as u8;
             }
             state = self
                 .system()

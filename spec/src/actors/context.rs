@@ -1,7 +1,7 @@
 //! The inputs and outputs of a pure step function.
 
+use super::input::{Address, Input};
 use crate::protocol::coverage::Cell;
-use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::Message;
 use crate::protocol::types::{CoordinatorEpoch, List, TransactionVersion};
 use crate::rules::ProtocolRules;
@@ -46,6 +46,8 @@ pub struct Out {
     pub cell: Option<Cell>,
     /// The epoch that a coordinator's responses carry.
     pub coordinator_epoch: CoordinatorEpoch,
+    /// The actor at which the step continues, and its input.
+    pub(crate) signal: Option<(Address, Input)>,
 }
 
 impl Out {
@@ -54,10 +56,9 @@ impl Out {
         self.messages.push(message);
     }
 
-    /// Records the error that the current request gets, whether or not its response is sent.
-    pub(crate) fn note_error(&mut self, error: ErrorCode) {
-        if let Some(cell) = &mut self.cell {
-            cell.answer = error;
-        }
+    /// Continues the step at another actor.
+    pub(crate) fn signal(&mut self, to: Address, input: Input) -> Step {
+        self.signal = Some((to, input));
+        Step::Handled
     }
 }

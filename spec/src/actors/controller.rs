@@ -1,23 +1,39 @@
 //! The controller, which elects the leader of the transaction log and finalizes `transaction.version`.
 
-use super::{Address, Input, Outbox, Step};
-use crate::protocol::action::Action::{Elect, Upgrade, Varied};
-use crate::protocol::types::TransactionVersion;
+use super::{Actor, Address, Input, Out, Step};
+use crate::protocol::action::Action::{self, Elect, Upgrade, Varied};
+use crate::protocol::fault::{Budgets, Fault};
+use crate::protocol::types::{BrokerId, TransactionVersion};
 use crate::protocol::variation::Variation::*;
 
-/// Takes one step of the controller, whose state is the finalized version.
-pub(crate) fn step(version: &mut TransactionVersion, input: &Input, outbox: &mut Outbox) -> Step {
-    match *input {
-        Input::Action(Elect(broker) | Varied(ElectInPlace(broker))) => {
-            outbox.signal(Address::Log, Input::Elect(broker))
+/// The controller's whole state is the finalized version.
+impl Actor for TransactionVersion {
+    /// The number of brokers.
+    type Context<'a> = u8;
+    type Host<'a> = ();
+
+    fn timers(&self, brokers: &u8, budgets: &Budgets, mut arm: impl FnMut(Action)) {
+        if budgets.has(Fault::Election) {
+            (0..*brokers).map(BrokerId).map(Elect).for_each(&mut arm);
         }
-        Input::Action(Varied(ElectWithTail(broker, records))) => {
-            outbox.signal(Address::Log, Input::ElectWithTail(broker, records))
+        if budgets.has(Fault::Upgrade) {
+            arm(Upgrade);
         }
-        Input::Action(Upgrade) => {
-            *version = TransactionVersion::Tv2;
-            Step::Handled
+    }
+
+    fn step(&mut self, _: &u8, (): (), input: &Input, out: &mut Out) -> Step {
+        match *input {
+            Input::Action(Elect(broker) | Varied(ElectInPlace(broker))) => {
+                out.signal(Address::Log, Input::Elect(broker))
+            }
+            Input::Action(Varied(ElectWithTail(broker, records))) => {
+                out.signal(Address::Log, Input::ElectWithTail(broker, records))
+            }
+            Input::Action(Upgrade) => {
+                *self = Self::Tv2;
+                Step::Handled
+            }
+            _ => Step::NotEnabled,
         }
-        _ => Step::NotEnabled,
     }
 }

@@ -1,6 +1,5 @@
 //! What an actor receives, and how it makes another actor take part in its step.
 
-use super::context::{Out, Step};
 use crate::protocol::action::Action;
 use crate::protocol::message::{AppendTxnRecord, WriteTxnMarkers};
 use crate::protocol::record::Record;
@@ -29,7 +28,7 @@ pub(crate) enum Address {
 ///
 /// Some steps involve two actors: a load reads the transaction log, for example. The first actor then sends the second a *signal*,
 /// which is handled before any other step. If the recipient rejects it, the whole step is disabled.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Input {
     /// A delivery, a timer or a fault.
     Action(Action),
@@ -76,29 +75,15 @@ pub(crate) enum Input {
     AppendFailed(AppendTxnRecord, AppendError),
     /// Signal to a coordinator: its marker has failed with an error that it has no handler for.
     MarkerFailed(WriteTxnMarkers),
+    /// Signal to the transaction log: its leader at this epoch has no usable cache.
+    CacheLost(CoordinatorEpoch),
 }
 
 /// What a coordinator reads from the transaction log. The fields are those of the log itself.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct LoadedLog {
     pub leader: BrokerId,
     pub epoch: CoordinatorEpoch,
     pub committed: List<Option<TransactionMetadata>, 2>,
     pub appended: List<AppendTxnRecord, 2>,
-}
-
-/// What an actor's step sends. After [`Step::NotEnabled`], it is discarded with the actor's state.
-#[derive(Default)]
-pub(crate) struct Outbox {
-    /// The messages for the network.
-    pub out: Out,
-    pub signal: Option<(Address, Input)>,
-}
-
-impl Outbox {
-    /// Continues the step at another actor.
-    pub(crate) fn signal(&mut self, to: Address, input: Input) -> Step {
-        self.signal = Some((to, input));
-        Step::Handled
-    }
 }

@@ -1,8 +1,8 @@
 //! The actors of the protocol.
 //!
-//! Each folder has the actor's state in `mod.rs` and one file for each request or event. Its `actor.rs` lists the timers that the
-//! actor arms, and has the one `match` that sends each message and timer to a handler. The compact [`System`](crate::system::System)
-//! and the [stateright actors](crate::actor_model) both call that `match`.
+//! Each folder has the actor's whole state in `mod.rs`, and one file for each request or event. Its `actor.rs` implements the trait
+//! `Actor`: it lists the timers that the actor arms, and sends each message and timer to its handler. The compact
+//! [`System`](crate::system::System) and stateright's [`ActorModel`](crate::actor_model) both run the actors through that trait.
 //!
 //! A handler is pure: it reads a [`Context`], changes its own actor and adds messages to an [`Out`].
 //!
@@ -10,9 +10,11 @@
 //! injected bug, `repair::` is a repair of one of Kafka's defects, and `trunk::` is a change after 4.4.0. To read Kafka's behaviour,
 //! take each such call as false, or skip it.
 
+mod actor;
+mod arrival;
 pub mod consumer;
 mod context;
-pub(crate) mod controller;
+mod controller;
 pub mod coordinator;
 pub mod group;
 mod input;
@@ -21,5 +23,6 @@ pub mod partition;
 pub mod producer;
 pub mod transaction_log;
 
+pub(crate) use actor::Actor;
 pub use context::{Context, Out, Step};
-pub(crate) use input::{Address, Input, LoadedLog, Outbox};
+pub(crate) use input::{Address, Input, LoadedLog};

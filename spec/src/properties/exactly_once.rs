@@ -4,12 +4,12 @@ use crate::actors::partition::{Record, RecordKind, decided};
 use crate::actors::producer::{Item, Workload};
 use crate::protocol::types::*;
 use crate::scenario::seed::Seed;
-use crate::system::{Actors, System};
+use crate::system::{System, World};
 
 /// Whether a partition's committed records are repeated or out of order: within a transaction, within a producer without
 /// transactions, or among all those that stand for input records.
 pub(super) fn out_of_order(
-    world: &System,
+    system: &System,
     partition: PartitionIndex,
     committed: &[&Record],
 ) -> bool {
@@ -17,10 +17,10 @@ pub(super) fn out_of_order(
         let not_smaller = committed[..i]
             .iter()
             .filter(|it| it.payload >= record.payload);
-        let Some(workload) = processor(world, record) else {
+        let Some(workload) = processor(system, record) else {
             return not_smaller.into_iter().any(|it| is_same_sender(it, record));
         };
-        let mut outputs = not_smaller.filter(|it| processor(world, it).is_some());
+        let mut outputs = not_smaller.filter(|it| processor(system, it).is_some());
         // A transaction may write several equal records for its input.
         outputs.clone().count() >= workload.sends_to(partition).max(1)
             || outputs.any(|it| it.ghost != record.ghost)
@@ -34,28 +34,28 @@ fn is_same_sender(one: &Record, other: &Record) -> bool {
 }
 
 /// The script that wrote the record, if the record stands for an input record.
-fn processor<'a>(world: &'a System, record: &Record) -> Option<&'a Workload> {
-    let (producer, _) = record.ghost.ghost_reveal(world.scenario.ghost_key)?;
-    let is_seeded = producer.0 == 0 && matches!(world.scenario.seed, Seed::TakenOver { .. });
-    Some(world.workload(producer)).filter(|it| it.processes_input() && !is_seeded)
+fn processor<'a>(system: &'a System, record: &Record) -> Option<&'a Workload> {
+    let (producer, _) = record.ghost.ghost_reveal(system.scenario.ghost_key)?;
+    let is_seeded = producer.0 == 0 && matches!(system.scenario.seed, Seed::TakenOver { .. });
+    Some(system.workload(producer)).filter(|it| it.processes_input() && !is_seeded)
 }
 
 /// Whether the committed offset is past an input whose output record is missing or aborted, so it will never be processed.
-pub(super) fn input_is_lost(world: &System, state: &Actors) -> bool {
-    let Some(group) = &state.group else {
+pub(super) fn input_is_lost(system: &System, state: &impl World) -> bool {
+    let Some(group) = state.group() else {
         return false;
     };
-    let mut processors = world
+    let mut processors = system
         .scenario
         .workloads
         .iter()
         .filter(|it| it.processes_input());
     let has_output = |it: &Workload| it.items.iter().any(|it| matches!(it, Item::Send(_)));
-    let outputs = &state.partitions[..usize::from(world.scenario.partitions)];
+    let outputs = || state.partitions().take(system.scenario.partitions.into());
     // The logs cannot show that an input was processed if it has no output, or its output was deleted.
     if processors.clone().next().is_none()
         || !processors.all(has_output)
-        || outputs.iter().any(|p| p.deleted)
+        || outputs().any(|p| p.deleted)
     {
         return false;
     }
@@ -63,9 +63,9 @@ pub(super) fn input_is_lost(world: &System, state: &Actors) -> bool {
         log.iter().any(|record| {
             record.kind == RecordKind::Data
                 && record.payload == input
-                && processor(world, record).is_some()
+                && processor(system, record).is_some()
                 && decided(log, record) != Some(TransactionResult::Abort)
         })
     };
-    (0..group.committed.0).any(|input| !outputs.iter().any(|p| stands(&p.log, Payload(input))))
+    (0..group.committed.0).any(|input| !outputs().any(|p| stands(&p.log, Payload(input))))
 }

@@ -1,11 +1,10 @@
 //! Evaluates every property on a state of the [`System`], and makes that a stateright [`Model`].
 
 use super::{safety, terminal};
-use crate::actors::coordinator::Slot;
 use crate::protocol::message::Message;
 use crate::protocol::property_id::Id;
 use crate::scenario::RuleSet;
-use crate::system::{Action, Actors, State, System};
+use crate::system::{Action, Actors, State, System, World};
 use stateright::{Model, Property};
 
 /// The properties that are checked on cycles, and S1 for its clause that an acknowledged commit becomes visible.
@@ -27,7 +26,13 @@ pub enum Subject<M = Message> {
 impl<M: Copy> Subject<M> {
     /// The properties that any subject violates in a state with this network, as a mask of bits.
     #[inline]
-    pub fn violated(network: &[M], mut violated_by: impl FnMut(Self) -> u32) -> u32 {
+    pub fn violated<'a>(
+        network: impl IntoIterator<Item = &'a M>,
+        mut violated_by: impl FnMut(Self) -> u32,
+    ) -> u32
+    where
+        M: 'a,
+    {
         let mut violated = violated_by(Self::Logs);
         violated |= violated_by(Self::Producers) | violated_by(Self::Coordinators);
         for message in network {
@@ -40,30 +45,31 @@ impl<M: Copy> Subject<M> {
 impl System {
     /// The safety properties that `state` violates, as a mask of bits.
     pub fn violated(&self, state: &State) -> u32 {
-        Subject::violated(&state.network, |subject| self.violated_by(state, subject))
+        self.violated_by_world(&state.world)
     }
 
     /// The invariants of one subject that `state` violates.
     #[inline]
     pub fn violated_by(&self, state: &State, subject: Subject) -> u32 {
-        let may_throw = matches!(subject, Subject::Coordinators);
-        self.violated_in_actors(&state.world, subject)
-            | safety::check(Id::S15, !may_throw || self.no_handler_throws(state))
+        self.violated_in(&state.world, subject)
     }
 
-    /// The invariants that the actors' states and the steps so far violate. They depend on no effect of a fault.
-    #[doc(hidden)]
+    /// [`Self::violated`] for a model that embeds these actors. Only the protocol model checks S15.
     pub fn violated_by_actors(&self, world: &Actors) -> u32 {
-        Subject::violated(&world.network, |it| self.violated_in_actors(world, it))
+        self.violated_by_world(world) & !Id::S15.bit()
+    }
+
+    pub(crate) fn violated_by_world(&self, world: &impl World) -> u32 {
+        Subject::violated(world.network(), |it| self.violated_in(world, it))
     }
 
     #[inline]
-    fn violated_in_actors(&self, world: &Actors, subject: Subject) -> u32 {
+    fn violated_in(&self, world: &impl World, subject: Subject) -> u32 {
         match subject {
             Subject::Logs => safety::violated_by_logs(self, world),
             Subject::Producers => safety::violated_by_producers(self, world),
             Subject::Coordinators => {
-                safety::violated_by_coordinators(self, world) | world.ghost_violated
+                safety::violated_by_coordinators(self, world) | world.ghost_violated()
             }
             Subject::Message(message) => safety::violated_by_message(world, &message),
         }
@@ -75,7 +81,6 @@ impl System {
     }
 
     /// The properties that a state with these actors violates if it is terminal.
-    #[doc(hidden)]
     pub fn violated_terminally_by_actors(&self, world: &Actors) -> u32 {
         terminal::violated(self, world)
     }
@@ -84,26 +89,6 @@ impl System {
     pub fn violates(&self, state: &State, mask: u32) -> bool {
         self.violated(state) & mask != 0
             || self.violated_terminally(state) & mask != 0 && self.enabled(state).is_empty()
-    }
-
-    /// S15.
-    fn no_handler_throws(&self, state: &State) -> bool {
-        let mut slots = state
-            .world
-            .coordinators
-            .iter()
-            .flat_map(|coordinator| &coordinator.slots);
-        !state.effects.ghost_has_thrown && !slots.any(|slot| self.has_invalid_transition(slot))
-    }
-
-    /// Whether a handler has begun a transition that `TransactionMetadata.prepareTransitionTo` rejects.
-    fn has_invalid_transition(&self, slot: &Slot) -> bool {
-        let to = slot
-            .pending
-            .as_ref()
-            .and_then(|pending| pending.to.as_ref());
-        let transition = slot.metadata.as_ref().zip(to);
-        transition.is_some_and(|(from, to)| !self.may_follow(from, to) && from != to)
     }
 }
 
@@ -136,17 +121,17 @@ pub fn witness(id: Id) -> Option<Witness> {
     })
 }
 
-/// The invariants as stateright's own, each with its ID, for a model whose method `$violates` takes a state and a bit mask. stateright
-/// takes plain functions, so there is one for each bit.
+/// Declares each safety property to stateright, given whether a model's state satisfies the property with a given bit. stateright takes
+/// plain functions, so there is one for each bit.
 macro_rules! invariants {
-    ($model:ty, $violates:ident) => {
-        $crate::properties::invariants!($model, $violates, 0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31)
+    ($holds:expr) => {
+        $crate::properties::invariants!($holds, 0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31)
     };
-    ($model:ty, $violates:ident, $($bit:literal)+) => {{
-        let conditions: [fn(&$model, &_) -> bool; 32] = [$(|model, state| !model.$violates(state, 1 << $bit)),+];
+    ($holds:expr, $($bit:literal)+) => {{
+        let conditions: [fn(&_, &_) -> bool; 32] = [$(|model, state| $holds(model, state, 1 << $bit)),+];
         let rows = $crate::protocol::property_id::PROPERTIES.iter().zip(conditions);
         rows.filter(|(row, _)| row.kind == $crate::protocol::property_id::Kind::Safety)
-            .map(|(row, holds)| (row.id, stateright::Property::<$model>::always(row.id.name(), holds)))
+            .map(|(row, holds)| (row.id, holds))
     }};
 }
 
@@ -169,8 +154,9 @@ impl Model for System {
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
-        invariants!(Self, violates)
-            .map(|(_, property)| property)
+        let invariants = invariants!(|system: &Self, state, bit| !system.violates(state, bit));
+        invariants
+            .map(|(id, holds)| Property::always(id.name(), holds))
             .collect()
     }
 }

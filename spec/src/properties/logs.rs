@@ -2,7 +2,7 @@
 
 use crate::actors::partition::{Partition, Record, RecordKind, decided, read_committed_view};
 use crate::protocol::types::*;
-use crate::system::{Actors, System};
+use crate::system::{System, World};
 
 /// A record of a data partition, or an offset of the offsets partition.
 pub(super) struct DataRecord<'a> {
@@ -32,8 +32,8 @@ pub(super) struct Logs<'a>(List<DataRecord<'a>, 8>);
 impl<'a> Logs<'a> {
     /// Adds the records of every partition. It fills `self` in place, because returning the list would copy it.
     #[inline]
-    pub(super) fn read(&mut self, world: &System, state: &'a Actors) {
-        for partition in &state.partitions {
+    pub(super) fn read(&mut self, system: &System, state: &'a impl World) {
+        for partition in state.partitions() {
             if partition.log.is_empty() {
                 continue;
             }
@@ -50,7 +50,7 @@ impl<'a> Logs<'a> {
                 self.0.push(DataRecord {
                     partition,
                     record,
-                    transaction: record.ghost.ghost_reveal(world.scenario.ghost_key),
+                    transaction: record.ghost.ghost_reveal(system.scenario.ghost_key),
                     marker,
                     result: match marker.map(|marker| marker.kind) {
                         Some(RecordKind::Marker(result)) => Some(result),

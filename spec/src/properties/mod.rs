@@ -10,7 +10,7 @@ mod invariants;
 mod logs;
 pub(crate) mod outcome;
 pub(crate) mod safety;
-mod terminal;
+pub(crate) mod terminal;
 pub mod witness;
 
 pub use crate::protocol::property_id::{Id, Kind, NAMES, PROPERTIES, Row};

@@ -3,30 +3,26 @@
 use crate::actors::partition::RecordKind;
 use crate::actors::producer::{Outcome, Producer};
 use crate::protocol::types::ProducerIndex;
-use crate::system::{Actors, System};
+use crate::system::{System, World};
 
 /// The outcome of transaction `txn` of `producer`, as known to its application or to the instances that took it over.
 #[inline]
-pub fn outcome(world: &System, state: &Actors, producer: ProducerIndex, txn: u8) -> Outcome {
-    if state
-        .producers
-        .iter()
-        .all(|it| it.takeover == Outcome::Open)
-    {
+pub fn outcome(system: &System, state: &impl World, producer: ProducerIndex, txn: u8) -> Outcome {
+    if state.producers().all(|it| it.takeover == Outcome::Open) {
         return own_outcome(state, producer, txn);
     }
-    outcome_after_takeover(world, state, producer, txn)
+    outcome_after_takeover(system, state, producer, txn)
 }
 
 fn outcome_after_takeover(
-    world: &System,
-    state: &Actors,
+    system: &System,
+    state: &impl World,
     producer: ProducerIndex,
     txn: u8,
 ) -> Outcome {
     let own = own_outcome(state, producer, txn);
-    let takers = state.producers.iter();
-    let takers = takers.filter(|it| taken_over(world, state, it) == Some((producer, txn)));
+    let takers = state.producers();
+    let takers = takers.filter(|it| taken_over(system, state, it) == Some((producer, txn)));
     // A later instance may commit what an earlier one was fenced from.
     let closest_to_commit = takers.map(|it| it.takeover).max_by_key(|it| match it {
         Outcome::Open => 0,
@@ -43,13 +39,18 @@ fn outcome_after_takeover(
 }
 
 /// Whether an instance entitled to commit the transaction has requested it.
-pub fn commit_requested(world: &System, state: &Actors, producer: ProducerIndex, txn: u8) -> bool {
+pub fn commit_requested(
+    system: &System,
+    state: &impl World,
+    producer: ProducerIndex,
+    txn: u8,
+) -> bool {
     is_of_commit(own_outcome(state, producer, txn))
-        || is_of_commit(outcome(world, state, producer, txn))
+        || is_of_commit(outcome(system, state, producer, txn))
 }
 
-fn own_outcome(state: &Actors, producer: ProducerIndex, txn: u8) -> Outcome {
-    state.producers[usize::from(producer.0)].outcome[usize::from(txn)]
+fn own_outcome(state: &impl World, producer: ProducerIndex, txn: u8) -> Outcome {
+    state.producer(producer).outcome[usize::from(txn)]
 }
 
 fn is_of_commit(outcome: Outcome) -> bool {
@@ -63,21 +64,25 @@ fn is_of_commit(outcome: Outcome) -> bool {
 }
 
 /// The transaction that `taker` has taken over, if any. It commits only the one that the manager recorded.
-fn taken_over(world: &System, state: &Actors, taker: &Producer) -> Option<(ProducerIndex, u8)> {
+fn taken_over(
+    system: &System,
+    state: &impl World,
+    taker: &Producer,
+) -> Option<(ProducerIndex, u8)> {
     if taker.takeover == Outcome::Open {
         return None;
     }
-    let predecessor = world.workload(taker.index).takes_over?;
+    let predecessor = system.workload(taker.index).takes_over?;
     if !is_of_commit(taker.takeover) {
-        return Some((predecessor, state.producers[usize::from(predecessor.0)].txn));
+        return Some((predecessor, state.producer(predecessor).txn));
     }
-    let mut records = state.partitions.iter().flat_map(|it| &it.log);
+    let mut records = state.partitions().flat_map(|it| &it.log);
     let prepared = records
-        .find(|it| it.kind == RecordKind::Data && Some(it.identity) == state.manager.prepared);
+        .find(|it| it.kind == RecordKind::Data && Some(it.identity) == state.manager().prepared);
     match prepared {
-        Some(record) => record.ghost.ghost_reveal(world.scenario.ghost_key),
+        Some(record) => record.ghost.ghost_reveal(system.scenario.ghost_key),
         // Its records have gone with their topic, and it may have been another producer's.
-        None if state.partitions.iter().any(|partition| partition.deleted) => None,
+        None if state.partitions().any(|partition| partition.deleted) => None,
         None => Some((predecessor, 0)),
     }
 }

@@ -7,12 +7,12 @@ use crate::actors::partition::{Partition, Record, RecordKind, decided};
 use crate::actors::producer::{Item, Outcome, Phase, Producer};
 use crate::protocol::message::RequestKind;
 use crate::protocol::types::*;
-use crate::system::{Actors, System};
+use crate::system::{System, World};
 
 /// The properties that a terminal state violates.
-pub(super) fn violated(world: &System, state: &Actors) -> u32 {
+pub(crate) fn violated(system: &System, state: &impl World) -> u32 {
     let mut broken = 0;
-    if state.partitions.iter().any(|p| hangs(state, p)) || stays_ongoing(world, state) {
+    if state.partitions().any(|p| hangs(state, p)) || stays_ongoing(system, state) {
         broken |= Id::L1.bit();
     }
     if decision_is_stuck(state) {
@@ -21,11 +21,11 @@ pub(super) fn violated(world: &System, state: &Actors) -> u32 {
     if offsets_are_stuck(state) {
         broken |= Id::L3.bit();
     }
-    for producer in &state.producers {
-        if !may_rest(world, state, producer) {
+    for producer in state.producers() {
+        if !may_rest(system, state, producer) {
             broken |= Id::L4.bit();
         }
-        if acknowledged_commit_is_invisible(world, state, producer) {
+        if acknowledged_commit_is_invisible(system, state, producer) {
             broken |= Id::S1.bit();
         }
     }
@@ -33,7 +33,7 @@ pub(super) fn violated(world: &System, state: &Actors) -> u32 {
 }
 
 /// An undecided record whose transaction the coordinator does not have.
-fn hangs(state: &Actors, partition: &Partition) -> bool {
+fn hangs(state: &impl World, partition: &Partition) -> bool {
     let undecided = |r: &&Record| {
         r.kind == RecordKind::Data && r.transactional && decided(&partition.log, r).is_none()
     };
@@ -46,8 +46,8 @@ fn hangs(state: &Actors, partition: &Partition) -> bool {
 }
 
 /// Whether the log has an open transaction of this producer id with this partition.
-fn is_ongoing(state: &Actors, partition: PartitionIndex, producer_id: ProducerId) -> bool {
-    state.log.committed.iter().flatten().any(|m| {
+fn is_ongoing(state: &impl World, partition: PartitionIndex, producer_id: ProducerId) -> bool {
+    state.log().committed.iter().flatten().any(|m| {
         m.state == TransactionState::Ongoing
             && m.producer_id == producer_id
             && m.partitions.contains(partition)
@@ -56,22 +56,22 @@ fn is_ongoing(state: &Actors, partition: PartitionIndex, producer_id: ProducerId
 
 /// Whether a transaction remains Ongoing although it has a timeout. That of a crashed producer must have been aborted. Any
 /// other, such as one that a delayed request opened, may have run out of timer budget, but its timer must be running.
-fn stays_ongoing(world: &System, state: &Actors) -> bool {
+fn stays_ongoing(system: &System, state: &impl World) -> bool {
     // L2 covers a missing coordinator and a pending transition.
     let has_no_timer = |id: TransactionalId| {
         state.leader().is_some_and(|leader| {
             leader.slots[usize::from(id.0)].pending.is_none()
-                && leader.can_time_out(&world.rules, id).is_none()
+                && leader.can_time_out(&system.rules, id).is_none()
         })
     };
-    let mut logged = (0..).map(TransactionalId).zip(&state.log.committed);
+    let mut logged = (0..).map(TransactionalId).zip(&state.log().committed);
     logged.any(|(id, metadata)| {
         metadata.is_some_and(|it| it.state == TransactionState::Ongoing && !it.two_phase)
-            && (world.is_abandoned(state, id) || has_no_timer(id))
+            && (system.is_abandoned(state, id) || has_no_timer(id))
     })
 }
 
-fn decision_is_stuck(state: &Actors) -> bool {
+fn decision_is_stuck(state: &impl World) -> bool {
     let Some(leader) = state.leader() else {
         return true;
     };
@@ -80,8 +80,8 @@ fn decision_is_stuck(state: &Actors) -> bool {
     })
 }
 
-fn offsets_are_stuck(state: &Actors) -> bool {
-    let (Some(group), Some(partition)) = (&state.group, state.offsets_partition()) else {
+fn offsets_are_stuck(state: &impl World) -> bool {
+    let (Some(group), Some(partition)) = (state.group(), state.offsets_partition()) else {
         return false;
     };
     let staged = group
@@ -93,33 +93,34 @@ fn offsets_are_stuck(state: &Actors) -> bool {
 
 /// Whether a producer may stay idle: it has finished, waits for a predecessor to crash before starting, or is a group
 /// member without input.
-fn may_rest(world: &System, state: &Actors, producer: &Producer) -> bool {
+fn may_rest(system: &System, state: &impl World, producer: &Producer) -> bool {
     let waits_for_crash = producer.phase == Phase::Unstarted
-        && world
+        && system
             .workload(producer.index)
             .starts_after_crash_of
             .is_some();
     let waits_for_input = producer.request == Some(RequestKind::OffsetFetch)
-        && state
-            .group
-            .as_ref()
-            .is_some_and(|g| g.member != producer.index);
+        && state.group().is_some_and(|g| g.member != producer.index);
     producer.is_finished() || waits_for_crash || waits_for_input
 }
 
 /// S1 in a terminal state: an acknowledged commit must be decided and below the last stable offset, unless an older
 /// transaction is still open before it.
-fn acknowledged_commit_is_invisible(world: &System, state: &Actors, producer: &Producer) -> bool {
-    (0..world.workload(producer.index).transactions).any(|txn| {
+fn acknowledged_commit_is_invisible(
+    system: &System,
+    state: &impl World,
+    producer: &Producer,
+) -> bool {
+    (0..system.workload(producer.index).transactions).any(|txn| {
         let is_acknowledged =
-            outcome(world, state, producer.index, txn) == Outcome::CommitAcknowledged;
-        let ghost = Ghost::of(producer.index, txn, world.scenario.ghost_key);
+            outcome(system, state, producer.index, txn) == Outcome::CommitAcknowledged;
+        let ghost = Ghost::of(producer.index, txn, system.scenario.ghost_key);
         is_acknowledged
-            && world.workload(producer.index).items.iter().any(|item| {
+            && system.workload(producer.index).items.iter().any(|item| {
                 let Item::Send(p) = item else {
                     return false;
                 };
-                let partition = &state.partitions[usize::from(p.0)];
+                let partition = state.partition(*p);
                 partition.log.iter().any(|r| {
                     r.kind == RecordKind::Data
                         && r.ghost == ghost

@@ -2,9 +2,10 @@
 
 use super::part::Part;
 use super::tracked::Tracked;
+use super::world::{World, WorldMut};
 use crate::actors::consumer::Consumer;
 use crate::actors::coordinator::{
-    Coordinator, Role, TransactionLog, TransactionMetadata, TransactionState,
+    Coordinator, TransactionLog, TransactionMetadata, TransactionState,
 };
 use crate::actors::group::Group;
 use crate::actors::manager::Manager;
@@ -193,22 +194,6 @@ impl Actors {
         self.coordinators[0].slots[0].metadata = Some(metadata);
     }
 
-    /// The coordinator that leads and has loaded, if there is one.
-    pub fn leader(&self) -> Option<&Coordinator> {
-        let mut coordinators = self.coordinators.iter().map(|it| &**it);
-        coordinators.find(|it| self.is_leader(it))
-    }
-
-    pub(super) fn is_leader(&self, coordinator: &Coordinator) -> bool {
-        coordinator.role == Role::Leader && coordinator.epoch == self.log.epoch
-    }
-
-    /// The offsets partition's index: the one after the data partitions.
-    pub fn offsets_partition(&self) -> Option<&Partition> {
-        self.group.as_ref()?;
-        self.partitions.last().map(|p| &**p)
-    }
-
     /// Adds messages to the network, which the caller must sort. For so few, a loop is faster than `extend`.
     #[inline]
     pub(super) fn send(&mut self, messages: &[Message]) {
@@ -225,5 +210,81 @@ impl Actors {
         self.partitions.iter_mut().for_each(Part::seal);
         self.group.iter_mut().for_each(Part::seal);
         self.consumers.iter_mut().for_each(Part::seal);
+    }
+}
+
+impl World for Actors {
+    fn producers(&self) -> impl Iterator<Item = &Part<Producer>> + Clone {
+        self.producers.iter()
+    }
+
+    fn coordinators(&self) -> impl Iterator<Item = &Part<Coordinator>> {
+        self.coordinators.iter()
+    }
+
+    fn log(&self) -> &Part<TransactionLog> {
+        &self.log
+    }
+
+    fn partitions(&self) -> impl Iterator<Item = &Part<Partition>> + Clone {
+        self.partitions.iter()
+    }
+
+    fn group(&self) -> Option<&Part<Group>> {
+        self.group.as_ref()
+    }
+
+    fn consumers(&self) -> impl Iterator<Item = &Part<Consumer>> {
+        self.consumers.iter()
+    }
+
+    fn manager(&self) -> Manager {
+        self.manager
+    }
+
+    fn version(&self) -> TransactionVersion {
+        self.version
+    }
+
+    fn network(&self) -> impl Iterator<Item = &Message> {
+        self.network.iter()
+    }
+
+    fn budgets(&self) -> &Budgets {
+        &self.budgets
+    }
+
+    fn ghost_newest(&self, id: TransactionalId) -> Option<ProducerIndex> {
+        self.ghost_newest[usize::from(id.0)]
+    }
+
+    fn ghost_violated(&self) -> u32 {
+        self.ghost_violated
+    }
+}
+
+impl WorldMut for Actors {
+    fn producer_mut(&mut self, index: ProducerIndex) -> &mut Producer {
+        &mut self.producers[usize::from(index.0)]
+    }
+
+    fn coordinator_mut(&mut self, broker: BrokerId) -> &mut Coordinator {
+        &mut self.coordinators[usize::from(broker.0)]
+    }
+
+    fn partition_mut(&mut self, index: PartitionIndex) -> &mut Partition {
+        &mut self.partitions[usize::from(index.0)]
+    }
+
+    fn budgets_mut(&mut self) -> &mut Budgets {
+        &mut self.budgets
+    }
+
+    fn set_ghost_newest(&mut self, id: TransactionalId, instance: ProducerIndex) {
+        self.ghost_newest[usize::from(id.0)] = Some(instance);
+    }
+
+    fn violate(&mut self, properties: u32) {
+        self.ghost_violated |= properties;
     }
 }

@@ -1,6 +1,6 @@
 //! Requests from an arbitrary client: every request type, with every neighbouring producer ID and epoch.
 
-use super::{Actors, System};
+use super::{System, World};
 use crate::actors::coordinator::{Role, TransactionMetadata};
 use crate::protocol::action::Action;
 use crate::protocol::message::*;
@@ -18,8 +18,8 @@ const CORRELATION: Correlation = Correlation {
 
 impl System {
     /// Every candidate request of an arbitrary client.
-    pub(crate) fn arbitrary_requests(&self, state: &Actors, actions: &mut Vec<Action>) {
-        for coordinator in &state.coordinators {
+    pub(crate) fn arbitrary_requests(&self, state: &impl World, actions: &mut Vec<Action>) {
+        for coordinator in state.coordinators() {
             if coordinator.role == Role::Follower && self.scenario.blocking {
                 continue;
             }
@@ -50,8 +50,8 @@ impl System {
                     }),
             );
         }
-        for partition in &state.partitions {
-            for (id, logged) in (0..).map(TransactionalId).zip(&state.log.committed) {
+        for partition in state.partitions() {
+            for (id, logged) in (0..).map(TransactionalId).zip(&state.log().committed) {
                 let identity = match partition.producers.first() {
                     Some(e) if id.0 == 0 => Identity::new(e.producer_id, e.epoch),
                     // Without usable producer state on the partition, fall back to the coordinator's log.

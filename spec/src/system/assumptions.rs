@@ -1,7 +1,7 @@
 //! Assumptions about the environment: restrictions on the order of steps that no single actor can observe.
 
 use super::exemptions::spent;
-use super::{Actors, System};
+use super::{System, World, WorldMut};
 use crate::actors::coordinator::{Coordinator, Role};
 use crate::actors::partition::{ParkedRequest, RecordKind};
 use crate::actors::producer::{InFlight, Phase, Producer};
@@ -13,12 +13,13 @@ use crate::protocol::message::{
 };
 use crate::protocol::types::*;
 use crate::rules::Client;
+use itertools::Itertools;
 
 impl System {
     /// Whether the assumptions allow `action`. The fault budgets and the actor's own conditions are not checked.
     #[inline]
-    pub(super) fn assumptions_allow(&self, state: &Actors, action: &Action) -> bool {
-        let coordinator = |broker: BrokerId| state.coordinators.get(usize::from(broker.0));
+    pub(super) fn assumptions_allow(&self, state: &impl World, action: &Action) -> bool {
+        let coordinator = |broker: BrokerId| state.find_coordinator(broker);
         match *action {
             Deliver {
                 ref message,
@@ -45,11 +46,11 @@ impl System {
                 self.rules.clients.of(producer) == Client::Flushing
                     || !awaits_verification(state, producer)
             }
-            Elect(broker) => state.log.leader != broker,
+            Elect(broker) => state.log().leader != broker,
             // A deposed coordinator's crash or clock changes nothing that its resignation does not.
             CrashCoordinator(broker) | StepClockBack(broker) => {
-                state.log.leader == broker
-                    && coordinator(broker).is_some_and(|own| own.epoch == state.log.epoch)
+                state.log().leader == broker
+                    && coordinator(broker).is_some_and(|own| own.epoch == state.log().epoch)
             }
             Evict(partition, id) => {
                 !self.rules.storage.evict_only_when_quiet || is_quiet(state, partition, id)
@@ -64,13 +65,11 @@ impl System {
     /// Whether another transaction's batch with the same sequence number awaits verification. The model's verification responses
     /// name a batch by that number, so the second waits. The partition could append at most one of the two anyway.
     #[inline]
-    fn awaits_same_sequence(&self, state: &Actors, request: &Produce) -> bool {
+    fn awaits_same_sequence(&self, state: &impl World, request: &Produce) -> bool {
         if self.rules.clients.of(request.correlation.producer) == Client::Flushing {
             return false;
         }
-        let mut parked = state.partitions[usize::from(request.partition.0)]
-            .parked
-            .iter();
+        let mut parked = state.partition(request.partition).parked.iter();
         parked.any(|parked| {
             matches!(parked.request, ParkedRequest::Produce(other)
                 if (other.identity, other.sequence) == (request.identity, request.sequence)
@@ -79,9 +78,9 @@ impl System {
     }
 
     /// Whether librdkafka's EndTxn is still behind the AddPartitionsToTxn whose response its abort did not wait for.
-    fn follows_registration(&self, state: &Actors, end: &EndTxn) -> bool {
+    fn follows_registration(&self, state: &impl World, end: &EndTxn) -> bool {
         self.rules.clients.include(Client::Librdkafka)
-            && state.network.iter().any(|message| {
+            && state.network().any(|message| {
                 matches!(message, Message::AddPartitionsToTxn(add)
                     if add.ghost == end.ghost && self.precedes_end_txn(state, add))
             })
@@ -89,7 +88,11 @@ impl System {
 
     /// Whether this request reaches the coordinator before the EndTxn of its transaction, because the two share a connection.
     /// Only librdkafka has both in flight. A resent request means that a connection has broken, which allows any order.
-    pub(super) fn precedes_end_txn(&self, state: &Actors, request: &AddPartitionsToTxn) -> bool {
+    pub(super) fn precedes_end_txn(
+        &self,
+        state: &impl World,
+        request: &AddPartitionsToTxn,
+    ) -> bool {
         self.rules.clients.of(request.correlation.producer) == Client::Librdkafka
             && !spent(self, state, Fault::ResendRequest)
     }
@@ -100,31 +103,38 @@ impl System {
     }
 
     /// Whether the instance that `producer` succeeds, if any, has crashed.
-    fn may_start(&self, state: &Actors, producer: ProducerIndex) -> bool {
+    fn may_start(&self, state: &impl World, producer: ProducerIndex) -> bool {
         let earlier = self.workload(producer).starts_after_crash_of;
-        earlier
-            .is_none_or(|earlier| state.producers[usize::from(earlier.0)].phase == Phase::Crashed)
+        earlier.is_none_or(|earlier| state.producer(earlier).phase == Phase::Crashed)
     }
 
     /// Whether this broker's timer fires even without a budget. Timing out a live producer is a fault, but timing out a
     /// crashed one is a protocol step, which each new coordinator repeats until it succeeds.
-    pub(crate) fn must_time_out(&self, state: &Actors, b: BrokerId, id: TransactionalId) -> bool {
+    pub(crate) fn must_time_out(
+        &self,
+        state: &impl World,
+        b: BrokerId,
+        id: TransactionalId,
+    ) -> bool {
         self.is_abandoned(state, id) && state.leader().is_some_and(|it| it.broker == b)
     }
 
     /// Whether an instance of `id` has crashed, and no other is left to end its transaction.
-    pub(crate) fn is_abandoned(&self, state: &Actors, id: TransactionalId) -> bool {
-        let producers = state.producers.iter();
+    pub(crate) fn is_abandoned(&self, state: &impl World, id: TransactionalId) -> bool {
+        let producers = state.producers();
         let mut instances =
             producers.filter(|it| self.workload(it.index).transactional_id == Some(id));
         instances.clone().any(|it| it.phase == Phase::Crashed)
             && instances.all(|it| it.is_finished() || awaits_successor(state, id, it))
     }
 
-    /// Gives the producer and the partition leader that exchange `message` the same view of the coordinator
+    /// Gives the producer and the partition leader that exchange a message the same view of the coordinator
     /// (docs/results/kafka-violations.md), unless the scenario allows stale routing.
     #[inline]
-    pub(crate) fn share_routing(&self, state: &mut Actors, message: &Message) {
+    pub(crate) fn share_routing(&self, state: &mut impl WorldMut, action: &Action) {
+        let (Deliver { message, .. } | ArbitraryRequest { message, .. }) = action else {
+            return;
+        };
         if self.scenario.stale_routing {
             return;
         }
@@ -140,62 +150,56 @@ impl System {
             Message::TxnOffsetCommitResponse { correlation, .. } => (correlation.producer, offsets),
             _ => return,
         };
-        let Some(producer) = state.producers.get_mut(usize::from(producer.0)) else {
+        let Some(of_producer) = state.find_producer(producer).map(|it| it.known_coordinator) else {
             return;
         };
-        let partition = &mut state.partitions[usize::from(partition.0)];
-        let newest = producer.known_coordinator.max(partition.known_coordinator);
+        let of_leader = state.partition(partition).known_coordinator;
         // Write only on change, so that an unchanged part keeps its digest.
-        if producer.known_coordinator != newest {
-            producer.known_coordinator = newest;
-        }
-        if partition.known_coordinator != newest {
-            partition.known_coordinator = newest;
+        if of_producer < of_leader {
+            state.producer_mut(producer).known_coordinator = of_leader;
+        } else if of_leader < of_producer {
+            state.partition_mut(partition).known_coordinator = of_producer;
         }
     }
 }
 
 /// Whether a batch of this producer awaits verification.
-fn awaits_verification(state: &Actors, producer: ProducerIndex) -> bool {
-    let mut parked = state
-        .partitions
-        .iter()
-        .flat_map(|partition| &partition.parked);
+fn awaits_verification(state: &impl World, producer: ProducerIndex) -> bool {
+    let mut parked = state.partitions().flat_map(|partition| &partition.parked);
     parked.any(|parked| {
         matches!(parked.request, ParkedRequest::Produce(batch) if batch.correlation.producer == producer)
     })
 }
 
 /// Whether a transaction on the partition is decided and not complete.
-fn awaits_marker(state: &Actors, partition: PartitionIndex) -> bool {
-    let mut logged = state.log.committed.iter().flatten();
+fn awaits_marker(state: &impl World, partition: PartitionIndex) -> bool {
+    let mut logged = state.log().committed.iter().flatten();
     logged.any(|m| m.state.prepared().is_some() && m.partitions.contains(partition))
 }
 
 /// Whether no stale request for this producer can still reach the partition. `producer.id.expiration.ms` is a day, and
 /// no message or deposed coordinator lives that long.
-fn is_quiet(state: &Actors, partition: PartitionIndex, id: ProducerId) -> bool {
-    let in_flight = state.network.iter().any(|m| match m {
+fn is_quiet(state: &impl World, partition: PartitionIndex, id: ProducerId) -> bool {
+    let in_flight = state.network().any(|m| match m {
         Message::Produce(m) => m.partition == partition && m.identity.producer_id == id,
         Message::WriteTxnMarkers(m) => {
             m.partition == partition
                 && m.identity.producer_id == id
-                && m.coordinator_epoch != state.log.epoch
+                && m.coordinator_epoch != state.log().epoch
         }
         _ => false,
     });
     let deposed = state
-        .coordinators
-        .iter()
-        .any(|c| c.role != Role::Follower && c.epoch != state.log.epoch);
-    let parked = state.partitions[usize::from(partition.0)]
+        .coordinators()
+        .any(|c| c.role != Role::Follower && c.epoch != state.log().epoch);
+    let parked = state
+        .partition(partition)
         .parked
         .iter()
         .any(|p| p.request.identity().producer_id == id);
     // A producer awaiting a response may resend the batch.
     let awaited = state
-        .producers
-        .iter()
+        .producers()
         .flat_map(|p| &p.in_flight)
         .any(|batch| batch.partition == partition && batch.identity.producer_id == id);
     !in_flight && !deposed && !parked && !awaited
@@ -203,11 +207,8 @@ fn is_quiet(state: &Actors, partition: PartitionIndex, id: ProducerId) -> bool {
 
 /// Whether a batch would pass the only copy of an earlier batch of its producer: first copies
 /// share a connection, and only resends may be overtaken.
-fn overtakes_first_copy(state: &Actors, request: &Produce) -> bool {
-    let Some(producer) = state
-        .producers
-        .get(usize::from(request.correlation.producer.0))
-    else {
+fn overtakes_first_copy(state: &impl World, request: &Produce) -> bool {
+    let Some(producer) = state.find_producer(request.correlation.producer) else {
         return false;
     };
     producer
@@ -217,7 +218,7 @@ fn overtakes_first_copy(state: &Actors, request: &Produce) -> bool {
         .take_while(|b| b.sequence != request.sequence)
         .filter(|b| !b.answered)
         .any(|b| {
-            let waiting = state.network.iter().filter(|m| {
+            let waiting = state.network().filter(|m| {
                 matches!(m, Message::Produce(p) if p.partition == b.partition
                     && p.identity == b.identity && p.sequence == b.sequence)
             });
@@ -226,20 +227,17 @@ fn overtakes_first_copy(state: &Actors, request: &Produce) -> bool {
 }
 
 /// The newest coordinator epoch that a request's sender has seen.
-fn known_coordinator(state: &Actors, message: &Message) -> CoordinatorEpoch {
+fn known_coordinator(state: &impl World, message: &Message) -> CoordinatorEpoch {
     let of = |c: &crate::protocol::message::Correlation| {
         state
-            .producers
-            .get(usize::from(c.producer.0))
+            .find_producer(c.producer)
             .map_or(CoordinatorEpoch(0), |p| p.known_coordinator)
     };
     match message {
         Message::InitProducerId(m) => of(&m.correlation),
         Message::AddPartitionsToTxn(m) | Message::AddOffsetsToTxn(m) => of(&m.correlation),
         Message::EndTxn(m) => of(&m.correlation),
-        Message::VerifyPartition(m) => {
-            state.partitions[usize::from(m.partition.0)].known_coordinator
-        }
+        Message::VerifyPartition(m) => state.partition(m.partition).known_coordinator,
         _ => CoordinatorEpoch(0),
     }
 }
@@ -249,7 +247,7 @@ fn known_coordinator(state: &Actors, message: &Message) -> CoordinatorEpoch {
 /// Kafka handles one request of a connection at a time and responds in order, so an error for a sequence gap reaches the client
 /// while the earlier batch is still unacknowledged, and the client retries. An error with another cause then recurs.
 #[inline]
-pub(super) fn overtakes_sequence_error(state: &Actors, response: &Message) -> bool {
+pub(super) fn overtakes_sequence_error(state: &impl World, response: &Message) -> bool {
     let Message::ProduceResponse {
         correlation,
         identity,
@@ -260,7 +258,7 @@ pub(super) fn overtakes_sequence_error(state: &Actors, response: &Message) -> bo
     else {
         return false;
     };
-    let Some(producer) = state.producers.get(usize::from(correlation.producer.0)) else {
+    let Some(producer) = state.find_producer(correlation.producer) else {
         return false;
     };
     let batches = producer
@@ -273,7 +271,7 @@ pub(super) fn overtakes_sequence_error(state: &Actors, response: &Message) -> bo
         // Such a batch is rejected at every retry, which would hold the acknowledgement back for ever.
         .filter(|later| !has_lost_its_sequence(state, later))
         .any(|later| {
-            state.network.contains(&Message::ProduceResponse {
+            state.network().contains(&Message::ProduceResponse {
                 correlation: Correlation {
                     attempt: later.attempt,
                     ..correlation
@@ -287,19 +285,19 @@ pub(super) fn overtakes_sequence_error(state: &Actors, response: &Message) -> bo
 }
 
 /// Whether a fenced instance waits in OffsetFetch for the pending offsets of the instance that has fenced it.
-fn awaits_successor(state: &Actors, id: TransactionalId, producer: &Producer) -> bool {
-    let current = state.log.committed[usize::from(id.0)].map(|metadata| metadata.identity());
+fn awaits_successor(state: &impl World, id: TransactionalId, producer: &Producer) -> bool {
+    let current = state.logged(id).map(|metadata| metadata.identity());
     producer.request == Some(RequestKind::OffsetFetch)
         && producer.identity != current
-        && state.group.as_ref().is_some_and(|group| {
+        && state.group().is_some_and(|group| {
             let mut pending = group.staged.iter();
             group.member == producer.index && pending.any(|offset| Some(offset.identity) == current)
         })
 }
 
 /// Whether an abandoned batch with another value was written under this batch's sequence number.
-fn has_lost_its_sequence(state: &Actors, batch: &InFlight) -> bool {
-    let log = &state.partitions[usize::from(batch.partition.0)].log;
+fn has_lost_its_sequence(state: &impl World, batch: &InFlight) -> bool {
+    let log = &state.partition(batch.partition).log;
     log.iter().any(|record| {
         record.kind == RecordKind::Data
             && (record.identity, record.sequence) == (batch.identity, batch.sequence)

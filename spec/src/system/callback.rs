@@ -1,7 +1,7 @@
 //! What lockstep needs to know of a step in order to give production the same input.
 
 use super::State;
-use crate::actors::coordinator::broker::Work;
+use crate::actors::coordinator::Work;
 use crate::protocol::message::AppendTxnRecordResponse;
 use crate::protocol::types::{CoordinatorEpoch, TransactionalId};
 
@@ -20,7 +20,7 @@ impl State {
     /// The paused thread at this position, unless it is a request handler or a timer.
     #[doc(hidden)]
     pub fn callback(&self, position: u8) -> Option<Callback> {
-        let thread = self.effects.paused.get(usize::from(position))?;
+        let (_, thread) = self.paused_threads().nth(position.into())?;
         match thread.work {
             Work::QueueMarkers(id, ..) => Some(Callback::QueueMarkers(id, thread.epoch)),
             Work::Remove(response) => Some(Callback::Remove(response)),

@@ -3,13 +3,13 @@
 //! Checkpoints number the candidates, so their order must stay.
 
 use super::routing::is_to_coordinator_role;
-use super::{Actors, FaultEffects, State, System};
+use super::{PauseOrder, State, System, World};
+use crate::actors::Actor;
 use crate::actors::coordinator::{Coordinator, Role};
-use crate::actors::{coordinator, group, manager, partition, producer, transaction_log};
 use crate::protocol::action::Action;
 use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::message::Message;
-use crate::protocol::types::{BrokerId, Identity};
+use crate::protocol::types::{BrokerId, Identity, PartitionIndex, ProducerIndex, TransactionalId};
 use crate::protocol::variation::{AppendError, LoadError, MarkerError, Pause, Variation};
 use crate::scenario::Granularity;
 use itertools::Itertools;
@@ -89,14 +89,14 @@ impl System {
     /// Adds the candidates of one source.
     #[inline]
     pub fn offer(&self, state: &State, source: Source, actions: &mut Vec<Action>) {
-        self.offer_in(&state.world, &state.effects, source, actions);
+        self.offer_in(&state.world, &state.pause_order, source, actions);
     }
 
-    /// The candidates of a model that embeds these actors, in a scenario without variations.
-    pub fn candidates_of_actors(&self, world: &Actors) -> Vec<Action> {
-        let (effects, mut actions) = (FaultEffects::new(true), Vec::new());
-        self.collect_candidates(&world.network, &mut actions, |source, actions| {
-            self.offer_in(world, &effects, source, actions);
+    /// The candidates of another model that has these actors, without the steps of paused threads.
+    pub fn candidates_of_actors(&self, world: &impl World) -> Vec<Action> {
+        let (network, mut actions) = (Vec::from_iter(world.network().copied()), Vec::new());
+        self.collect_candidates(&network, &mut actions, |source, actions| {
+            self.offer_in(world, &PauseOrder::default(), source, actions);
         });
         actions
     }
@@ -104,37 +104,37 @@ impl System {
     #[inline]
     fn offer_in(
         &self,
-        world: &Actors,
-        effects: &FaultEffects,
+        world: &impl World,
+        pause_order: &PauseOrder,
         source: Source,
         actions: &mut Vec<Action>,
     ) {
-        let budgets = &world.budgets;
+        let budgets = world.budgets();
         let offer = &mut |action| actions.push(action);
         match source {
             Source::Message(message) => {
                 self.offer_deliveries(world, message, offer);
                 self.message_faults(budgets, &message, offer);
             }
-            Source::Log => transaction_log::actor::timers(&world.log, offer),
+            Source::Log => world.log().timers(&self.rules, budgets, offer),
             Source::Producer(position) => {
-                let producer = &world.producers[position];
+                let producer = world.producer(ProducerIndex(position as u8));
                 let ctx = self.client_context(world, producer.index);
-                producer::actor::timers(producer, &ctx, budgets, offer);
+                producer.timers(&ctx, budgets, offer);
             }
             Source::Coordinator(position) => {
-                let coordinator = &world.coordinators[position];
+                let coordinator = world.coordinator(BrokerId(position as u8));
                 offer_leadership(world, coordinator, offer);
-                coordinator::actor::timers(coordinator, &self.rules, budgets, |timer| {
+                coordinator.timers(&self.context(world.version()), budgets, |timer| {
                     if self.may_fire(world, &timer) {
                         offer(timer);
                     }
                 });
             }
             Source::Partition(position) => {
-                let partition = &world.partitions[position];
-                let is_offsets = self.is_offsets(partition.index);
-                partition::actor::timers(partition, is_offsets, budgets, offer);
+                let index = PartitionIndex(position as u8);
+                let ctx = self.leader_context(index, world.version());
+                world.partition(index).timers(&ctx, budgets, offer);
             }
             Source::Others => self.offer_others(world, offer),
             Source::UnsentMarker(message) => {
@@ -146,17 +146,17 @@ impl System {
                 }
             }
             Source::PausedThreads => {
-                for (position, thread) in (0..).zip(&effects.paused) {
-                    offer(Action::Resume(thread.broker, position));
+                for (position, (broker, _)) in (0..).zip(pause_order.threads()) {
+                    offer(Action::Resume(broker, position));
                 }
             }
             Source::VariationsOf(action) => {
-                self.offer_variations(world, effects, action, affordable(budgets, offer));
+                self.offer_variations(world, action, affordable(budgets, offer));
             }
             Source::Variations => {
                 let mut offer = affordable(budgets, offer);
                 if self.scenario.budgets.has(Fault::LateCallback) && budgets.has(Fault::Election) {
-                    offer(Variation::ElectInPlace(world.log.leader));
+                    offer(Variation::ElectInPlace(world.log().leader));
                 }
                 if self.scenario.offsets {
                     offer(Variation::MoveGroup(self.offsets_index()));
@@ -165,13 +165,13 @@ impl System {
         }
     }
 
-    fn offer_others(&self, world: &Actors, offer: &mut impl FnMut(Action)) {
-        let budgets = &world.budgets;
-        if let Some(group) = &world.group {
-            let members = world.producers.len() as u8;
-            group::actor::timers(group, members, &self.rules.group, budgets, &mut *offer);
+    fn offer_others(&self, world: &impl World, offer: &mut impl FnMut(Action)) {
+        let budgets = world.budgets();
+        if let Some(group) = world.group() {
+            let ctx = self.leader_context(self.offsets_index(), world.version());
+            group.timers(&ctx, budgets, &mut *offer);
         }
-        for consumer in 0..world.consumers.len() as u8 {
+        for consumer in 0..self.scenario.consumers.len() as u8 {
             offer(Action::TakeBound(consumer));
             offer(Action::TakeData(consumer));
             offer(Action::TakeAborted(consumer));
@@ -184,18 +184,23 @@ impl System {
             self.arbitrary_requests(world, &mut requests);
             requests.into_iter().for_each(&mut *offer);
         }
-        manager::actor::timers(&world.manager, offer);
+        world.manager().timers(&(), budgets, offer);
     }
 
     #[inline]
-    fn offer_deliveries(&self, world: &Actors, message: Message, offer: &mut impl FnMut(Action)) {
+    fn offer_deliveries(
+        &self,
+        world: &impl World,
+        message: Message,
+        offer: &mut impl FnMut(Action),
+    ) {
         if !is_to_coordinator_role(&message) {
             return offer(Action::Deliver {
                 message,
                 broker: None,
             });
         }
-        for coordinator in &world.coordinators {
+        for coordinator in world.coordinators() {
             if !self.holds_requests(coordinator) {
                 let broker = Some(coordinator.broker);
                 offer(Action::Deliver { message, broker });
@@ -255,24 +260,25 @@ impl System {
 
     /// Whether a timer that a coordinator has armed is worth trying.
     #[inline]
-    fn may_fire(&self, world: &Actors, timer: &Action) -> bool {
+    fn may_fire(&self, world: &impl World, timer: &Action) -> bool {
         match *timer {
             Action::Timeout(broker, id) => {
-                world.budgets.has(Fault::Timer) || self.must_time_out(world, broker, id)
+                world.budgets().has(Fault::Timer) || self.must_time_out(world, broker, id)
             }
+            // `Source::PausedThreads` offers it, with its number among the threads of all brokers.
+            Action::Resume(..) => false,
             _ => self.assumptions_allow(world, timer),
         }
     }
 
     fn offer_variations(
         &self,
-        world: &Actors,
-        effects: &FaultEffects,
+        world: &impl World,
         action: Action,
         mut offer: impl FnMut(Variation),
     ) {
         use Variation::*;
-        let tails = || 1..=world.log.appended.len() as u8;
+        let tails = || 1..=world.log().appended.len() as u8;
         match action {
             Action::Elect(broker) => {
                 for records in tails() {
@@ -297,7 +303,8 @@ impl System {
                 }
             }
             Action::Deliver { message, broker } => {
-                let has_deposed_group = effects.deposed_group.is_some();
+                let has_deposed_group = matches!(message, Message::OffsetFetch(_))
+                    && world.group().is_some_and(|group| group.deposed.is_some());
                 delivery_variations(message, broker, has_deposed_group, &mut offer);
             }
             _ => {}
@@ -306,9 +313,11 @@ impl System {
 
     /// The first producer IDs and epochs of the fenced instances. The state keeps only the last record of the log, but these identify
     /// earlier ones. With several transactional IDs, their order is unknown.
-    fn fenced_identities(&self, world: &Actors) -> impl Iterator<Item = Identity> {
-        let newest = world.ghost_newest[0].filter(|_| self.scenario.ids == 1);
-        let fenced = world.producers.iter().filter(move |producer| {
+    fn fenced_identities(&self, world: &impl World) -> impl Iterator<Item = Identity> {
+        let newest = world
+            .ghost_newest(TransactionalId(0))
+            .filter(|_| self.scenario.ids == 1);
+        let fenced = world.producers().filter(move |producer| {
             let script = self.workload(producer.index);
             newest.is_some_and(|newest| newest != producer.index)
                 && script.transactional_id.is_some()
@@ -329,13 +338,13 @@ fn affordable(budgets: &Budgets, mut offer: impl FnMut(Action)) -> impl FnMut(Va
 
 /// The election of a broker, and the step that brings its role closer to the truth.
 #[inline]
-fn offer_leadership(world: &Actors, coordinator: &Coordinator, offer: &mut impl FnMut(Action)) {
+fn offer_leadership(world: &impl World, coordinator: &Coordinator, offer: &mut impl FnMut(Action)) {
     let broker = coordinator.broker;
-    let is_leader = world.log.leader == broker;
-    if world.budgets.has(Fault::Election) && !is_leader {
+    let is_leader = world.log().leader == broker;
+    if world.budgets().has(Fault::Election) && !is_leader {
         offer(Action::Elect(broker));
     }
-    let is_current = is_leader && world.log.epoch == coordinator.epoch;
+    let is_current = is_leader && world.log().epoch == coordinator.epoch;
     match coordinator.role {
         Role::Leader | Role::Loading if !is_current => offer(Action::Resign(broker)),
         Role::Follower if is_leader => offer(Action::LearnElected(broker)),

@@ -3,7 +3,7 @@
 //! The first component is [`Shared`], and the second is the fault budgets. One follows for each producer, each coordinator, the transaction log, each partition, the
 //! group and each consumer.
 
-use super::{Actors, FaultEffects, Part, State};
+use super::{Actors, Part, PauseOrder, State};
 use crate::actors::consumer::Consumer;
 use crate::actors::coordinator::{Coordinator, TransactionLog};
 use crate::actors::group::Group;
@@ -34,7 +34,7 @@ pub struct Shared {
     pub(super) version: TransactionVersion,
     pub(super) ghost_newest: [Option<ProducerIndex>; 2],
     pub(super) ghost_violated: u32,
-    pub(super) effects: FaultEffects,
+    pub(super) pause_order: PauseOrder,
 }
 
 /// The parts of a state that were accessed.
@@ -94,7 +94,7 @@ impl State {
             version,
             ghost_newest,
             ghost_violated,
-            effects: self.effects.clone(),
+            pause_order: self.pause_order.clone(),
         };
         let mut components = vec![(0, Component::Shared(shared))];
         if is_wanted(1) {
@@ -117,7 +117,7 @@ impl State {
         (world.manager, world.version) = (shared.manager, shared.version);
         (*world.budgets, world.ghost_newest) = (*budgets, shared.ghost_newest);
         world.ghost_violated = shared.ghost_violated;
-        self.effects.clone_from(&shared.effects);
+        self.pause_order.clone_from(&shared.pause_order);
         for_each_part!(world, |position, part, _, unwrap| {
             let source = unwrap(at(position));
             if part.may_differ(source) {

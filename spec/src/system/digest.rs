@@ -2,7 +2,7 @@
 //! not change: hash a new field only where it differs from its initial value.
 
 use super::components::{Component, Shared};
-use super::{Actors, FaultEffects, State, System};
+use super::{Actors, State, System};
 use crate::actors::consumer::Consumer;
 use crate::protocol::fault::Budgets;
 use crate::protocol::message::Message;
@@ -38,7 +38,7 @@ impl Hash for State {
     #[inline]
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         self.world.hash(hasher);
-        self.effects.hash_with(&self.world.budgets, hasher);
+        (self.world.budgets.split().1, &self.pause_order).hash(hasher);
     }
 }
 
@@ -84,12 +84,12 @@ impl System {
             version,
             ghost_newest,
             ghost_violated,
-            effects,
+            pause_order,
         } = shared;
         manager.hash(hasher);
         hash_list(network, hasher);
         hash_end(version, budgets, ghost_newest, ghost_violated, hasher);
-        effects.hash_with(budgets, hasher);
+        (budgets.split().1, pause_order).hash(hasher);
         hasher.fingerprint()
     }
 }
@@ -114,33 +114,6 @@ fn hash_end(
     (version, budgets, ghost_newest, ghost_violated).hash(hasher);
 }
 
-impl FaultEffects {
-    #[inline]
-    fn hash_with(&self, budgets: &Budgets, hasher: &mut impl Hasher) {
-        let Self {
-            timed_out,
-            paused,
-            has_stale_cache,
-            deposed_group,
-            ghost_has_thrown,
-            is_plain,
-        } = self;
-        if *is_plain && !ghost_has_thrown {
-            return;
-        }
-        let (_, variations) = budgets.split();
-        variations.hash(hasher);
-        (
-            timed_out,
-            paused,
-            has_stale_cache,
-            deposed_group,
-            ghost_has_thrown,
-        )
-            .hash(hasher);
-    }
-}
-
 impl Actors {
     /// The digest of everything but the budgets: equal for states that differ only in which faults can still be
     /// injected.
@@ -157,20 +130,9 @@ impl State {
     /// Equal for states that differ only in which faults can still be injected.
     #[doc(hidden)]
     pub fn digest_without_budgets(&self) -> Fingerprint {
-        let FaultEffects {
-            timed_out,
-            paused,
-            has_stale_cache,
-            deposed_group,
-            ghost_has_thrown,
-            is_plain: _,
-        } = &self.effects;
-        let world = self.world.digest_without_budgets().bits();
         Fingerprint::of(&(
-            world,
-            (timed_out, has_stale_cache, ghost_has_thrown),
-            paused,
-            deposed_group,
+            self.world.digest_without_budgets().bits(),
+            &self.pause_order,
         ))
     }
 }

@@ -5,14 +5,14 @@
 
 use super::assumptions::overtakes_sequence_error;
 use super::late_messages::Late;
-use super::{Actors, FaultEffects, System};
-use crate::actors::coordinator::broker::Work;
+use super::{System, World, WorldMut};
+use crate::actors::coordinator::Work;
 use crate::actors::group::fail_over::next_marker_is_unreplicated;
 use crate::actors::transaction_log::tail::has_tail;
 use crate::protocol::action::Action::{self, *};
 use crate::protocol::fault::Fault;
 use crate::protocol::message::Message;
-use crate::protocol::types::{BrokerId, CoordinatorEpoch};
+use crate::protocol::types::{BrokerId, CoordinatorEpoch, PartitionIndex, ProducerIndex};
 use crate::protocol::variation::{AppendError, LoadError, MarkerError, Variation};
 
 /// How the environment lets a step occur.
@@ -27,27 +27,17 @@ pub(crate) enum Admission {
 impl System {
     /// `None` if the environment does not allow the step.
     #[inline]
-    pub(crate) fn admit(
-        &self,
-        world: &Actors,
-        effects: &FaultEffects,
-        action: &Action,
-    ) -> Option<Admission> {
+    pub(crate) fn admit(&self, world: &impl World, action: &Action) -> Option<Admission> {
         if let Deliver { message, .. } = action
             && overtakes_sequence_error(world, message)
         {
             return None;
         }
-        self.admit_unordered(world, effects, action)
+        self.admit_unordered(world, action)
     }
 
     /// [`Self::admit`] without assuming that a broker handles a connection's batches one at a time.
-    pub(super) fn admit_unordered(
-        &self,
-        world: &Actors,
-        effects: &FaultEffects,
-        action: &Action,
-    ) -> Option<Admission> {
+    pub(super) fn admit_unordered(&self, world: &impl World, action: &Action) -> Option<Admission> {
         let is_allowed = match action {
             Resume(..) => true,
             _ if !self.is_affordable(world, action) => false,
@@ -57,10 +47,10 @@ impl System {
             }
             Varied(variation) => {
                 let ordinary = action.ordinary();
-                !self.must_wait(world, effects, &ordinary)
+                !self.must_wait(world, &ordinary)
                     && self.allows_variation(world, &ordinary, variation)
             }
-            _ if self.must_wait(world, effects, action) => false,
+            _ if self.must_wait(world, action) => false,
             _ if self.rejects_operator_marker(world, action) => false,
             _ if self.loses_delivery(world, action) => return Some(Admission::Lost),
             _ => self.assumptions_allow(world, action),
@@ -70,18 +60,23 @@ impl System {
 
     /// Whether each fault of the action has a budget, or needs none.
     #[inline]
-    fn is_affordable(&self, world: &Actors, action: &Action) -> bool {
+    fn is_affordable(&self, world: &impl World, action: &Action) -> bool {
         let is_free = |fault| match (fault, action.ordinary()) {
             (Fault::Timer, Timeout(broker, id)) => self.must_time_out(world, broker, id),
             (Fault::LoseMarker, LoseMarker(marker)) => self.may_be_unsent(world, &marker),
             (_, _) => false,
         };
-        let is_affordable = |fault| world.budgets.has(fault) || is_free(fault);
+        let is_affordable = |fault| world.budgets().has(fault) || is_free(fault);
         let [first, second] = action.faults();
         first.is_none_or(is_affordable) && second.is_none_or(is_affordable)
     }
 
-    fn allows_variation(&self, world: &Actors, ordinary: &Action, variation: &Variation) -> bool {
+    fn allows_variation(
+        &self,
+        world: &impl World,
+        ordinary: &Action,
+        variation: &Variation,
+    ) -> bool {
         let repair = &self.rules.repair;
         match variation {
             Variation::AppendFails(_, AppendError::MessageTooLarge)
@@ -89,7 +84,7 @@ impl System {
             {
                 false
             }
-            Variation::AppendFails(record, _) => record.coordinator_epoch == world.log.epoch,
+            Variation::AppendFails(record, _) => record.coordinator_epoch == world.log().epoch,
             // Only a marker from outside the coordinators can have raised the partition's epoch.
             Variation::MarkerFails(_, MarkerError::InvalidProducerEpoch)
                 if repair.operator_marker_keeps_epochs =>
@@ -97,10 +92,10 @@ impl System {
                 false
             }
             // The leader would keep unreplicated records, so there must be none.
-            Variation::ElectInPlace(_) => world.log.appended.is_empty(),
+            Variation::ElectInPlace(_) => world.log().appended.is_empty(),
             // Unless the broker's coordinator epoch has ended or still can, a late callback is merely a slow one.
             _ if variation.fault() == Some(Fault::LateCallback) => {
-                world.budgets.has(Fault::Election)
+                world.budgets().has(Fault::Election)
                     || ordinary
                         .broker()
                         .is_some_and(|broker| is_deposed(world, broker))
@@ -111,7 +106,7 @@ impl System {
 
     /// Whether a rule, or the effect of an earlier fault, holds the step back.
     #[inline]
-    fn must_wait(&self, world: &Actors, effects: &FaultEffects, action: &Action) -> bool {
+    fn must_wait(&self, world: &impl World, action: &Action) -> bool {
         match *action {
             // The confirmation never succeeds, so the sender times out and looks for the coordinator again.
             Deliver {
@@ -129,20 +124,19 @@ impl System {
                     || self.awaits_first_batch(world, message)
                     || self.awaits_aborted_batch(world, message)
             }
-            Timeout(broker, _) | ExpireId(broker, _) => self.is_scheduler_busy(effects, broker),
+            Timeout(broker, _) | ExpireId(broker, _) => self.is_scheduler_busy(world, broker),
             Load(broker) => {
-                let is_this_load = |work: &Work| matches!(work, Work::Install(log) if log.epoch == world.log.epoch);
-                effects.paused_on(broker).any(is_this_load)
-                    || self.is_scheduler_busy(effects, broker)
+                let is_this_load = |work: &Work| matches!(work, Work::Install(log) if log.epoch == world.log().epoch);
+                paused_on(world, broker).any(is_this_load)
+                    || self.is_scheduler_busy(world, broker)
                     || self.awaits_high_watermark(world)
             }
-            LearnElected(_) => effects.has_stale_cache,
             Materialise => self.marker_awaits_replication(world),
             // A late callback stops a completion without discarding its queue, so it leaves no marker unsent.
             LoseMarker(_) => {
                 let fault = Fault::LateCallback;
-                world.budgets.loses_only_unsent_markers()
-                    && world.budgets.left(fault) < self.scenario.budgets.left(fault)
+                world.budgets().loses_only_unsent_markers()
+                    && world.budgets().left(fault) < self.scenario.budgets.left(fault)
             }
             LoseMarkerResponse(marker) => self.is_lost(world, &Message::WriteTxnMarkers(marker)),
             _ => false,
@@ -151,18 +145,15 @@ impl System {
 
     /// Whether `repair.first_batch_goes_first` holds a batch back. `fencepost_spec_models::connections` shows how a broker achieves that with
     /// a retriable error.
-    fn awaits_first_batch(&self, world: &Actors, message: &Message) -> bool {
+    fn awaits_first_batch(&self, world: &impl World, message: &Message) -> bool {
         let (true, Message::Produce(batch)) = (self.rules.repair.first_batch_goes_first, message)
         else {
             return false;
         };
-        let Some(producer) = world
-            .producers
-            .get(usize::from(batch.correlation.producer.0))
-        else {
+        let Some(producer) = world.find_producer(batch.correlation.producer) else {
             return false;
         };
-        let partition = &world.partitions[usize::from(batch.partition.0)];
+        let partition = world.partition(batch.partition);
         partition.producer(batch.identity.producer_id).is_none()
             && producer.in_flight.iter().any(|earlier| {
                 (earlier.partition, earlier.identity) == (batch.partition, batch.identity)
@@ -170,13 +161,13 @@ impl System {
             })
     }
 
-    fn awaits_high_watermark(&self, world: &Actors) -> bool {
-        self.rules.later.load_waits_for_high_watermark && has_tail(&world.log)
+    fn awaits_high_watermark(&self, world: &impl World) -> bool {
+        self.rules.later.load_waits_for_high_watermark && has_tail(world.log())
     }
 
     /// One thread runs a broker's loads, timeouts and expiries. A load that waits for the high watermark does not occupy it.
-    fn is_scheduler_busy(&self, effects: &FaultEffects, broker: BrokerId) -> bool {
-        effects.paused_on(broker).any(|work| match work {
+    fn is_scheduler_busy(&self, world: &impl World, broker: BrokerId) -> bool {
+        paused_on(world, broker).any(|work| match work {
             Work::Fence(..) => true,
             Work::Abort(fence) => fence.request.is_none(),
             Work::Install(_) => !self.rules.later.load_waits_for_high_watermark,
@@ -185,8 +176,8 @@ impl System {
     }
 
     /// Kafka acknowledges a marker only once it is replicated. That wait matters only if the offsets partition can lose records.
-    fn marker_awaits_replication(&self, world: &Actors) -> bool {
-        let (Some(group), Some(partition)) = (&world.group, world.offsets_partition()) else {
+    fn marker_awaits_replication(&self, world: &impl World) -> bool {
+        let (Some(group), Some(partition)) = (world.group(), world.offsets_partition()) else {
             return false;
         };
         self.scenario.budgets.has(Fault::OffsetsFailOver)
@@ -194,19 +185,18 @@ impl System {
     }
 
     #[inline]
-    fn loses_delivery(&self, world: &Actors, action: &Action) -> bool {
+    fn loses_delivery(&self, world: &impl World, action: &Action) -> bool {
         let Deliver { message, broker } = action else {
             return false;
         };
-        let is_held =
-            |broker: BrokerId| self.holds_requests(&world.coordinators[usize::from(broker.0)]);
+        let is_held = |broker: BrokerId| self.holds_requests(world.coordinator(broker));
         self.is_lost(world, message) && !broker.is_some_and(is_held)
     }
 
     /// Whether an `assume` rule or the connection fence drops this message instead of delivering it.
     #[doc(hidden)]
     #[inline]
-    pub fn is_lost(&self, world: &Actors, message: &Message) -> bool {
+    pub fn is_lost(&self, world: &impl World, message: &Message) -> bool {
         if self.rules.repair.connection_fence && self.is_fenced(world, message) {
             return true;
         }
@@ -222,24 +212,34 @@ impl System {
     }
 
     /// `allow.older_coordinator`: every sender may reach any broker that considers itself the coordinator.
-    pub(crate) fn forget_coordinators(world: &mut Actors) {
-        for producer in &mut world.producers {
-            producer.known_coordinator = CoordinatorEpoch(0);
+    pub(super) fn forget_coordinators(&self, world: &mut impl WorldMut) {
+        let scenario = &self.scenario;
+        for producer in (0..scenario.workloads.len() as u8).map(ProducerIndex) {
+            world.producer_mut(producer).known_coordinator = CoordinatorEpoch(0);
         }
-        for partition in &mut world.partitions {
-            partition.known_coordinator = CoordinatorEpoch(0);
+        for partition in (0..scenario.partitions + u8::from(scenario.offsets)).map(PartitionIndex) {
+            world.partition_mut(partition).known_coordinator = CoordinatorEpoch(0);
         }
     }
 
     /// A client's AddPartitionsToTxn for a deleted topic gets UNKNOWN_TOPIC_OR_PARTITION, which it retries without a deadline
     /// (KAFKA-20077). The coordinator's handler omits that check.
-    fn adds_deleted_topic(&self, world: &Actors, message: &Message) -> bool {
+    fn adds_deleted_topic(&self, world: &impl World, message: &Message) -> bool {
         self.rules.allow.early_topic_deletion
             && matches!(message, Message::AddPartitionsToTxn(request)
-                if world.partitions[usize::from(request.partition.0)].deleted)
+                if world.partition(request.partition).deleted)
     }
 }
 
-fn is_deposed(world: &Actors, broker: BrokerId) -> bool {
-    world.coordinators[usize::from(broker.0)].epoch != world.log.epoch
+/// The work of a broker's paused threads.
+fn paused_on(world: &impl World, broker: BrokerId) -> impl Iterator<Item = &Work> {
+    world
+        .coordinator(broker)
+        .paused
+        .iter()
+        .map(|thread| &thread.work)
+}
+
+fn is_deposed(world: &impl World, broker: BrokerId) -> bool {
+    world.coordinator(broker).epoch != world.log().epoch
 }

@@ -1,6 +1,6 @@
 //! Messages that arrive after their transaction has ended. TV1 cannot recognize them, which causes most of its known violations.
 
-use super::{Actors, System};
+use super::{System, World};
 use crate::actors::partition::{ParkedRequest, Partition, RecordKind};
 use crate::actors::producer::{Outcome, Producer};
 use crate::protocol::message::{Correlation, Message, TxnOffsetCommit};
@@ -20,9 +20,8 @@ pub enum Late {
 
 impl System {
     /// Whether `repair.connection_fence` drops the message. This is what `fencepost_spec_models::connections` shows that the fence achieves.
-    pub(super) fn is_fenced(&self, state: &Actors, message: &Message) -> bool {
-        let sender =
-            |correlation: Correlation| state.producers.get(usize::from(correlation.producer.0));
+    pub(super) fn is_fenced(&self, state: &impl World, message: &Message) -> bool {
+        let sender = |correlation: Correlation| state.find_producer(correlation.producer);
         // A write that its producer has given up has no retry that would retire its connection.
         let is_retried = |request: TxnOffsetCommit| {
             request.version == Tv1
@@ -42,7 +41,7 @@ impl System {
             (Message::EndTxn(request), _) => request.version == Tv1,
             (Message::AddPartitionsToTxn(_) | Message::AddOffsetsToTxn(_), _) => true,
             (Message::Produce(request), _) => {
-                let partition = &state.partitions[usize::from(request.partition.0)];
+                let partition = state.partition(request.partition);
                 request.version == Tv1 && is_aborted(partition, request.identity, request.ghost)
             }
             (Message::TxnOffsetCommit(request), _) => {
@@ -59,7 +58,7 @@ impl System {
 
     /// Whether `repair.connection_fence` holds a batch back until an aborted one has its verification response. Our broker verifies
     /// in order, so the aborted batch is rejected before the next transaction can write.
-    pub(super) fn awaits_aborted_batch(&self, state: &Actors, message: &Message) -> bool {
+    pub(super) fn awaits_aborted_batch(&self, state: &impl World, message: &Message) -> bool {
         let (true, Message::Produce(batch)) = (self.rules.repair.connection_fence, message) else {
             return false;
         };
@@ -67,7 +66,7 @@ impl System {
         if self.rules.assume.no_late_write {
             return false;
         }
-        let partition = &state.partitions[usize::from(batch.partition.0)];
+        let partition = state.partition(batch.partition);
         partition.parked.iter().any(|parked| match parked.request {
             ParkedRequest::Produce(earlier) => {
                 (earlier.version, earlier.identity) == (Tv1, batch.identity)
@@ -79,10 +78,10 @@ impl System {
     }
 
     /// `None` if the message is in time.
-    pub fn lateness(&self, state: &Actors, message: &Message) -> Option<Late> {
+    pub fn lateness(&self, state: &impl World, message: &Message) -> Option<Late> {
         let sender = |ghost: Ghost| {
             let (producer, txn) = ghost.ghost_reveal(self.scenario.ghost_key)?;
-            Some((state.producers.get(usize::from(producer.0))?, txn))
+            Some((state.find_producer(producer)?, txn))
         };
         let is_finished = |ghost| sender(ghost).is_some_and(|(producer, txn)| producer.txn > txn);
         let is_ending = |ghost| {
@@ -114,7 +113,7 @@ impl System {
                 (Late::Write, is_late)
             }
             Message::WriteTxnMarkers(marker) => {
-                let logged = state.log.committed[usize::from(marker.transactional_id.0)];
+                let logged = state.logged(marker.transactional_id);
                 (
                     Late::Marker,
                     logged.is_none_or(|logged| logged.ghost != marker.ghost),
@@ -140,17 +139,9 @@ fn is_aborted(partition: &Partition, identity: Identity, ghost: Ghost) -> bool {
 }
 
 /// The write that waits for this message, if that is a verification response.
-fn awaiting_write(state: &Actors, message: &Message) -> Option<ParkedRequest> {
-    let Message::VerifyResponse {
-        partition,
-        identity,
-        sequence,
-        ..
-    } = *message
-    else {
+fn awaiting_write(state: &impl World, message: &Message) -> Option<ParkedRequest> {
+    let Message::VerifyResponse { partition, .. } = *message else {
         return None;
     };
-    let parked = &state.partitions[usize::from(partition.0)].parked;
-    let mut writes = parked.iter().map(|parked| parked.request);
-    writes.find(|write| (write.identity(), write.sequence()) == (identity, sequence))
+    state.partition(partition).continued_by(message).copied()
 }

@@ -4,8 +4,9 @@
 //! |---|---|
 //! | Which actions a search tries | `candidates.rs` |
 //! | Which of them the environment allows | `environment.rs`, and the predicates in `assumptions.rs` |
-//! | How an action reaches its actor | `step.rs` |
+//! | How an action reaches its actor | `routing.rs` and `step.rs` |
 //! | What follows every step | `normalise.rs`, then the invariants of steps in `monitor.rs` |
+//! | What all of that shares with stateright's `ActorModel` | The functions that take a [`World`] |
 
 mod activity;
 mod actor_states;
@@ -23,6 +24,7 @@ mod monitor;
 mod normalise;
 mod operator_markers;
 mod part;
+mod pause_order;
 mod precedence;
 mod producer_ids;
 mod rejection;
@@ -32,6 +34,7 @@ mod stated_assumptions;
 mod step;
 pub mod symmetry;
 mod tracked;
+mod world;
 
 pub use crate::protocol::action::Action;
 pub use crate::protocol::fault::{Budgets, Fault};
@@ -48,13 +51,17 @@ pub use components::{Accesses, Component, Shared};
 pub(crate) use environment::Admission;
 pub use late_messages::Late;
 pub use part::Part;
+pub(crate) use pause_order::PauseOrder;
 pub use routing::is_to_coordinator_role;
-pub(crate) use state::FaultEffects;
 pub use state::State;
 pub use tracked::Tracked;
+pub use world::World;
+pub(crate) use world::WorldMut;
 
 use crate::actors::Context;
+use crate::actors::consumer::ConsumerContext;
 use crate::actors::manager::Manager;
+use crate::actors::partition::LeaderContext;
 use crate::actors::producer::{ProducerContext, Workload};
 use crate::protocol::types::{PartitionIndex, ProducerIndex, TransactionVersion};
 use crate::rules::{Client, ProtocolRules};
@@ -90,15 +97,9 @@ impl System {
 
     /// The initial state.
     pub fn initial(&self) -> State {
-        self.state_of(Actors::new(&self.scenario, &self.rules))
-    }
-
-    /// The state of these actors before any [variation](Variation) has left an effect.
-    pub fn state_of(&self, world: Actors) -> State {
-        let is_plain = !self.scenario.budgets.has_variations() && !self.rules.changes_environment();
         State {
-            world,
-            effects: FaultEffects::new(is_plain),
+            world: Actors::new(&self.scenario, &self.rules),
+            pause_order: PauseOrder::default(),
         }
     }
 
@@ -108,10 +109,37 @@ impl System {
         Context::new(&self.rules, version, self.scenario.blocking)
     }
 
+    /// What a step of a partition's leader reads.
+    #[inline]
+    pub(crate) fn leader_context(
+        &self,
+        partition: PartitionIndex,
+        version: TransactionVersion,
+    ) -> LeaderContext<'_> {
+        LeaderContext {
+            broker: self.context(version),
+            is_offsets: self.is_offsets(partition),
+            has_stale_routing: self.scenario.stale_routing,
+            members: self.scenario.workloads.len() as u8,
+        }
+    }
+
+    /// What a step of a consumer's fetch reads.
+    pub(crate) fn consumer_context(&self, index: u8) -> ConsumerContext<'_> {
+        ConsumerContext {
+            rules: &self.rules.fetch,
+            index,
+        }
+    }
+
     /// What a step of `producer` reads.
     #[inline]
-    pub fn client_context(&self, world: &Actors, producer: ProducerIndex) -> ProducerContext<'_> {
-        self.producer_context(producer, world.version, world.manager)
+    pub fn client_context(
+        &self,
+        world: &impl World,
+        producer: ProducerIndex,
+    ) -> ProducerContext<'_> {
+        self.producer_context(producer, world.version(), world.manager())
     }
 
     /// What a step of `producer` reads, given its view of the finalized version and of the external manager.

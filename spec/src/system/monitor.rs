@@ -3,7 +3,7 @@
 
 use super::exemptions::spent;
 use super::rejection::Rejection;
-use super::{Actors, System};
+use super::{System, World, WorldMut};
 use crate::actors::coordinator::{Stage, Then, TransactionMetadata, TransactionState};
 use crate::actors::partition::{Partition, ProducerEntry, Record, RecordKind, decided};
 use crate::protocol::action::Action;
@@ -13,13 +13,46 @@ use crate::protocol::property_id::Id;
 use crate::protocol::types::*;
 
 impl System {
+    /// What follows an actor's step in both models: records the properties that it has violated. Returns false if the environment
+    /// rules the step out. `action` is `None` for a signal that stateright delivers as a step of its own.
+    #[inline]
+    pub(crate) fn finish_step<W: WorldMut>(
+        &self,
+        before: &W,
+        action: Option<&Action>,
+        sent: &[Message],
+        after: &mut W,
+    ) -> bool {
+        if self.wastes_producer_id(before, after) {
+            return false;
+        }
+        let violated = match action {
+            Some(action) => {
+                self.violated_by_step(before, action, after)
+                    | self.violated_by_precedence(before, action, sent)
+            }
+            None => self.violated_by_thread(before, after),
+        };
+        after.violate(violated);
+        monitor_exceptions(before, after);
+        if self.rules.allow.older_coordinator {
+            self.forget_coordinators(after);
+        }
+        true
+    }
+
     /// The properties that the step from `before` to `after` violates, as a bit mask.
-    pub fn violated_by_step(&self, before: &Actors, action: &Action, after: &Actors) -> u32 {
+    pub fn violated_by_step(
+        &self,
+        before: &impl World,
+        action: &Action,
+        after: &impl World,
+    ) -> u32 {
         let mut broken = self.violated_between(before, after);
         match &action.ordinary() {
             Action::Resume(..) => return self.violated_by_thread(before, after),
             Action::Timeout(b, id) => {
-                let slot = &before.coordinators[usize::from(b.0)].slots[usize::from(id.0)];
+                let slot = &before.coordinator(*b).slots[usize::from(id.0)];
                 if slot.metadata.is_some_and(|m| m.two_phase) {
                     broken |= Id::S13.bit();
                 }
@@ -32,10 +65,9 @@ impl System {
     }
 
     /// The same for a step that completes an earlier action, and may find another transaction than that did.
-    pub(crate) fn violated_by_thread(&self, before: &Actors, after: &Actors) -> u32 {
+    fn violated_by_thread(&self, before: &impl World, after: &impl World) -> u32 {
         let mut slots = after
-            .coordinators
-            .iter()
+            .coordinators()
             .flat_map(|coordinator| &coordinator.slots);
         let times_out_two_phase = slots.any(|slot| {
             slot.pending
@@ -52,9 +84,9 @@ impl System {
 
     /// The part of [`System::violated_by_step`] that does not depend on the action.
     #[inline]
-    pub fn violated_between(&self, before: &Actors, after: &Actors) -> u32 {
+    pub fn violated_between(&self, before: &impl World, after: &impl World) -> u32 {
         let (mut broken, mut has_lost_records) = (0, false);
-        for (old, new) in before.partitions.iter().zip(&after.partitions) {
+        for (old, new) in before.partitions().zip(after.partitions()) {
             if !new.may_differ(old) {
                 continue;
             }
@@ -66,16 +98,16 @@ impl System {
                 broken |= Id::S10.bit();
             }
         }
-        for (old, consumer) in before.consumers.iter().zip(&after.consumers) {
+        for (old, consumer) in before.consumers().zip(after.consumers()) {
             if !has_lost_records && !consumer.may_differ(old) {
                 continue;
             }
-            let partition = &after.partitions[usize::from(consumer.partition.0)];
+            let partition = after.partition(consumer.partition);
             if consumer.position > partition.log_end && !partition.deleted {
                 broken |= Id::S10.bit();
             }
         }
-        if after.log.may_differ(&before.log) {
+        if after.log().may_differ(before.log()) {
             broken |= self.violated_by_record(before, after);
         }
         broken
@@ -86,23 +118,23 @@ impl System {
     #[inline]
     pub(super) fn monitor_response(
         &self,
-        state: &mut Actors,
+        state: &mut impl WorldMut,
         producer: ProducerIndex,
         before: Option<Identity>,
         rejection: Option<Rejection>,
     ) {
         if rejection.is_some_and(|it| it.has_wrong_error(self, state)) {
-            state.ghost_violated |= Id::S7.bit();
+            state.violate(Id::S7.bit());
         }
-        let after = state.producers[usize::from(producer.0)].first_identity;
+        let after = state.producer(producer).first_identity;
         if before.is_none()
             && let Some(issued) = after
             && let Some(id) = self.workload(producer).transactional_id
         {
-            let newest = state.ghost_newest[usize::from(id.0)];
-            let newest = newest.and_then(|q| state.producers[usize::from(q.0)].first_identity);
+            let newest = state.ghost_newest(id);
+            let newest = newest.and_then(|q| state.producer(q).first_identity);
             if newest.is_none_or(|newest| self.issued_after(state, id, issued, newest)) {
-                state.ghost_newest[usize::from(id.0)] = Some(producer);
+                state.set_ghost_newest(id, producer);
             }
         }
     }
@@ -110,18 +142,18 @@ impl System {
     /// The same from the states around the delivery of `response`.
     pub(crate) fn monitor_delivered_response(
         &self,
-        before: &Actors,
+        before: &impl World,
         producer: ProducerIndex,
         response: &Message,
-        after: &mut Actors,
+        after: &mut impl WorldMut,
     ) {
-        let recipient = &before.producers[usize::from(producer.0)];
+        let recipient = before.producer(producer);
         let rejection = Rejection::of(recipient, response);
         self.monitor_response(after, producer, recipient.first_identity, rejection);
     }
 
     /// S5: an instance's data or offset is appended after a newer instance got its producer ID and epoch.
-    fn appends_for_fenced(&self, before: &Actors, old: &Partition, new: &Partition) -> bool {
+    fn appends_for_fenced(&self, before: &impl World, old: &Partition, new: &Partition) -> bool {
         if new.log.len() <= old.log.len() {
             return false;
         }
@@ -137,16 +169,16 @@ impl System {
         let Some(id) = self.workload(producer).transactional_id else {
             return false;
         };
-        before.ghost_newest[usize::from(id.0)].is_some_and(|newest| {
+        before.ghost_newest(id).is_some_and(|newest| {
             // KIP-939: a transaction that was taken over still belongs to the older instance.
             let taken_over = self.workload(newest).takes_over.is_some()
-                && before.log.committed[usize::from(id.0)].is_some_and(|m| m.ghost == record.ghost);
+                && before.logged(id).is_some_and(|m| m.ghost == record.ghost);
             newest != producer && !taken_over
         })
     }
 
     /// S5: an instance's commit is decided after a newer instance got its producer ID and epoch.
-    fn commits_for_fenced(&self, before: &Actors, record: &TransactionMetadata) -> bool {
+    fn commits_for_fenced(&self, before: &impl World, record: &TransactionMetadata) -> bool {
         let Some((producer, _)) = record.ghost.ghost_reveal(self.scenario.ghost_key) else {
             return false;
         };
@@ -154,14 +186,14 @@ impl System {
             return false;
         };
         record.state == TransactionState::PrepareCommit
-            && before.ghost_newest[usize::from(id.0)].is_some_and(|newest| {
+            && before.ghost_newest(id).is_some_and(|newest| {
                 newest != producer && self.workload(newest).takes_over.is_none()
             })
     }
 
     /// S12: every record of an id follows from the one before, and a decision is written once.
-    fn violated_by_record(&self, before: &Actors, after: &Actors) -> u32 {
-        let pairs = before.log.committed.iter().zip(&after.log.committed);
+    fn violated_by_record(&self, before: &impl World, after: &impl World) -> u32 {
+        let pairs = before.log().committed.iter().zip(&after.log().committed);
         let mut broken = 0;
         for (old, new) in pairs {
             if old == new {
@@ -190,8 +222,8 @@ impl System {
 
     /// S9: the recovered producer state differs from a replay of the whole log. A snapshot has only the last batch of
     /// each producer, so older batches may be missing.
-    fn recovery_differs(&self, state: &Actors, partition: PartitionIndex) -> bool {
-        let partition = &state.partitions[usize::from(partition.0)];
+    fn recovery_differs(&self, state: &impl World, partition: PartitionIndex) -> bool {
+        let partition = state.partition(partition);
         let replayed = Partition::from_log(&self.rules, partition);
         let (rebuilt, whole) = (&partition.producers, &replayed.producers);
         // A snapshot omits producers that have expired, and outlasts records that are compacted. Neither affects open transactions.
@@ -246,13 +278,16 @@ impl System {
     /// S2, S1, S10: checks the records delivered to a stepwise consumer against the outcomes in the log.
     pub(crate) fn check_delivery(
         &self,
-        state: &mut Actors,
-        consumer: usize,
-        isolation: IsolationLevel,
+        state: &mut impl WorldMut,
+        consumer: u8,
         (from, upper): (Offset, Offset),
         delivered: &[Record],
     ) {
-        let partition = &state.partitions[usize::from(state.consumers[consumer].partition.0)];
+        let consumer = state
+            .consumers()
+            .nth(consumer.into())
+            .expect("a consumer of the scenario");
+        let (partition, isolation) = (state.partition(consumer.partition), consumer.isolation);
         let mut broken = 0;
         if upper > partition.high_watermark && !partition.deleted {
             broken |= Id::S11.bit();
@@ -276,13 +311,23 @@ impl System {
                 }
             };
         }
-        state.ghost_violated |= broken;
+        state.violate(broken);
+    }
+}
+
+/// S15: a handler has thrown. The state keeps only that fact, not on which broker.
+fn monitor_exceptions<W: WorldMut>(before: &W, after: &mut W) {
+    let pairs = before.coordinators().zip(after.coordinators());
+    let throwing = pairs.filter(|(old, new)| new.may_differ(old) && new.ghost_has_thrown);
+    for broker in List::<_, 2>::from_iter(throwing.map(|(_, new)| new.broker)) {
+        after.coordinator_mut(broker).ghost_has_thrown = false;
+        after.violate(Id::S15.bit());
     }
 }
 
 /// S4: a marker has committed another transaction's pending offset.
-fn publishes_anothers(before: &Actors, after: &Actors) -> bool {
-    let (Some(old), Some(new)) = (&before.group, &after.group) else {
+fn publishes_anothers(before: &impl World, after: &impl World) -> bool {
+    let (Some(old), Some(new)) = (before.group(), after.group()) else {
         return false;
     };
     let Some(marker) = old.unapplied.first() else {

@@ -1,10 +1,10 @@
 //! Normalisation after a step: drops messages that no actor awaits and, under E2, makes the deliveries that commute
 //! with all other steps.
 
-use super::{Actors, FaultEffects, System};
+use super::{Actors, State, System, World};
 use crate::actors::coordinator::{Coordinator, Stage};
 use crate::actors::partition::{Record, RecordKind, decided};
-use crate::actors::{Outbox, Step};
+use crate::actors::{Out, Step};
 use crate::protocol::action::Action;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{Message, WriteTxnMarkers};
@@ -14,9 +14,9 @@ use crate::scenario::Granularity;
 
 impl System {
     /// Under E2, continues the step from `before` with the deliveries that it has made possible.
-    pub(super) fn settle(&self, before: &Actors, state: &mut Actors, effects: &mut FaultEffects) {
+    pub(super) fn settle(&self, before: &Actors, state: &mut State) {
         if self.scenario.granularity == Granularity::E2 {
-            while self.settle_one(before, state, effects) {}
+            while self.settle_one(before, state) {}
         }
     }
 
@@ -38,7 +38,7 @@ impl System {
 
     /// Sends one queued marker, or delivers one response to a producer or one WriteTxnMarkers response. The last step has left
     /// none of these, so this depends only on what the present one has changed and sent.
-    fn settle_one(&self, before: &Actors, state: &mut Actors, effects: &mut FaultEffects) -> bool {
+    fn settle_one(&self, before: &Actors, state: &mut State) -> bool {
         let coordinators = state.coordinators.iter().zip(&before.coordinators);
         let mut changed = coordinators.filter(|(new, old)| new.may_differ(old));
         let action = match changed.find_map(|(coordinator, _)| first_queued(coordinator)) {
@@ -54,14 +54,14 @@ impl System {
                 }
             }
         };
-        let mut outbox = Outbox::default();
-        let step = self.run(&action, state, effects, &mut outbox);
+        let mut out = Out::default();
+        let step = self.run(&action, state, &mut out);
         // A marker that stayed queued would be tried for ever.
         assert!(
             step == Step::Handled || !matches!(action, Action::SendMarker(..)),
             "with `answers: at once`, the coordinator must send every queued marker"
         );
-        state.send(&outbox.out.messages);
+        state.send(&out.messages);
         true
     }
 
@@ -70,7 +70,7 @@ impl System {
     ///
     /// That makes a difference only once the current coordinator has left the marker's records undecided too. Waiting for that
     /// adds no states to a correct protocol.
-    pub(super) fn may_be_unsent(&self, state: &Actors, marker: &WriteTxnMarkers) -> bool {
+    pub(super) fn may_be_unsent(&self, state: &impl World, marker: &WriteTxnMarkers) -> bool {
         let has_stopped = |coordinator: &Coordinator| {
             let slot = &coordinator.slots[usize::from(marker.transactional_id.0)];
             slot.pending.is_none_or(|it| it.stage == Stage::Abandoned)
@@ -78,7 +78,7 @@ impl System {
                     .metadata
                     .is_some_and(|it| it.state.prepared().is_some())
         };
-        let partition = &state.partitions[usize::from(marker.partition.0)];
+        let partition = state.partition(marker.partition);
         let is_undecided = |it: &Record| {
             it.kind == RecordKind::Data
                 && it.ghost == marker.ghost
@@ -86,8 +86,7 @@ impl System {
         };
         self.scenario.granularity == Granularity::E2
             && state
-                .coordinators
-                .iter()
+                .coordinators()
                 .any(|it| has_stopped(it) && state.is_leader(it))
             && partition.log.iter().any(is_undecided)
     }

@@ -3,7 +3,7 @@
 //! A rejected marker changes nothing, so its step does not occur. The query to the coordinator and the append are one step, because
 //! a leader rejects the marker if the producer's state changes in between.
 
-use super::{Actors, System};
+use super::{System, World};
 use crate::actors::coordinator::TransactionState;
 use crate::actors::partition::Partition;
 use crate::protocol::action::Action;
@@ -13,11 +13,11 @@ use crate::protocol::types::{ProducerId, TransactionResult};
 impl System {
     /// Whether the step is such a marker, and a repair rejects it.
     #[inline]
-    pub(super) fn rejects_operator_marker(&self, world: &Actors, action: &Action) -> bool {
+    pub(super) fn rejects_operator_marker(&self, world: &impl World, action: &Action) -> bool {
         let repair = &self.rules.repair;
         match action {
             Action::OperatorMarker(index) if repair.operator_marker_asks_coordinator => {
-                let partition = &world.partitions[usize::from(index.0)];
+                let partition = world.partition(*index);
                 let open = partition.producers.iter().find(|it| it.open.is_some());
                 open.is_some_and(|producer| {
                     splits(
@@ -32,7 +32,7 @@ impl System {
                 message: Message::WriteTxnMarkers(marker),
                 ..
             } => {
-                let partition = &world.partitions[usize::from(marker.partition.0)];
+                let partition = world.partition(marker.partition);
                 repair.operator_marker_keeps_epochs && raises_epoch(partition, marker)
                     || repair.operator_marker_asks_coordinator
                         && splits(world, partition, marker.identity.producer_id, marker.result)
@@ -51,7 +51,7 @@ fn raises_epoch(partition: &Partition, marker: &WriteTxnMarkers) -> bool {
 
 /// Whether the marker would end a transaction in this partition that the coordinator may end differently in the others.
 fn splits(
-    world: &Actors,
+    world: &impl World,
     partition: &Partition,
     producer_id: ProducerId,
     result: TransactionResult,
@@ -60,7 +60,7 @@ fn splits(
     if producer.is_none_or(|it| it.open.is_none()) {
         return false;
     }
-    let mut logged = world.log.committed.iter().flatten();
+    let mut logged = world.log().committed.iter().flatten();
     let Some(transaction) =
         logged.find(|it| it.producer_id == producer_id && it.partitions.contains(partition.index))
     else {

@@ -1,10 +1,10 @@
 //! Steps under a guard order other than Kafka's.
 
 use super::exemptions::can_go_on;
-use super::{Actors, Part, System};
+use super::{Part, System, World};
+use crate::actors::Context;
 use crate::actors::partition::{Parked, ParkedRequest, Partition};
 use crate::actors::producer::{ErrorClass, Producer, classify};
-use crate::actors::{Context, Out};
 use crate::protocol::action::Action;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{Message, RequestKind};
@@ -14,15 +14,19 @@ use crate::rules::precedence::Precedence;
 impl System {
     /// S7, as a bit mask: the step returns a fatal error to a live producer, where Kafka's order returns a recoverable one.
     #[inline]
-    pub(super) fn violated_by_precedence(&self, state: &Actors, action: &Action, out: &Out) -> u32 {
+    pub(super) fn violated_by_precedence(
+        &self,
+        state: &impl World,
+        action: &Action,
+        sent: &[Message],
+    ) -> u32 {
         let order = &self.rules.precedence;
         // Only a response can be needlessly fatal, and this test is cheaper than comparing the orders.
-        if out.messages.iter().any(Message::is_response_to_producer)
+        if sent.iter().any(Message::is_response_to_producer)
             && *order != Precedence::KAFKA
             && let Some(kafkas) = self.first_rejection(state, action, &Precedence::KAFKA)
             && self.first_rejection(state, action, order) != Some(kafkas)
-            && out
-                .messages
+            && sent
                 .iter()
                 .any(|response| self.is_needlessly_fatal(state, response, kafkas))
         {
@@ -32,7 +36,12 @@ impl System {
     }
 
     /// Whether `response` is fatal to a producer that could have continued after the `other` error.
-    fn is_needlessly_fatal(&self, state: &Actors, response: &Message, other: ErrorCode) -> bool {
+    fn is_needlessly_fatal(
+        &self,
+        state: &impl World,
+        response: &Message,
+        other: ErrorCode,
+    ) -> bool {
         let (correlation, request, error) = match response {
             Message::CoordinatorResponse(m) => (m.correlation, Some(m.request), m.error),
             Message::ProduceResponse {
@@ -44,7 +53,7 @@ impl System {
             _ => return false,
         };
         let is_fatal = |error| classify(request, error) == ErrorClass::Fatal;
-        let sender = state.producers.get(usize::from(correlation.producer.0));
+        let sender = state.find_producer(correlation.producer);
         let is_live =
             |sender: &Part<Producer>| sender.awaits(response) && can_go_on(self, state, sender);
         is_fatal(error) && !is_fatal(other) && sender.is_some_and(is_live)
@@ -54,7 +63,7 @@ impl System {
     /// Every order rejects the same requests.
     pub fn first_rejection(
         &self,
-        state: &Actors,
+        state: &impl World,
         action: &Action,
         order: &Precedence,
     ) -> Option<ErrorCode> {
@@ -62,14 +71,14 @@ impl System {
         let Action::Deliver { message, broker } = action else {
             return None;
         };
-        let ctx = self.context(state.version);
+        let ctx = self.context(state.version());
         if let Some(broker) = *broker {
-            let coordinator = state.coordinators.get(usize::from(broker.0))?;
+            let coordinator = state.find_coordinator(broker)?;
             return coordinator.first_rejection(&ctx, message, order);
         }
-        let partition = &state.partitions[leader(state, message)?];
+        let partition = leader(state, message)?;
         let (request, guard_stands) = at_append(&ctx, partition, message)?;
-        match (request, &state.group) {
+        match (request, state.group()) {
             (ParkedRequest::Produce(m), _) => {
                 partition.append_rejection(&order.produce, &ctx, (&m, guard_stands))
             }
@@ -81,12 +90,12 @@ impl System {
     }
 }
 
-/// The index of the partition that receives this message.
-fn leader(state: &Actors, message: &Message) -> Option<usize> {
-    match message {
-        Message::Produce(m) => Some(usize::from(m.partition.0)),
-        Message::VerifyResponse { partition, .. } => Some(usize::from(partition.0)),
-        Message::TxnOffsetCommit(_) => Some(state.partitions.len() - 1),
+/// The partition that receives this message.
+fn leader<'a>(state: &'a impl World, message: &Message) -> Option<&'a Partition> {
+    match *message {
+        Message::Produce(batch) => Some(state.partition(batch.partition)),
+        Message::VerifyResponse { partition, .. } => Some(state.partition(partition)),
+        Message::TxnOffsetCommit(_) => state.offsets_partition(),
         _ => None,
     }
 }
@@ -171,14 +180,14 @@ mod tests {
         let mut actions = Vec::new();
         world.candidates(state, &mut actions);
         actions.iter().any(|action| {
-            let first = |order| world.first_rejection(state, action, order);
+            let first = |order| world.first_rejection(&state.world, action, order);
             let kafkas = first(&Precedence::KAFKA);
             let others = SWAPS.iter().filter_map(|it| first(&it.precedence));
             others.filter(|it| kafkas != Some(*it)).any(|other| {
                 let responses = world.output(state, action).messages;
                 responses
                     .iter()
-                    .any(|it| world.is_needlessly_fatal(state, it, other))
+                    .any(|it| world.is_needlessly_fatal(&state.world, it, other))
             })
         })
     }
@@ -189,14 +198,14 @@ mod tests {
         world.candidates(state, &mut actions);
         actions.retain(|it| {
             world
-                .first_rejection(state, it, &Precedence::KAFKA)
+                .first_rejection(&state.world, it, &Precedence::KAFKA)
                 .is_some()
         });
         itertools::iproduct!(&actions, &*SWAPS).any(|(action, swap)| {
             let mut swapped = world.clone();
             swapped.rules.precedence = swap.precedence;
             let cell = swapped.output(state, action).cell;
-            let predicted = world.first_rejection(state, action, &swap.precedence);
+            let predicted = world.first_rejection(&state.world, action, &swap.precedence);
             cell.is_some_and(|it| predicted != Some(it.answer))
         })
     }

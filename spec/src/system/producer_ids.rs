@@ -2,7 +2,7 @@
 //!
 //! Each broker allocates from its own block, so a larger producer ID is not necessarily a newer one.
 
-use super::{Actors, System};
+use super::{System, World};
 use crate::protocol::types::{Identity, ProducerId, TransactionalId};
 use crate::scenario::seed::RESERVED;
 
@@ -22,12 +22,12 @@ impl System {
     /// Until it resigns, a deposed coordinator allocates an ID for each retry of a rotation, and the log rejects every one.
     /// Further retries differ only in numbering, and would wrap the counter around to IDs that are in use.
     #[inline]
-    pub(crate) fn wastes_producer_id(&self, before: &Actors, after: &Actors) -> bool {
-        let mut coordinators = before.coordinators.iter().zip(&after.coordinators);
+    pub(crate) fn wastes_producer_id(&self, before: &impl World, after: &impl World) -> bool {
+        let mut coordinators = before.coordinators().zip(after.coordinators());
         coordinators.any(|(old, new)| {
             new.may_differ(old)
                 && old.next_producer_id != new.next_producer_id
-                && (new.broker, new.epoch) != (after.log.leader, after.log.epoch)
+                && (new.broker, new.epoch) != (after.log().leader, after.log().epoch)
                 && matches!(
                     self.origin(old.next_producer_id),
                     Origin::Block { position, .. } if position >= DEPOSED_MAY_ALLOCATE
@@ -38,7 +38,7 @@ impl System {
     /// Whether `one` was issued to an instance of `id` after `other`.
     pub(crate) fn issued_after(
         &self,
-        state: &Actors,
+        state: &impl World,
         id: TransactionalId,
         one: Identity,
         other: Identity,
@@ -46,7 +46,7 @@ impl System {
         if one.producer_id == other.producer_id {
             return one.producer_epoch > other.producer_epoch;
         }
-        let logged = state.log.committed[usize::from(id.0)].as_ref();
+        let logged = state.logged(id);
         let is_current = |it: Identity| {
             logged.is_some_and(|m| m.client_identity().producer_id == it.producer_id)
         };

@@ -1,7 +1,7 @@
 //! S7 for error codes: a fault that exempts a producer allows only the errors that Kafka returns after that fault.
 
 use super::exemptions::{is_rejected_without_cause, spent, timed_out, was_replaced};
-use super::{Actors, System};
+use super::{System, World};
 use crate::actors::producer::{Phase, Producer};
 use crate::protocol::error_code::ErrorCode::{
     self, InvalidProducerEpoch, InvalidProducerIdMapping, InvalidTxnState,
@@ -48,45 +48,45 @@ impl Rejection {
     }
 
     /// Whether the rejection has a cause, but not one that explains its error code. `state` follows the response.
-    pub(super) fn has_wrong_error(&self, world: &System, state: &Actors) -> bool {
-        let producer = &state.producers[usize::from(self.producer.0)];
+    pub(super) fn has_wrong_error(&self, system: &System, state: &impl World) -> bool {
+        let producer = state.producer(self.producer);
         let has_failed =
             producer.phase == Phase::Fatal || producer.ghost_refused != self.refused_before;
         // S7 promises nothing to a fenced instance, and a rejection without any cause already shows in the state.
         if !has_failed
-            || was_replaced(world, state, producer)
-            || is_rejected_without_cause(world, state, producer)
+            || was_replaced(system, state, producer)
+            || is_rejected_without_cause(system, state, producer)
         {
             return false;
         }
-        let after = |fault| spent(world, state, fault);
+        let after = |fault| spent(system, state, fault);
         let is_explained = match self.error {
             InvalidProducerIdMapping => after(Fault::IdExpiry),
             // This repair reports an expired ID as fencing, because librdkafka would retry the mapping error without end.
             ProducerFenced => {
                 self.request == Some(RequestKind::InitProducerId)
-                    && world.rules.repair.bump_needs_mapping
+                    && system.rules.repair.bump_needs_mapping
                     && after(Fault::IdExpiry)
             }
             UnknownTopicOrPartition => after(Fault::TopicDeletion),
             // The partition has lost the producer's sequence, or a transaction has skipped one.
             OutOfOrderSequenceNumber => {
-                let is_transactional = world.workload(self.producer).transactional_id.is_some();
+                let is_transactional = system.workload(self.producer).transactional_id.is_some();
                 // An operator's marker has ended the transaction of a batch that is being retried.
                 let has_ended =
-                    world.rules.repair.reused_sequence_is_rejected && after(Fault::OperatorMarker);
+                    system.rules.repair.reused_sequence_is_rejected && after(Fault::OperatorMarker);
                 after(Fault::Eviction) || (producer.ghost_gave_up || has_ended) && is_transactional
             }
             // An operator's marker, or the late append of an expired batch, has cleared the verification guard.
             InvalidTxnState => {
                 self.is_write()
-                    && world.rules.produce.compare_guard
+                    && system.rules.produce.compare_guard
                     && (after(Fault::OperatorMarker) || producer.ghost_gave_up)
             }
             _ => false,
         };
-        let has_timed_out = timed_out(world, state, self.producer, self.txn);
-        !(is_explained || has_timed_out && self.follows_timeout(world))
+        let has_timed_out = timed_out(system, state, self.producer, self.txn);
+        !(is_explained || has_timed_out && self.follows_timeout(system))
     }
 
     fn is_write(&self) -> bool {
@@ -94,14 +94,14 @@ impl Rejection {
     }
 
     /// Whether Kafka returns this error to a producer whose transaction has timed out.
-    fn follows_timeout(&self, world: &System) -> bool {
+    fn follows_timeout(&self, system: &System) -> bool {
         let is_end_txn = self.request == Some(RequestKind::EndTxn);
         match (self.version, self.error) {
             // Never PRODUCER_FENCED (KAFKA-10687) or INVALID_TXN_STATE (KAFKA-19690).
             (Tv1 | Tv2, InvalidProducerEpoch) => self.is_write(),
             (Tv1, ProducerFenced) => !self.is_write(),
             // The first in Kafka 4.4.0, the second since KAFKA-20785.
-            (Tv2, InvalidTxnState) => is_end_txn && !world.rules.later.late_commit_must_be_fenced,
+            (Tv2, InvalidTxnState) => is_end_txn && !system.rules.later.late_commit_must_be_fenced,
             (Tv2, ProducerFenced) => is_end_txn,
             // No release returns it, but it lets the producer abort and continue.
             (Tv2, ErrorCode::TransactionAbortable) => is_end_txn,

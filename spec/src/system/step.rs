@@ -2,14 +2,8 @@
 
 use super::environment::Admission;
 use super::rejection::Rejection;
-use super::{Actors, FaultEffects, State, System};
-use crate::actors::coordinator::broker::Broker;
-use crate::actors::group::actor::GroupActor;
-use crate::actors::partition::actor::PartitionActor;
-use crate::actors::transaction_log::actor::LogActor;
-use crate::actors::{
-    Address, Input, Out, Outbox, Step, consumer, controller, coordinator, manager, producer,
-};
+use super::{Actors, State, System, World, WorldMut};
+use crate::actors::{Actor, Address, Input, Out, Step};
 use crate::protocol::action::Action;
 use crate::protocol::coverage::Cell;
 use crate::protocol::message::Message;
@@ -44,7 +38,7 @@ impl System {
         cell: &mut Option<Cell>,
     ) -> bool {
         *cell = None;
-        let Some(admission) = self.admit(&state.world, &state.effects, action) else {
+        let Some(admission) = self.admit(&state.world, action) else {
             return false;
         };
         self.advance(state, action, admission, next, cell)
@@ -52,7 +46,7 @@ impl System {
 
     /// [`Self::take_into`] without assuming that a broker handles a connection's batches one at a time, for a model that checks this.
     pub fn take_unordered_into(&self, state: &State, action: &Action, next: &mut State) -> bool {
-        let Some(admission) = self.admit_unordered(&state.world, &state.effects, action) else {
+        let Some(admission) = self.admit_unordered(&state.world, action) else {
             return false;
         };
         self.advance(state, action, admission, next, &mut None)
@@ -69,15 +63,11 @@ impl System {
     /// The messages that `action` sends in `state`, even if the scenario delivers or drops them within the step, and the decision-table
     /// cell that it selects, even if its retriable error leaves the request waiting.
     pub fn output(&self, state: &State, action: &Action) -> Out {
-        let mut outbox = Outbox::default();
-        if let Some(admission) = self.admit_unordered(&state.world, &state.effects, action) {
-            let State {
-                mut world,
-                mut effects,
-            } = state.clone();
-            self.apply(action, admission, &mut world, &mut effects, &mut outbox);
+        let mut out = Out::default();
+        if let Some(admission) = self.admit_unordered(&state.world, action) {
+            self.apply(action, admission, &mut state.clone(), &mut out);
         }
-        outbox.out
+        out
     }
 
     /// Overwrites `next` with the successor of `before`. Returns whether the action is enabled.
@@ -106,7 +96,7 @@ impl System {
         next: &mut State,
         cell: &mut Option<Cell>,
     ) -> bool {
-        let Some(admission) = self.admit(&before.world, &before.effects, action) else {
+        let Some(admission) = self.admit(&before.world, action) else {
             return false;
         };
         self.advance_actors(before, action, admission, next, cell)
@@ -121,22 +111,18 @@ impl System {
         next: &mut State,
         cell: &mut Option<Cell>,
     ) -> bool {
-        let State { world, effects } = next;
-        let mut outbox = Outbox::default();
-        let step = self.apply(action, admission, world, effects, &mut outbox);
-        *cell = outbox.out.cell;
-        if step == Step::NotEnabled || self.wastes_producer_id(before, world) {
+        let mut out = Out::default();
+        let step = self.apply(action, admission, next, &mut out);
+        *cell = out.cell;
+        if step == Step::NotEnabled {
             return false;
         }
-        world.ghost_violated |= self.violated_by_precedence(before, action, &outbox.out);
-        world.send(&outbox.out.messages);
-        self.settle(before, world, effects);
-        world.ghost_violated |= self.violated_by_step(before, action, world);
-        if self.rules.allow.older_coordinator {
-            Self::forget_coordinators(world);
-        }
-        world.seal();
-        true
+        next.send(&out.messages);
+        self.settle(before, next);
+        let is_allowed =
+            self.finish_step(&before.world, Some(action), &out.messages, &mut next.world);
+        next.seal();
+        is_allowed
     }
 
     /// Spends the action's faults, takes its message out of the network, and runs its actor. After `NotEnabled`, the state must be
@@ -146,20 +132,24 @@ impl System {
         &self,
         action: &Action,
         admission: Admission,
-        world: &mut Actors,
-        effects: &mut FaultEffects,
-        outbox: &mut Outbox,
+        state: &mut State,
+        out: &mut Out,
     ) -> Step {
-        for fault in action.faults().into_iter().flatten() {
-            world.budgets.spend(fault);
-        }
-        if !self.withdraw_messages(world, action) {
+        Self::spend_faults(&mut state.world, action);
+        if !self.withdraw_messages(state, action) {
             return Step::NotEnabled;
         }
         if admission == Admission::Lost {
             return Step::Handled;
         }
-        self.run(action, world, effects, outbox)
+        self.run(action, state, out)
+    }
+
+    #[inline]
+    pub(crate) fn spend_faults(world: &mut impl WorldMut, action: &Action) {
+        for fault in action.faults().into_iter().flatten() {
+            world.budgets_mut().spend(fault);
+        }
     }
 
     /// Takes the messages that a step consumes out of the network; false if one is not there.
@@ -177,167 +167,121 @@ impl System {
     /// The batches that a producer's EndTxn overtakes. They were never written to the connection, so they never arrive.
     pub(crate) fn unwritten_batches(
         &self,
-        world: &Actors,
+        world: &impl World,
         producer: ProducerIndex,
     ) -> Vec<Message> {
         let ctx = self.client_context(world, producer);
-        world.producers[usize::from(producer.0)].unwritten_batches(&ctx)
+        world.producer(producer).unwritten_batches(&ctx)
     }
 
     /// Runs the action at its actor, and then at the actor that this one signals.
-    pub(super) fn run(
-        &self,
-        action: &Action,
-        world: &mut Actors,
-        effects: &mut FaultEffects,
-        outbox: &mut Outbox,
-    ) -> Step {
+    pub(super) fn run(&self, action: &Action, state: &mut State, out: &mut Out) -> Step {
         let Some(mut actor) = self.recipient(action) else {
             return Step::NotEnabled;
         };
         let mut input = match *action {
             Action::ArbitraryRequest { .. } => Input::ArbitraryRequest(*action),
+            // A coordinator numbers only its own threads.
+            Action::Resume(broker, position) => {
+                match state.pause_order.threads().nth(position.into()) {
+                    Some((owner, own)) if owner == broker => {
+                        Input::Action(Action::Resume(broker, own))
+                    }
+                    Some(_) | None => return Step::NotEnabled,
+                }
+            }
             _ => Input::Action(*action),
         };
-        if let Action::Deliver { message, .. } | Action::ArbitraryRequest { message, .. } = action {
-            self.share_routing(world, message);
-        }
+        self.share_routing(&mut state.world, action);
         loop {
+            let world = &mut state.world;
             let step = match actor {
-                Address::Producer(index) => self.run_producer(index, &input, world, outbox),
-                Address::Coordinator(broker) => {
-                    self.run_coordinator(broker, &input, world, effects, outbox)
-                }
-                Address::Log => self.run_log(&input, world, effects, outbox),
-                Address::Partition(index) => {
-                    self.run_partition(index, &input, world, effects, outbox)
-                }
-                Address::Consumer(index) => self.run_consumer(index.into(), &input, world, outbox),
-                Address::Manager => manager::actor::step(&mut world.manager, &input),
-                Address::Controller => controller::step(&mut world.version, &input, outbox),
+                Address::Producer(index) => self.run_producer(index, &input, world, out),
+                Address::Coordinator(broker) => self.run_coordinator(broker, &input, state, out),
+                Address::Log => world.log.step(&self.rules, (), &input, out),
+                Address::Partition(index) => self.run_partition(index, &input, world, out),
+                Address::Consumer(index) => self.run_consumer(index, &input, world, out),
+                Address::Manager => world.manager.step(&(), (), &input, out),
+                Address::Controller => world.version.step(&self.scenario.brokers, (), &input, out),
                 // It discards every response.
                 Address::ArbitraryClient => Step::Handled,
             };
-            if step == Step::NotEnabled || outbox.signal.is_none() {
-                return step;
+            match out.signal.take() {
+                Some(signal) if step == Step::Handled => (actor, input) = signal,
+                Some(_) | None => return step,
             }
-            (actor, input) = outbox.signal.take().expect("there is a signal");
         }
     }
 
-    #[inline]
     fn run_producer(
         &self,
         index: ProducerIndex,
         input: &Input,
         world: &mut Actors,
-        outbox: &mut Outbox,
+        out: &mut Out,
     ) -> Step {
         let ctx = self.client_context(world, index);
         let producer = &mut world.producers[usize::from(index.0)];
         let Input::Action(Action::Deliver { message, .. }) = input else {
-            return producer::actor::step(producer, &ctx, input, outbox);
+            return producer.step(&ctx, (), input, out);
         };
         let first_identity = producer.first_identity;
         let rejection = Rejection::of(producer, message);
-        let step = producer::actor::step(producer, &ctx, input, outbox);
+        let step = producer.step(&ctx, (), input, out);
         self.monitor_response(world, index, first_identity, rejection);
         step
     }
 
-    #[inline]
     fn run_coordinator(
         &self,
         broker: BrokerId,
         input: &Input,
-        world: &mut Actors,
-        effects: &mut FaultEffects,
-        outbox: &mut Outbox,
+        state: &mut State,
+        out: &mut Out,
     ) -> Step {
-        let Some(coordinator) = world.coordinators.get_mut(usize::from(broker.0)) else {
+        let ctx = self.context(state.version);
+        let Some(coordinator) = state.world.coordinators.get_mut(usize::from(broker.0)) else {
             return Step::NotEnabled;
         };
-        let mut stale_at = None;
-        let mut broker = Broker {
-            ctx: self.context(world.version),
-            coordinator,
-            paused: &mut effects.paused,
-            stale_at: &mut stale_at,
-            ghost_has_thrown: &mut effects.ghost_has_thrown,
+        let resumed = match *input {
+            Input::Action(Action::Resume(_, own)) => Some(own),
+            _ => None,
         };
-        let step = coordinator::actor::step(&mut broker, input, outbox);
-        effects.has_stale_cache |= stale_at == Some(world.log.epoch);
+        let paused = coordinator.paused.clone();
+        let step = coordinator.step(&ctx, (), input, out);
+        state
+            .pause_order
+            .follow(broker, &paused, &coordinator.paused, resumed);
         step
     }
 
-    #[inline]
-    fn run_log(
-        &self,
-        input: &Input,
-        world: &mut Actors,
-        effects: &mut FaultEffects,
-        outbox: &mut Outbox,
-    ) -> Step {
-        let epoch = world.log.epoch;
-        let mut log = LogActor {
-            rules: &self.rules,
-            log: &mut world.log,
-            timed_out: &mut effects.timed_out,
-        };
-        let step = log.step(input, outbox);
-        // The leader at a new epoch loads a new cache.
-        effects.has_stale_cache &= world.log.epoch == epoch;
-        step
-    }
-
-    #[inline]
     fn run_partition(
         &self,
         index: PartitionIndex,
         input: &Input,
         world: &mut Actors,
-        effects: &mut FaultEffects,
-        outbox: &mut Outbox,
+        out: &mut Out,
     ) -> Step {
         let Some(partition) = world.partitions.get_mut(usize::from(index.0)) else {
             return Step::NotEnabled;
         };
-        let mut leader = PartitionActor {
-            ctx: self.context(world.version),
-            has_stale_routing: self.scenario.stale_routing,
-            partition,
-        };
+        let ctx = self.leader_context(index, world.version);
         match &mut world.group {
-            Some(group) if self.is_offsets(index) => {
-                let deposed = &mut effects.deposed_group;
-                GroupActor {
-                    leader,
-                    group,
-                    deposed,
-                }
-                .step(input, outbox)
-            }
-            Some(_) | None => leader.step(input, outbox),
+            Some(group) if ctx.is_offsets => group.step(&ctx, partition, input, out),
+            Some(_) | None => partition.step(&ctx, (), input, out),
         }
     }
 
-    fn run_consumer(
-        &self,
-        index: usize,
-        input: &Input,
-        world: &mut Actors,
-        outbox: &mut Outbox,
-    ) -> Step {
-        let Some(fetch) = world.consumers.get_mut(index) else {
-            return Step::NotEnabled;
-        };
+    fn run_consumer(&self, index: u8, input: &Input, world: &mut Actors, out: &mut Out) -> Step {
         if let Input::FetchResponse { from, to, records } = input {
-            let isolation = fetch.isolation;
-            self.check_delivery(world, index, isolation, (*from, *to), records);
+            self.check_delivery(world, index, (*from, *to), records);
             return Step::Handled;
         }
+        let Some(fetch) = world.consumers.get_mut(usize::from(index)) else {
+            return Step::NotEnabled;
+        };
         let partition = &world.partitions[usize::from(fetch.partition.0)];
-        consumer::actor::step(fetch, partition, &self.rules.fetch, input, outbox)
+        fetch.step(&self.consumer_context(index), partition, input, out)
     }
 }
 

@@ -1,9 +1,8 @@
 //! Variations and their effects as text. A varied step is the line of its ordinary step with one more field.
 
 use super::facts::{FAULTS_LEFT, Fact, FactList, fact_list};
-use crate::actors::coordinator::broker::{Thread, Work};
-use crate::actors::coordinator::{Coordinator, Stage};
-use crate::system::{Action, AppendError, LoadError, MarkerError, Pause, State, Variation};
+use crate::actors::coordinator::{Coordinator, Stage, Thread, Work};
+use crate::system::{Action, AppendError, LoadError, MarkerError, Pause, State, Variation, World};
 
 impl Action {
     /// What happens, as a sentence whose subject is the actor.
@@ -101,24 +100,20 @@ impl State {
         {
             facts.add("cluster", format!("{FAULTS_LEFT}: {}", fault.name()), left);
         }
-        for (at, thread) in self.effects.paused.iter().enumerate() {
-            thread.describe(
-                at,
-                &self.world.coordinators[usize::from(thread.broker.0)],
-                &mut facts,
-            );
+        for (at, (broker, thread)) in self.paused_threads().enumerate() {
+            thread.describe(at, self.world.coordinator(broker), &mut facts);
         }
-        if self.effects.timed_out.count() > 0 {
-            facts.add("log", "timed-out appends", self.effects.timed_out.count());
+        if self.log.timed_out.count() > 0 {
+            facts.add("log", "timed-out appends", self.log.timed_out.count());
         }
-        if self.effects.has_stale_cache {
+        if self.log.leader_has_no_cache {
             facts.add(
                 format!("coordinator/{}", self.world.log.leader.0),
                 "cache",
                 "missing, or of an earlier epoch",
             );
         }
-        if let Some(deposed) = &self.effects.deposed_group {
+        if let Some(deposed) = self.group.as_ref().and_then(|group| group.deposed.as_ref()) {
             facts.add(
                 "group",
                 "deposed coordinator's committed offset",
@@ -132,7 +127,7 @@ impl State {
 impl Thread {
     /// Adds its facts, as the thread at this position.
     pub(crate) fn describe(&self, at: usize, coordinator: &Coordinator, facts: &mut FactList) {
-        let actor = format!("coordinator/{}", self.broker.0);
+        let actor = format!("coordinator/{}", coordinator.broker.0);
         let (id, work) = match self.work {
             Work::Fence(id, _) => (Some(id), "fence an overdue transaction"),
             Work::Abort(fence) if fence.is_pending => (Some(fence.id), "abort after its fence"),

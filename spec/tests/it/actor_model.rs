@@ -4,6 +4,7 @@ use super::search::{checks, search, world};
 use fencepost_search::{Fingerprint, Options, run_bfs};
 use fencepost_spec::actor_model::{ActorSystem, Report};
 use fencepost_spec::properties::{Id, Kind, PROPERTIES};
+use fencepost_spec::rules::precedence::Precedence;
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, RuleSet, find};
 use fencepost_spec::system::{Fault, System};
 use fencepost_spec_models::mutants::{Expect, MUTANTS};
@@ -288,6 +289,16 @@ fn every_rule_of_the_environment_reaches_the_same_states() {
         let text = format!("P: send p0;faults: {fault};rule: {rule}=on");
         assert_same_states(&text, &world(&text, RuleSet::Tv1));
     }
+}
+
+#[test]
+fn a_guard_order_with_a_needless_fatal_error_violates_s7() {
+    let mut model = world("rotation-deleted-topic", RuleSet::Tv2);
+    let mut swaps = Precedence::swaps().into_iter();
+    let swap = swaps.find(|it| it.to_string().starts_with("add.guards=same_producer_id,"));
+    model.rules.precedence = swap.expect("a swap").precedence;
+    let system = ActorSystem::from_system(&model).checking(Id::S7.bit());
+    assert_eq!(check(&system, Some(LARGE_LIMIT)).violated(), [Id::S7]);
 }
 
 #[test]

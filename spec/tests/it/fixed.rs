@@ -5,7 +5,7 @@ use super::search::{broken, search, world};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet::Tv2;
 use fencepost_spec::scenario::{CATALOGUE, named};
-use fencepost_spec::system::{Action, State};
+use fencepost_spec::system::{Action, State, World};
 
 /// The line that reverts each fix, a scenario, and the violations that return there.
 const REVERTED: [(&str, &str, &[&str]); 7] = [

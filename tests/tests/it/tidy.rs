@@ -418,7 +418,7 @@ fn only_deviations_read_the_rules_that_depart_from_kafka() {
             continue;
         }
         // The cell of the coverage table has the name of a rule.
-        let text = text(&path).replace("out.cell", "").replace("self.cell", "");
+        let text = text(&path).replace("out.cell", "");
         let code = text.lines().filter(|line| !line.trim().starts_with("//"));
         for after_dot in code.flat_map(|line| line.split('.').skip(1)) {
             let end = after_dot.find(|it: char| it != '_' && !it.is_alphanumeric());

@@ -5,6 +5,7 @@ use crate::notation::{Meaning, Names};
 use fencepost_spec::actors::coordinator::{TransactionMetadata, TransactionState};
 use fencepost_spec::actors::partition::Partition;
 use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::system::World;
 use fencepost_spec::types::IsolationLevel;
 use std::collections::BTreeSet;
 

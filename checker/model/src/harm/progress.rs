@@ -6,6 +6,7 @@ use crate::notation::Names;
 use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_spec::actors::producer::Phase;
 use fencepost_spec::message::RequestKind;
+use fencepost_spec::system::World;
 
 const OFFSET_FETCH_BLOCKS: &str = "OffsetFetch keeps returning UNSTABLE_OFFSET_COMMIT, so the next owner of the input cannot start.";
 

@@ -12,7 +12,7 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use fencepost_spec::properties::{Id, Place, evidence};
 use fencepost_spec::system;
-use fencepost_spec::system::{Actors, System};
+use fencepost_spec::system::{Actors, System, World};
 use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec_models::journal::catalogue::{CATALOGUE, Entry};
 use fencepost_spec_models::journal::mutants::{self, Expect, MUTANTS};

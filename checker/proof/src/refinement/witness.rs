@@ -11,7 +11,7 @@ use crate::logic::Value;
 use fencepost_spec::actors::coordinator::{Stage, Then, TransactionMetadata, TransactionState};
 use fencepost_spec::actors::partition::{Partition, Record, RecordKind};
 use fencepost_spec::actors::producer::{Outcome, Producer};
-use fencepost_spec::system::Actors;
+use fencepost_spec::system::{Actors, World};
 use fencepost_spec::types::{Identity, TransactionResult};
 use std::borrow::Cow;
 

@@ -35,6 +35,8 @@ impl Broker {
             slots,
             next_producer_id: self.next_producer_id()?,
             clock_back: self.clock.back,
+            paused: Vec::new(),
+            ghost_has_thrown: false,
             ghost_timed_out: List::new(),
         })
     }

@@ -5,7 +5,7 @@ use fencepost_spec::actors::Step;
 use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_spec::actors::group::GroupState;
 use fencepost_spec::message::Message;
-use fencepost_spec::system::Action;
+use fencepost_spec::system::{Action, World};
 use fencepost_spec::types::*;
 
 /// How many identical requests a partition may hold.

@@ -8,15 +8,16 @@ use fencepost_spec::actors::coordinator::{Coordinator, Slot, TransactionMetadata
 use fencepost_spec::actors::group::Group;
 use fencepost_spec::actors::partition::{ParkedRequest, Partition};
 use fencepost_spec::actors::{Context, Out, Step};
-use fencepost_spec::system::Actors;
+use fencepost_spec::system::{Actors, World};
 use fencepost_spec::types::{Ghost, PartitionSet, Sequence};
 
-/// A coordinator without ghost variables, rounds, or the partitions of a decided transaction. The implementation keeps only the
+/// A coordinator without ghost variables, paused threads, rounds, or the partitions of a decided transaction. The implementation keeps only the
 /// partitions that still await their marker, which the stage lists. The failed-fence flag is cleared after the decision,
 /// because nothing reads it then.
 pub fn normal_coordinator(coordinator: &Coordinator) -> Coordinator {
     let mut coordinator = coordinator.clone();
     coordinator.slots.iter_mut().for_each(normal_slot);
+    coordinator.paused.clear();
     coordinator.ghost_timed_out.clear();
     coordinator
 }
@@ -103,6 +104,8 @@ pub(crate) fn applied_normal_group(group: &Group, ctx: &Context<'_>) -> Group {
 }
 
 fn without_ghosts(mut group: Group) -> Group {
+    // Production has no deposed group coordinator that responds.
+    group.deposed = None;
     group.ghost_published.clear();
     group.staged.retain(|offset| !offset.is_tombstone());
     for staged in &mut group.staged {

@@ -2,7 +2,7 @@
 
 use fencepost_spec::actors::coordinator::TransactionMetadata;
 use fencepost_spec::actors::partition::Partition;
-use fencepost_spec::system::Actors;
+use fencepost_spec::system::{Actors, World};
 use fencepost_spec::types::Ghost;
 
 /// Production's state, with the ghost variables (matched by position) and the harness's own fields copied from the model.
@@ -19,6 +19,7 @@ pub(crate) fn with_ghosts(model: &Actors, mut found: Actors, leaves_batches: boo
         place_ghosts(model, found);
     }
     for (found, model) in found.coordinators.iter_mut().zip(&model.coordinators) {
+        found.paused.clone_from(&model.paused);
         found.ghost_timed_out.clone_from(&model.ghost_timed_out);
         for (found, model) in found.slots.iter_mut().zip(&model.slots) {
             found.round = model.round;
@@ -43,6 +44,7 @@ pub(crate) fn with_ghosts(model: &Actors, mut found: Actors, leaves_batches: boo
         }
     }
     if let (Some(found), Some(model)) = (found.group.as_mut(), model.group.as_ref()) {
+        found.deposed.clone_from(&model.deposed);
         found.ghost_published.clone_from(&model.ghost_published);
         for staged in &mut found.staged {
             let mut same = model.staged.iter();

@@ -25,7 +25,7 @@ impl Comparison {
         let mut then = before.clone();
         consume(&mut then, action);
         let mut out = Out::default();
-        let ctx = self.model.client_context(before, index);
+        let ctx = self.model.client_context(&before.world, index);
         let producer = &mut then.producers[usize::from(index.0)];
         if producer.take(&ctx, action, &mut out) == Step::NotEnabled {
             return Err(Mismatch::Refused(

@@ -6,7 +6,7 @@ use crate::map::{applied_group, applied_normal_group, normal_coordinator, normal
 use crate::{Counters, Exclusion, Exclusions, Mismatch};
 use fencepost_spec::actors::Context;
 use fencepost_spec::actors::partition::{Partition, Record};
-use fencepost_spec::system::{Actors, Fault};
+use fencepost_spec::system::{Actors, Fault, World};
 use fencepost_spec::types::{Ghost, List};
 use std::ops::DerefMut;
 use std::sync::Arc;

@@ -26,7 +26,7 @@ pub(crate) enum Counterpart {
 impl Comparison {
     pub(crate) fn counterpart(&self, state: &State, action: &Action) -> Counterpart {
         match *action {
-            Action::Deliver { message, .. } if self.model.is_lost(state, &message) => {
+            Action::Deliver { message, .. } if self.model.is_lost(&state.world, &message) => {
                 Counterpart::Environment
             }
             Action::Varied(variation) => self.varied(variation),

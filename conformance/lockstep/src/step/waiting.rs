@@ -102,7 +102,7 @@ pub(crate) fn requests(
     let distinct = state.network.chunk_by(|one, other| one == other);
     let distinct = distinct.map(|copies| copies[0]);
     // A late request that the connection fence or an `assume` rule drops reaches no state machine, not even a follower's.
-    let arriving = distinct.filter(move |message| !model.is_lost(state, message));
+    let arriving = distinct.filter(move |message| !model.is_lost(&state.world, message));
     arriving.flat_map(|message| {
         let (coordinators, group) = if is_to_coordinator(&message) {
             (&state.coordinators[..], None)

@@ -72,7 +72,7 @@ impl Node {
         let mut out = Out::default();
         let world = &mut state.world;
         for producer in (0..world.producers.len() as u8).map(ProducerIndex) {
-            let client = self.system.client_context(world, producer);
+            let client = self.system.client_context(&world.world, producer);
             world.producers[usize::from(producer.0)].on_disconnect(&client, &mut out);
         }
         world.network.extend(out.messages);

@@ -71,7 +71,7 @@ impl Node {
             }
             Action::Step(system::Action::Deliver { message, .. }) => {
                 state.world.version == TransactionVersion::Tv1
-                    && self.system.lateness(&state.world, message).is_some()
+                    && self.system.lateness(&state.world.world, message).is_some()
             }
             _ => false,
         }

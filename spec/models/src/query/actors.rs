@@ -9,7 +9,7 @@ use fencepost_spec::properties::Id;
 use fencepost_spec::properties::known_outcome;
 use fencepost_spec::system::Action;
 use fencepost_spec::system::Fault;
-use fencepost_spec::system::{Actors, State, System};
+use fencepost_spec::system::{Actors, State, System, World};
 use fencepost_spec::types::*;
 
 pub(crate) fn observes(system: &System, fact: Fact) -> bool {
@@ -119,7 +119,7 @@ pub(crate) fn holds_in(world: &System, fact: Fact, state: &State) -> bool {
             .any(|p| who.is_none_or(|who| p.index == who) && Stage::of(p.phase) == stage),
         Fact::Outcome(Txn::Of(who, txn), wanted) => {
             usize::from(who.0) < state.producers.len()
-                && fate(known_outcome(world, state, who, txn)) == Some(wanted)
+                && fate(known_outcome(world, &state.world, who, txn)) == Some(wanted)
         }
         Fact::Holds(p, kind, txn) => at(p).any(|p| {
             p.log.iter().any(|record| {

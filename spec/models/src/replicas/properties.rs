@@ -41,7 +41,8 @@ impl Replicas {
         for (at, producer) in before.world.producers.iter().enumerate() {
             let mut stopped = Producer::clone(producer);
             stopped.phase = Phase::Fatal;
-            let is_unjustified = |state| is_rejected_without_cause(&self.system, state, &stopped);
+            let is_unjustified =
+                |world: &Actors| is_rejected_without_cause(&self.system, world, &stopped);
             if (producer.phase == Phase::Fatal || is_rejection_in_flight)
                 && !is_unjustified(&before.world)
                 && is_unjustified(&after.world)

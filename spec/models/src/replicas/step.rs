@@ -14,7 +14,7 @@ use fencepost_spec::types::{BrokerId, PartitionIndex, TransactionalId};
 impl Replicas {
     /// The actions that may be enabled, in a fixed order.
     pub(super) fn candidates(&self, state: &State, actions: &mut Vec<Action>) {
-        let steps = self.system.candidates_of_actors(&state.world);
+        let steps = self.system.candidates_of_actors(&state.world.world);
         actions.extend(steps.into_iter().map(Action::Step));
         let topic = self.scenario.topic;
         let add = |number, event| {
@@ -114,8 +114,10 @@ impl Replicas {
         }
         // S5's monitors would take the new leader's records for new appends.
         let monitored = Id::S10.bit() | Id::S12.bit();
-        next.world.ghost_violated |=
-            self.system.violated_between(&state.world, &next.world) & monitored;
+        next.world.ghost_violated |= self
+            .system
+            .violated_between(&state.world.world, &next.world.world)
+            & monitored;
         next.world.seal();
         // Only an election can expose what a follower has.
         if next.faults.elections == 0 && next.faults.unclean_elections == 0 {

@@ -2,41 +2,53 @@
 
 use super::{Consumer, FetchStage};
 use crate::actors::partition::Partition;
-use crate::actors::{Address, Input, Outbox, Step};
+use crate::actors::{Actor, Address, Input, Out, Step};
 use crate::protocol::action::Action::{self, TakeAborted, TakeBound, TakeData};
+use crate::protocol::fault::Budgets;
 use crate::rules::groups::FetchRules;
 
-/// The next step of the fetch in progress.
-pub(crate) fn timer(consumer: u8, fetch: &Consumer) -> Action {
-    match fetch.stage {
-        FetchStage::Idle | FetchStage::Parked => TakeBound(consumer),
-        FetchStage::Bounded { .. } => TakeData(consumer),
-        FetchStage::HasData { .. } => TakeAborted(consumer),
-    }
+/// What a step of a fetch reads.
+pub(crate) struct ConsumerContext<'a> {
+    pub rules: &'a FetchRules,
+    /// The consumer's position among those of the scenario.
+    pub index: u8,
 }
 
-pub(crate) fn step(
-    fetch: &mut Consumer,
-    partition: &Partition,
-    rules: &FetchRules,
-    input: &Input,
-    outbox: &mut Outbox,
-) -> Step {
-    match *input {
-        Input::Action(TakeBound(_)) => fetch.read_bound(partition, rules),
-        Input::Action(TakeData(_)) => fetch.read_data(partition, rules),
-        Input::Action(TakeAborted(consumer)) => {
-            let from = fetch.position;
-            let Some(records) = fetch.read_aborted(partition, rules) else {
-                return Step::NotEnabled;
-            };
-            let response = Input::FetchResponse {
-                from,
-                to: fetch.position,
-                records: records.into_vec(),
-            };
-            outbox.signal(Address::Consumer(consumer), response)
+impl Actor for Consumer {
+    type Context<'a> = ConsumerContext<'a>;
+    type Host<'a> = &'a Partition;
+
+    fn timers(&self, ctx: &ConsumerContext<'_>, _: &Budgets, mut arm: impl FnMut(Action)) {
+        arm(match self.stage {
+            FetchStage::Idle | FetchStage::Parked => TakeBound(ctx.index),
+            FetchStage::Bounded { .. } => TakeData(ctx.index),
+            FetchStage::HasData { .. } => TakeAborted(ctx.index),
+        });
+    }
+
+    fn step(
+        &mut self,
+        ctx: &ConsumerContext<'_>,
+        partition: &Partition,
+        input: &Input,
+        out: &mut Out,
+    ) -> Step {
+        match *input {
+            Input::Action(TakeBound(_)) => self.read_bound(partition, ctx.rules),
+            Input::Action(TakeData(_)) => self.read_data(partition, ctx.rules),
+            Input::Action(TakeAborted(_)) => {
+                let from = self.position;
+                let Some(records) = self.read_aborted(partition, ctx.rules) else {
+                    return Step::NotEnabled;
+                };
+                let response = Input::FetchResponse {
+                    from,
+                    to: self.position,
+                    records: records.into_vec(),
+                };
+                out.signal(Address::Consumer(ctx.index), response)
+            }
+            _ => Step::NotEnabled,
         }
-        _ => Step::NotEnabled,
     }
 }

@@ -3,13 +3,14 @@
 //! SOURCE: KIP-98; `CompletedFetch` (the consumer tracks aborted transactions by producer ID); KAFKA-5376 and
 //! KAFKA-9807 for races between the steps.
 
-pub(crate) mod actor;
+mod actor;
 mod deviations;
 
 use crate::actors::Step;
 use crate::actors::partition::{Bound, Partition, Record, read_committed_view};
 use crate::protocol::types::*;
 use crate::rules::groups::FetchRules;
+pub(crate) use actor::ConsumerContext;
 use deviations::bug;
 use serde::{Deserialize, Serialize};
 

@@ -6,7 +6,7 @@
 //! epoch).
 
 use super::deviations::bug;
-use super::{Coordinator, Slot, Then, TransactionState};
+use super::{Coordinator, Slot, Then, TransactionState, conclude};
 use crate::actors::{Context, Out, Step};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::guard::AddGuard;
@@ -39,10 +39,8 @@ impl Coordinator {
             self.add_row(ctx, id, request.identity, request.partition)
         };
         match row {
-            Row::Reject(error) => self.conclude(ctx, kind, request.correlation, error, None, out),
-            Row::AlreadyThere => {
-                self.conclude(ctx, kind, request.correlation, ErrorCode::None, None, out)
-            }
+            Row::Reject(error) => conclude(kind, request.correlation, error, None, out),
+            Row::AlreadyThere => conclude(kind, request.correlation, ErrorCode::None, None, out),
             Row::Add => {
                 let then = Then::RespondAdd {
                     correlation: request.correlation,
@@ -94,10 +92,6 @@ impl Coordinator {
             Row::AlreadyThere => ErrorCode::None,
             Row::Reject(error) => error,
         };
-        out.note_error(error);
-        if ctx.blocking && error.is_retriable() {
-            return Step::NotEnabled;
-        }
         out.send(Message::VerifyResponse {
             partition: request.partition,
             identity: request.identity,

@@ -1,34 +1,46 @@
-//! Records which cell of the coverage table a request to the coordinator takes. No decision reads it.
+//! The cell of the coverage table that a request to the coordinator takes. No decision reads it.
 
-use super::{Coordinator, Role, TransactionState};
-use crate::actors::Out;
+use super::{Coordinator, Role, Stage, Then, TransactionState};
+use crate::actors::arrival::Arrival;
 use crate::protocol::coverage::{Cell, CellRequest, CellState};
 use crate::protocol::error_code::ErrorCode;
-use crate::protocol::message::Message;
+use crate::protocol::message::{InitProducerId, Message};
 use crate::protocol::types::{TransactionResult, TransactionVersion, TransactionalId};
 
 impl Coordinator {
-    /// Records a request and the state in which it arrives. It counts as accepted until [`Out::note_error`].
-    pub(super) fn open_cell(&self, message: &Message, out: &mut Out) {
-        let Some((request, id)) = cell_request(message) else {
-            return;
-        };
-        out.cell = Some(Cell {
-            request,
-            state: id.map_or(CellState::NoMapping, |id| self.cell_state(id)),
-            answer: ErrorCode::None,
-        });
+    /// A request, and the state of its transactional ID.
+    pub(super) fn arrival(&self, message: &Message) -> Option<Arrival> {
+        let (request, id) = cell_request(message)?;
+        let state = id.map_or(CellState::NoMapping, |id| self.cell_state(id));
+        Some(Arrival { request, state })
     }
 
-    /// Records that the request was rejected because of this broker's role.
-    pub(super) fn note_not_serving(&self, error: ErrorCode, out: &mut Out) {
-        out.note_error(error);
-        if let Some(cell) = &mut out.cell {
-            cell.state = match self.role {
-                Role::Follower => CellState::NotLeading,
-                Role::Loading | Role::Leader => CellState::Loading,
-            };
+    /// Corrects the cell of a request that the broker's role has decided, or whose error follows later.
+    pub(super) fn complete_cell(&self, message: &Message, cell: &mut Cell) {
+        match (self.role, cell.answer) {
+            (Role::Follower, ErrorCode::NotCoordinator) => cell.state = CellState::NotLeading,
+            (Role::Loading, ErrorCode::CoordinatorLoadInProgress) => {
+                cell.state = CellState::Loading
+            }
+            (_, ErrorCode::None) if self.fences_for(message) => {
+                cell.answer = ErrorCode::ConcurrentTransactions
+            }
+            (_, _) => {}
         }
+    }
+
+    fn fences_for(&self, message: &Message) -> bool {
+        let Message::InitProducerId(InitProducerId {
+            transactional_id: Some(id),
+            ..
+        }) = message
+        else {
+            return false;
+        };
+        let stage = self.slots[usize::from(id.0)]
+            .pending
+            .map(|pending| pending.stage);
+        matches!(stage, Some(Stage::Appending(Then::Fence { .. })))
     }
 
     /// The state in which a request finds the transactional ID.

@@ -5,7 +5,9 @@
 //! KAFKA-18464 and KAFKA-18660 (order of the guards); KIP-939 (the client's producer ID and epoch).
 
 use super::deviations::{bug, follows_tv1_end, repair, trunk};
-use super::{Coordinator, Prepared, Role, Slot, Then, TransactionMetadata, TransactionState};
+use super::{
+    Coordinator, Prepared, Role, Slot, Then, TransactionMetadata, TransactionState, conclude,
+};
 use crate::actors::{Context, Out, Step};
 use crate::protocol::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
 use crate::protocol::error_code::ErrorCode;
@@ -20,16 +22,14 @@ impl Coordinator {
         let slot = *self.slot(request.transactional_id);
         let (kind, correlation) = (RequestKind::EndTxn, request.correlation);
         match (end_txn_row(ctx, request, &slot), slot.metadata) {
-            (EndTxnRow::Refuse(error), _) => {
-                self.conclude(ctx, kind, correlation, error, None, out)
-            }
+            (EndTxnRow::Refuse(error), _) => conclude(kind, correlation, error, None, out),
             // A retry. Under TV2 it gets the current producer ID and epoch, which after an overflow are the new ones.
             (EndTxnRow::AlreadyDone, metadata) => {
                 let identity = match request.version {
                     TransactionVersion::Tv1 => None,
                     TransactionVersion::Tv2 => metadata.map(|m| m.identity()),
                 };
-                self.conclude(ctx, kind, correlation, ErrorCode::None, identity, out)
+                conclude(kind, correlation, ErrorCode::None, identity, out)
             }
             (EndTxnRow::Begin | EndTxnRow::BeginEmpty, None) => Step::NotEnabled,
             (row @ (EndTxnRow::Begin | EndTxnRow::BeginEmpty), Some(metadata)) => {

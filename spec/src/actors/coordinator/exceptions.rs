@@ -1,30 +1,29 @@
 //! Where Kafka's coordinator throws, which violates "no handler throws" (S15).
 //!
 //! The checks here apply to every handler under every rule. A thread whose exception has no other effect than to end it, such as a
-//! callback without an arm for an error code, calls [`Broker::throw`].
+//! callback without an arm for an error code, calls [`Coordinator::throw`].
 //!
 //! SOURCE: `TransactionMetadata.completeTransitionTo`; `KafkaApis.handle`.
 
-use super::broker::Broker;
-use crate::actors::{Out, Step};
+use super::Coordinator;
+use crate::actors::{Context, Out, Step};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::Message;
 
-impl Broker<'_> {
+impl Coordinator {
     pub(super) fn throw(&mut self) {
-        *self.ghost_has_thrown = true;
+        self.ghost_has_thrown = true;
     }
 
-    /// Runs the handler of a message, and records whether Kafka's has thrown.
-    #[inline]
-    pub(super) fn noting_exceptions(
+    /// [`Self::receive`], which also records whether Kafka's handler has thrown.
+    pub(super) fn receive_noting_exceptions(
         &mut self,
+        ctx: &Context<'_>,
         message: &Message,
         out: &mut Out,
-        handler: impl FnOnce(&mut Self, &Message, &mut Out) -> Step,
     ) -> Step {
         let Message::AppendTxnRecordResponse(append) = message else {
-            let step = handler(self, message, out);
+            let step = self.receive(ctx, message, out);
             if out.messages.iter().any(reports_exception) {
                 self.throw();
             }
@@ -32,11 +31,11 @@ impl Broker<'_> {
         };
         let id = append.transactional_id;
         let must_complete =
-            append.error == ErrorCode::None && self.coordinator.leads_at(append.coordinator_epoch);
-        let pending = self.coordinator.slot(id).pending;
-        let step = handler(self, message, out);
+            append.error == ErrorCode::None && self.leads_at(append.coordinator_epoch);
+        let pending = self.slot(id).pending;
+        let step = self.receive(ctx, message, out);
         // The callback of a successful append either completes the pending transition or throws.
-        if must_complete && self.coordinator.slot(id).pending == pending {
+        if must_complete && self.slot(id).pending == pending {
             self.throw();
         }
         step

@@ -6,6 +6,7 @@
 use super::deviations::{bug, repair};
 use super::{
     Coordinator, Pending, Prepared, Slot, Stage, Then, TransactionMetadata, TransactionState,
+    conclude,
 };
 use crate::actors::{Context, Out, Step};
 use crate::protocol::error_code::ErrorCode;
@@ -40,20 +41,20 @@ impl Coordinator {
         let (kind, correlation) = (RequestKind::InitProducerId, request.correlation);
         let Some(id) = request.transactional_id else {
             let identity = Identity::new(self.allocate_producer_id(), ProducerEpoch::FIRST);
-            return self.conclude(ctx, kind, correlation, ErrorCode::None, Some(identity), out);
+            return conclude(kind, correlation, ErrorCode::None, Some(identity), out);
         };
         let slot = *self.slot(id);
         if let Some(error) = first_rejection(&ctx.rules.precedence.init, ctx, request, &slot) {
-            return self.conclude(ctx, kind, correlation, error, None, out);
+            return conclude(kind, correlation, error, None, out);
         }
         let Some(metadata) = slot.metadata else {
             return self.create(ctx, request, id, out);
         };
         match epoch_row(ctx, request, &metadata) {
-            Row::Reject(error) => self.conclude(ctx, kind, correlation, error, None, out),
+            Row::Reject(error) => conclude(kind, correlation, error, None, out),
             Row::Retry if repair::retried_bump_keeps_outcome(ctx.rules, request, &metadata) => {
                 let identity = Some(metadata.identity());
-                self.conclude(ctx, kind, correlation, ErrorCode::None, identity, out)
+                conclude(kind, correlation, ErrorCode::None, identity, out)
             }
             Row::Retry => {
                 let mut to = metadata.unincremented();
@@ -67,7 +68,6 @@ impl Coordinator {
             }
             Row::Keep => self.keep_prepared(ctx, request, id, &metadata, out),
             Row::Fence => {
-                out.note_error(ErrorCode::ConcurrentTransactions);
                 // Where retriable errors are held, the request returns to the network instead of getting one.
                 if ctx.blocking {
                     out.send(Message::InitProducerId(*request));

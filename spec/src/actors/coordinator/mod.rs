@@ -3,10 +3,9 @@
 //! A step is pure: it takes a message or a tick, updates the coordinator and outputs the messages to send. Each request
 //! has its own file, with its documentation, ordered guards, decision table and effect.
 
-pub(crate) mod actor;
+mod actor;
 mod add_partitions_to_txn;
 mod append;
-pub(crate) mod broker;
 mod coverage;
 mod deviations;
 mod end_txn;
@@ -16,6 +15,7 @@ mod expiry;
 mod init_producer_id;
 mod load;
 mod markers;
+mod paused;
 mod precedence;
 mod threads;
 mod timeout;
@@ -26,10 +26,10 @@ pub use crate::protocol::end_txn_table::{
 };
 pub use crate::protocol::guard::{AddGuard, EndTxnGuard, InitGuard};
 pub use crate::protocol::transaction_metadata::{Prepared, TransactionMetadata, TransactionState};
-use deviations::bug;
 pub(crate) use load::reject_then;
+pub use paused::Thread;
+pub(crate) use paused::Work;
 
-use crate::actors::producer::{ErrorClass, classify};
 use crate::actors::{Context, Out, Step};
 use crate::clone_in_place;
 use crate::protocol::error_code::ErrorCode;
@@ -181,13 +181,25 @@ pub struct Coordinator {
     pub next_producer_id: ProducerId,
     /// Its clock has stepped back behind the last update.
     pub clock_back: bool,
+    /// The threads that a fault has paused, oldest first.
+    pub paused: Vec<Thread>,
+    /// Whether a handler has thrown in the present step. The monitor of S15 then clears it.
+    pub ghost_has_thrown: bool,
     /// The transactions that its timer has ended, in the order of their ghosts.
     pub ghost_timed_out: List<Ghost, 1>,
 }
 
 clone_in_place!(Coordinator {
-    values: [broker, role, epoch, next_producer_id, clock_back],
+    values: [
+        broker,
+        role,
+        epoch,
+        next_producer_id,
+        clock_back,
+        ghost_has_thrown
+    ],
     lists: [slots, ghost_timed_out],
+    others: [paused],
 });
 
 impl Coordinator {
@@ -200,108 +212,10 @@ impl Coordinator {
             slots: (0..ids).map(|_| Slot::default()).collect(),
             next_producer_id: ProducerId(1 + 16 * broker.0),
             clock_back: false,
+            paused: Vec::new(),
+            ghost_has_thrown: false,
             ghost_timed_out: List::new(),
         }
-    }
-
-    /// Handles a message addressed to the coordinator role.
-    pub fn receive(&mut self, ctx: &Context<'_>, message: &Message, out: &mut Out) -> Step {
-        out.coordinator_epoch = self.epoch;
-        self.open_cell(message, out);
-        match message {
-            Message::InitProducerId(m) if init_producer_id::is_before_lookup(ctx, m) => {
-                self.handle_init_producer_id(ctx, m, out)
-            }
-            Message::InitProducerId(m) => self.serving(ctx, message, out, |c, out| {
-                c.handle_init_producer_id(ctx, m, out)
-            }),
-            Message::AddPartitionsToTxn(m) => self.serving(ctx, message, out, |c, out| {
-                c.handle_add_partitions_to_txn(ctx, m, RequestKind::AddPartitionsToTxn, out)
-            }),
-            Message::AddOffsetsToTxn(m) => self.serving(ctx, message, out, |c, out| {
-                c.handle_add_partitions_to_txn(ctx, m, RequestKind::AddOffsetsToTxn, out)
-            }),
-            Message::VerifyPartition(m) => self.serving(ctx, message, out, |c, out| {
-                c.handle_verify_partition(ctx, m, out)
-            }),
-            Message::EndTxn(m) => {
-                self.serving(ctx, message, out, |c, out| c.handle_end_txn(ctx, m, out))
-            }
-            Message::WriteTxnMarkersResponse(m) => self.on_marker_response(ctx, m, true, out),
-            Message::AppendTxnRecordResponse(m) => self.on_append_response(ctx, m, out),
-            Message::Produce(_)
-            | Message::TxnOffsetCommit(_)
-            | Message::OffsetFetch(_)
-            | Message::WriteTxnMarkers(_)
-            | Message::AppendTxnRecord(_)
-            | Message::CoordinatorResponse(_)
-            | Message::ProduceResponse { .. }
-            | Message::TxnOffsetCommitResponse { .. }
-            | Message::OffsetFetchResponse { .. }
-            | Message::VerifyResponse { .. } => Step::NotEnabled,
-        }
-    }
-
-    /// Checks that this broker leads and has finished loading, then handles the request.
-    fn serving(
-        &mut self,
-        ctx: &Context<'_>,
-        message: &Message,
-        out: &mut Out,
-        request: impl FnOnce(&mut Self, &mut Out) -> Step,
-    ) -> Step {
-        match self.role {
-            Role::Leader => request(self, out),
-            Role::Loading if bug::serves_while_loading(ctx.rules) => request(self, out),
-            Role::Loading => self.reject(ctx, message, ErrorCode::CoordinatorLoadInProgress, out),
-            Role::Follower => self.reject(ctx, message, ErrorCode::NotCoordinator, out),
-        }
-    }
-
-    /// Rejects a request before it reaches its decision table.
-    fn reject(
-        &mut self,
-        ctx: &Context<'_>,
-        message: &Message,
-        error: ErrorCode,
-        out: &mut Out,
-    ) -> Step {
-        self.note_not_serving(error, out);
-        if ctx.blocking {
-            return Step::NotEnabled;
-        }
-        match message {
-            Message::InitProducerId(m) => {
-                respond(out, m.correlation, RequestKind::InitProducerId, error)
-            }
-            Message::AddPartitionsToTxn(m) => {
-                respond(out, m.correlation, RequestKind::AddPartitionsToTxn, error)
-            }
-            Message::AddOffsetsToTxn(m) => {
-                respond(out, m.correlation, RequestKind::AddOffsetsToTxn, error)
-            }
-            Message::EndTxn(m) => respond(out, m.correlation, RequestKind::EndTxn, error),
-            Message::VerifyPartition(m) => out.send(Message::VerifyResponse {
-                partition: m.partition,
-                identity: m.identity,
-                sequence: m.sequence,
-                error,
-                coordinator_epoch: out.coordinator_epoch,
-            }),
-            Message::Produce(_)
-            | Message::TxnOffsetCommit(_)
-            | Message::OffsetFetch(_)
-            | Message::WriteTxnMarkers(_)
-            | Message::AppendTxnRecord(_)
-            | Message::CoordinatorResponse(_)
-            | Message::ProduceResponse { .. }
-            | Message::TxnOffsetCommitResponse { .. }
-            | Message::OffsetFetchResponse { .. }
-            | Message::VerifyResponse { .. }
-            | Message::WriteTxnMarkersResponse(_)
-            | Message::AppendTxnRecordResponse(_) => return Step::NotEnabled,
-        }
-        Step::Handled
     }
 
     /// Takes the next producer id of this broker's block.
@@ -351,31 +265,25 @@ impl Coordinator {
             value,
         }));
     }
+}
 
-    /// Sends the error or immediate response that a decision table selected.
-    fn conclude(
-        &self,
-        ctx: &Context<'_>,
-        request: RequestKind,
-        correlation: Correlation,
-        error: ErrorCode,
-        identity: Option<Identity>,
-        out: &mut Out,
-    ) -> Step {
-        out.note_error(error);
-        if ctx.blocking && classify(Some(request), error) == ErrorClass::Retriable {
-            return Step::NotEnabled;
-        }
-        out.send(Message::CoordinatorResponse(CoordinatorResponse {
-            correlation,
-            request,
-            error,
-            identity,
-            ongoing: None,
-            coordinator_epoch: out.coordinator_epoch,
-        }));
-        Step::Handled
-    }
+/// Sends the error or immediate response that a decision table selected.
+fn conclude(
+    request: RequestKind,
+    correlation: Correlation,
+    error: ErrorCode,
+    identity: Option<Identity>,
+    out: &mut Out,
+) -> Step {
+    out.send(Message::CoordinatorResponse(CoordinatorResponse {
+        correlation,
+        request,
+        error,
+        identity,
+        ongoing: None,
+        coordinator_epoch: out.coordinator_epoch,
+    }));
+    Step::Handled
 }
 
 pub(crate) fn respond(
@@ -384,12 +292,5 @@ pub(crate) fn respond(
     request: RequestKind,
     error: ErrorCode,
 ) {
-    out.send(Message::CoordinatorResponse(CoordinatorResponse {
-        correlation,
-        request,
-        error,
-        identity: None,
-        ongoing: None,
-        coordinator_epoch: out.coordinator_epoch,
-    }));
+    conclude(request, correlation, error, None, out);
 }

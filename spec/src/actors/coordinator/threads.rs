@@ -5,25 +5,33 @@
 //! SOURCE: `TransactionCoordinator`, `TransactionStateManager` and `TransactionMarkerChannelManager`, at each point where
 //! `txnMetadata.inLock` or `stateLock` is released before the thread's work is done.
 
-use super::broker::{Broker, Fence, Thread, Work};
 use super::deviations::repair;
+use super::paused::{Fence, Thread, Work};
 use super::{
     Coordinator, Pending, Role, Stage, Then, TransactionLog, TransactionMetadata, TransactionState,
     reject_then, respond,
 };
 use crate::actors::{Context, Out, Step};
+use crate::protocol::coverage::Cell;
 use crate::protocol::error_code::ErrorCode;
-use crate::protocol::message::{AppendTxnRecordResponse, InitProducerId, Message, RequestKind};
+use crate::protocol::message::{
+    AppendTxnRecordResponse, EndTxn, InitProducerId, Message, RequestKind,
+};
 use crate::protocol::types::*;
 use crate::protocol::variation::Pause;
 
-impl Broker<'_> {
+impl Coordinator {
     /// Runs the timer up to `point`.
-    pub(super) fn pause_timer(&mut self, id: TransactionalId, point: Pause) -> Step {
-        let overdue = self.coordinator.find_overdue(self.ctx.rules, id);
+    pub(super) fn pause_timer(
+        &mut self,
+        ctx: &Context<'_>,
+        id: TransactionalId,
+        point: Pause,
+    ) -> Step {
+        let overdue = self.find_overdue(ctx.rules, id);
         let work = overdue.and_then(|overdue| match point == Pause::AfterScan {
             true => Some(Work::Fence(id, overdue.producer_id)),
-            false => begin_fence(self.coordinator, id, None),
+            false => begin_fence(self, id, None),
         });
         self.pause(work)
     }
@@ -34,11 +42,17 @@ impl Broker<'_> {
     }
 
     /// Runs the handler of a message up to `point`.
-    pub(super) fn pause_handler(&mut self, message: &Message, point: Pause, out: &mut Out) -> Step {
+    pub(super) fn pause_handler(
+        &mut self,
+        ctx: &Context<'_>,
+        message: &Message,
+        point: Pause,
+        out: &mut Out,
+    ) -> Step {
         let work = if let Message::InitProducerId(request) = *message {
-            self.begin_init(request)
+            self.begin_init(ctx, request)
         } else if let Message::AppendTxnRecordResponse(response) = *message {
-            self.begin_callback(response, point, out)
+            self.begin_callback(ctx, response, point, out)
         } else {
             None
         };
@@ -50,73 +64,67 @@ impl Broker<'_> {
         let Some(work) = work else {
             return Step::NotEnabled;
         };
-        let Coordinator { broker, epoch, .. } = *self.coordinator;
         self.paused.push(Thread {
-            broker,
-            epoch,
+            epoch: self.epoch,
             work,
         });
         Step::Handled
     }
 
     /// Only an InitProducerId that finds an open transaction releases the lock.
-    fn begin_init(&mut self, request: InitProducerId) -> Option<Work> {
+    fn begin_init(&mut self, ctx: &Context<'_>, request: InitProducerId) -> Option<Work> {
         let id = request.transactional_id?;
-        let mut whole = self.coordinator.clone();
+        let mut whole = self.clone();
         let was_idle = whole.slot(id).pending.is_none();
-        whole.receive(
-            &self.ctx,
-            &Message::InitProducerId(request),
-            &mut Out::default(),
-        );
+        whole.receive(ctx, &Message::InitProducerId(request), &mut Out::default());
         let stage = whole.slot(id).pending?.stage;
         if !was_idle || !matches!(stage, Stage::Appending(Then::Fence { .. })) {
             return None;
         }
-        begin_fence(self.coordinator, id, Some(request))
+        begin_fence(self, id, Some(request))
     }
 
     fn begin_callback(
         &mut self,
+        ctx: &Context<'_>,
         response: AppendTxnRecordResponse,
         point: Pause,
         out: &mut Out,
     ) -> Option<Work> {
-        let (ctx, coordinator) = (self.ctx, &mut *self.coordinator);
         let id = response.transactional_id;
-        let (pending, then) = coordinator.awaiting(&ctx, &response)?;
+        let (pending, then) = self.awaiting(ctx, &response)?;
         if point == Pause::BeforeRemoval {
             return (then == Then::Expire).then_some(Work::Remove(response));
         }
         if response.error != ErrorCode::None || !then.writes_markers() {
             return None;
         }
-        let prepared = coordinator.complete_transition(id, &pending)?;
+        let prepared = self.complete_transition(id, &pending)?;
         if point == Pause::BeforeMarkers || repair::prepare_stays_pending(ctx.rules) {
-            hold(coordinator, id);
+            hold(self, id);
         }
         if point == Pause::AfterPrepare {
             return Some(Work::Respond(id, then));
         }
-        out.coordinator_epoch = coordinator.epoch;
-        coordinator.respond_then(&ctx, then, &prepared, out);
+        out.coordinator_epoch = self.epoch;
+        self.respond_then(ctx, then, &prepared, out);
         Some(Work::QueueMarkers(id, then, prepared))
     }
 
     /// Runs a paused thread to its end.
-    pub(super) fn resume(&mut self, at: usize, out: &mut Out) -> Step {
+    pub(super) fn resume(&mut self, ctx: &Context<'_>, at: usize, out: &mut Out) -> Step {
         if at >= self.paused.len() {
             return Step::NotEnabled;
         }
         let Thread { epoch, work, .. } = self.paused.remove(at);
-        let (ctx, coordinator) = (self.ctx, &mut *self.coordinator);
-        let is_in_time = coordinator.leads_at(epoch);
-        out.coordinator_epoch = coordinator.epoch;
+        let is_in_time = self.leads_at(epoch);
+        out.coordinator_epoch = self.epoch;
         match work {
-            Work::Fence(id, producer_id) => self.fence_scanned(id, producer_id, out),
+            Work::Fence(id, producer_id) => self.fence_scanned(ctx, id, producer_id, out),
             Work::Abort(fence) => {
                 let is_pending = fence.is_pending && is_in_time;
                 self.abort_fenced(
+                    ctx,
                     Fence {
                         is_pending,
                         ..fence
@@ -124,39 +132,42 @@ impl Broker<'_> {
                     out,
                 );
             }
-            Work::Respond(id, then) => match coordinator.slot(id).metadata.filter(|_| is_in_time) {
+            Work::Respond(id, then) => match self.slot(id).metadata.filter(|_| is_in_time) {
                 Some(prepared) => {
-                    coordinator.respond_then(&ctx, then, &prepared, out);
-                    coordinator.complete_if_decided(&ctx, id, then, out);
+                    self.respond_then(ctx, then, &prepared, out);
+                    self.complete_if_decided(ctx, id, then, out);
                 }
                 None => reject_then(then, ErrorCode::NotCoordinator, out),
             },
             Work::QueueMarkers(id, then, _) if is_in_time => {
-                coordinator.complete_if_decided(&ctx, id, then, out)
+                self.complete_if_decided(ctx, id, then, out)
             }
             Work::Remove(response) if is_in_time => {
-                return coordinator.on_append_response(&ctx, &response, out);
+                return self.on_append_response(ctx, &response, out);
             }
-            Work::Install(log)
-                if (coordinator.role, coordinator.epoch) == (Role::Loading, epoch) =>
-            {
-                return coordinator.load_log(&ctx, &log, out);
+            Work::Install(log) if (self.role, self.epoch) == (Role::Loading, epoch) => {
+                return self.load_log(ctx, &log, out);
             }
             Work::QueueMarkers(..) | Work::Remove(_) | Work::Install(_)
                 if repair::callbacks_check_epoch(ctx.rules) => {}
             Work::QueueMarkers(id, _, prepared) => {
-                queue_late_markers(&ctx, coordinator, epoch, (id, prepared), out)
+                queue_late_markers(ctx, self, epoch, (id, prepared), out)
             }
             Work::Remove(response) => self.remove_late(response.transactional_id, out),
-            Work::Install(log) => self.install_late(&log, out),
+            Work::Install(log) => self.install_late(ctx, &log, out),
         }
         Step::Handled
     }
 
     /// `abortTimedOutTransactions` checks the producer ID again, but neither the epoch, the state nor the time.
-    fn fence_scanned(&mut self, id: TransactionalId, producer_id: ProducerId, out: &mut Out) {
-        let (ctx, coordinator) = (self.ctx, &mut *self.coordinator);
-        let slot = *coordinator.slot(id);
+    fn fence_scanned(
+        &mut self,
+        ctx: &Context<'_>,
+        id: TransactionalId,
+        producer_id: ProducerId,
+        out: &mut Out,
+    ) {
+        let slot = *self.slot(id);
         let Some(metadata) = slot
             .metadata
             .filter(|metadata| metadata.producer_id == producer_id)
@@ -165,30 +176,27 @@ impl Broker<'_> {
         };
         let is_open = metadata.state == TransactionState::Ongoing;
         // The model has no clock, so the ghost stands for the transaction's start time.
-        let is_overdue = is_open && coordinator.ghost_timed_out.contains(&metadata.ghost);
-        if coordinator.role != Role::Leader
+        let is_overdue = is_open && self.ghost_timed_out.contains(&metadata.ghost);
+        if self.role != Role::Leader
             || slot.pending.is_some()
             || repair::timeout_rechecks_transaction(ctx.rules) && !is_overdue
         {
             return;
         }
         match is_open {
-            true => coordinator.abort_overdue(&ctx, id, out),
+            true => self.abort_overdue(ctx, id, out),
             // Only Ongoing may become PrepareEpochFence.
             false => self.throw(),
         }
     }
 
     /// `endTransaction` looks the ID up again, in the cache of whichever epoch is current.
-    fn abort_fenced(&mut self, fence: Fence, out: &mut Out) {
-        let (ctx, coordinator) = (self.ctx, &mut *self.coordinator);
+    fn abort_fenced(&mut self, ctx: &Context<'_>, fence: Fence, out: &mut Out) {
         if fence.is_pending {
-            coordinator.slot(fence.id).pending = None;
+            self.slot(fence.id).pending = None;
             match fence.request {
-                Some(request) => {
-                    _ = coordinator.receive(&ctx, &Message::InitProducerId(request), out)
-                }
-                None => coordinator.abort_overdue(&ctx, fence.id, out),
+                Some(request) => _ = self.receive(ctx, &Message::InitProducerId(request), out),
+                None => self.abort_overdue(ctx, fence.id, out),
             }
             return;
         }
@@ -196,15 +204,13 @@ impl Broker<'_> {
         let then = fence.request.map_or(Then::Timeout, |request| Then::Fence {
             correlation: (!ctx.blocking).then_some(request.correlation),
         });
-        let error = match coordinator.role {
+        let error = match self.role {
             Role::Follower => Some(ErrorCode::NotCoordinator),
             Role::Loading => Some(ErrorCode::CoordinatorLoadInProgress),
             Role::Leader if repair::fence_is_exclusive(ctx.rules) => {
                 Some(ErrorCode::ConcurrentTransactions)
             }
-            Role::Leader => {
-                coordinator.abort_after_lost_fence(&ctx, (fence.id, fence.identity), then, out)
-            }
+            Role::Leader => self.abort_after_lost_fence(ctx, (fence.id, fence.identity), then, out),
         };
         let Some(request) = fence.request else {
             return;
@@ -216,37 +222,42 @@ impl Broker<'_> {
         }
     }
 
-    /// Handles a message. EndTxn's check for a pending transition exempts PrepareEpochFence for every caller.
-    pub(super) fn receive(&mut self, message: &Message, out: &mut Out) -> Step {
-        let (ctx, coordinator) = (self.ctx, &mut *self.coordinator);
-        let Message::EndTxn(request) = message else {
-            return coordinator.receive(&ctx, message, out);
-        };
+    /// The position of the paused thread whose fence an EndTxn would pass. Its check for a pending transition exempts
+    /// PrepareEpochFence for every caller.
+    pub(super) fn fence_passed_by(&self, ctx: &Context<'_>, request: &EndTxn) -> Option<usize> {
+        if repair::fence_is_exclusive(ctx.rules) {
+            return None;
+        }
+        self.paused.iter().position(|thread| {
+            self.leads_at(thread.epoch)
+                && matches!(thread.work, Work::Abort(fence) if fence.is_pending && fence.id == request.transactional_id)
+        })
+    }
+
+    /// Handles an EndTxn that passes the fence of the paused thread at position `fencing`.
+    pub(super) fn end_txn_during_fence(
+        &mut self,
+        ctx: &Context<'_>,
+        request: &EndTxn,
+        fencing: usize,
+        out: &mut Out,
+    ) -> Step {
         let id = request.transactional_id;
-        let fencing = self.paused.iter().position(|thread| {
-            thread.broker == coordinator.broker
-                && coordinator.leads_at(thread.epoch)
-                && matches!(thread.work, Work::Abort(fence) if fence.is_pending && fence.id == id)
-        });
-        let Some(fencing) = fencing.filter(|_| !repair::fence_is_exclusive(ctx.rules)) else {
-            return coordinator.receive(&ctx, message, out);
-        };
-        let held = coordinator.slot(id).pending.take();
-        let step = coordinator.receive(&ctx, message, out);
-        let slot = coordinator.slot(id);
-        match (slot.pending, request.result) {
-            (None, _) => slot.pending = held,
+        let held = self.slot(id).pending.take();
+        let step = self.receive_noting_exceptions(ctx, &Message::EndTxn(*request), out);
+        match (self.slot(id).pending, request.result) {
+            (None, _) => self.slot(id).pending = held,
             // Only an abort clears the fence, so `prepareTransitionTo` finds it pending.
             (Some(_), TransactionResult::Commit) => {
-                slot.pending = held;
+                let error = ErrorCode::UnknownServerError;
+                self.slot(id).pending = held;
+                self.throw();
                 out.messages.clear();
-                out.note_error(ErrorCode::UnknownServerError);
-                respond(
-                    out,
-                    request.correlation,
-                    RequestKind::EndTxn,
-                    ErrorCode::UnknownServerError,
-                );
+                out.cell = out.cell.map(|cell| Cell {
+                    answer: error,
+                    ..cell
+                });
+                respond(out, request.correlation, RequestKind::EndTxn, error);
             }
             (Some(_), TransactionResult::Abort) => {
                 if let Work::Abort(fence) = &mut self.paused[fencing].work {
@@ -257,49 +268,39 @@ impl Broker<'_> {
         step
     }
 
-    /// Handles a request of the arbitrary client, for which a paused fence is a pending transition like any other.
-    pub(super) fn receive_arbitrary(&mut self, request: &Message, out: &mut Out) -> Step {
-        self.coordinator.receive(&self.ctx, request, out)
-    }
-
     /// Becoming a follower cancels one load, even if several are under way. A broker that leads again by the time it learns of a new
     /// epoch never becomes one.
     pub(super) fn resign(
         &mut self,
+        ctx: &Context<'_>,
         leader: BrokerId,
         epoch: CoordinatorEpoch,
         out: &mut Out,
     ) -> Step {
-        let broker = self.coordinator.broker;
-        let is_current = leader == broker && epoch == self.coordinator.epoch;
-        if is_current || self.coordinator.role == Role::Follower {
+        let broker = self.broker;
+        let is_current = leader == broker && epoch == self.epoch;
+        if is_current || self.role == Role::Follower {
             return Step::NotEnabled;
         }
-        let is_load =
-            |thread: &Thread| thread.broker == broker && matches!(thread.work, Work::Install(_));
+        let is_load = |thread: &Thread| matches!(thread.work, Work::Install(_));
         if leader != broker
             && let Some(at) = self.paused.iter().position(is_load)
         {
             self.paused.remove(at);
         }
-        self.coordinator.on_resignation(&self.ctx, out);
+        self.on_resignation(ctx, out);
         Step::Handled
     }
 
     /// Ends the broker's threads too. Their clients look for the coordinator again.
-    pub(super) fn crash(&mut self, out: &mut Out) {
-        self.coordinator.on_resignation(&self.ctx, out);
-        self.coordinator.crash();
-        let broker = self.coordinator.broker;
-        while let Some(at) = self
-            .paused
-            .iter()
-            .position(|thread| thread.broker == broker)
-        {
-            match self.paused[at].work {
-                Work::Abort(_) | Work::Respond(..) => _ = self.resume(at, out),
+    pub(super) fn crash_with_threads(&mut self, ctx: &Context<'_>, out: &mut Out) {
+        self.on_resignation(ctx, out);
+        self.crash();
+        while let Some(oldest) = self.paused.first() {
+            match oldest.work {
+                Work::Abort(_) | Work::Respond(..) => _ = self.resume(ctx, 0, out),
                 Work::Fence(..) | Work::QueueMarkers(..) | Work::Remove(_) | Work::Install(_) => {
-                    _ = self.paused.remove(at)
+                    _ = self.paused.remove(0)
                 }
             }
         }
@@ -308,11 +309,11 @@ impl Broker<'_> {
     /// `removeFromCacheCallback` takes the ID from the current cache without checking that it is there, and clears its pending
     /// transition if the epoch differs.
     fn remove_late(&mut self, id: TransactionalId, out: &mut Out) {
-        if self.coordinator.role != Role::Leader {
+        if self.role != Role::Leader {
             return;
         }
-        stop_completion(self.coordinator, id, out);
-        let slot = self.coordinator.slot(id);
+        stop_completion(self, id, out);
+        let slot = self.slot(id);
         slot.pending = None;
         if slot.metadata.is_none() && slot.created.is_none() {
             self.throw();
@@ -321,10 +322,10 @@ impl Broker<'_> {
 
     /// A load checks only that its own epoch is still listed as loading. If a later load has already finished, this one replaces
     /// its cache.
-    fn install_late(&mut self, log: &TransactionLog, out: &mut Out) {
-        send_markers_of(&self.ctx, self.coordinator.broker, log, out);
-        if self.coordinator.role == Role::Leader {
-            self.lose_cache(out);
+    fn install_late(&mut self, ctx: &Context<'_>, log: &TransactionLog, out: &mut Out) {
+        send_markers_of(ctx, self.broker, log, out);
+        if self.role == Role::Leader {
+            self.lose_cache(ctx, out);
         }
     }
 }

@@ -1,80 +1,72 @@
 //! The timers and steps of the group coordinator. As in Kafka, it runs on the leader of the offsets partition, and leaves every
 //! other step to that leader.
 
-use super::fail_over::{self, DeposedGroup};
-use super::{Group, GroupState};
-use crate::actors::partition::ParkedRequest;
-use crate::actors::partition::actor::{PartitionActor, timed_out};
-use crate::actors::{Input, Out, Outbox, Step};
+use super::{Group, GroupState, fail_over};
+use crate::actors::arrival::Arrival;
+use crate::actors::partition::{LeaderContext, ParkedRequest, Partition, timed_out};
+use crate::actors::{Actor, Context, Input, Out, Step};
 use crate::protocol::action::Action::{self, *};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::message::Message;
 use crate::protocol::types::ProducerIndex;
 use crate::protocol::variation::Variation::*;
-use crate::rules::groups::GroupRules;
 
-/// The group's members are the first `members` producers.
-#[inline]
-pub(crate) fn timers(
-    group: &Group,
-    members: u8,
-    rules: &GroupRules,
-    budgets: &Budgets,
-    mut arm: impl FnMut(Action),
-) {
-    let others = || {
-        (0..members)
-            .map(ProducerIndex)
-            .filter(|member| *member != group.member)
-    };
-    if !group.unapplied.is_empty() {
-        arm(Materialise);
-    }
-    if budgets.has(Fault::Rebalance) {
-        arm(PrepareRebalance);
-    }
-    if budgets.has(Fault::MemberExpiry) {
-        arm(ExpireMember);
-    }
-    if budgets.has(Fault::StaticReplacement) {
-        others().map(ReplaceStaticMember).for_each(&mut arm);
-    }
-    if group.state == GroupState::PreparingRebalance {
-        // A rebalance moves the input to another member, if there is one.
-        if members == 1 {
-            arm(CompleteRebalance(ProducerIndex(0)));
-        } else {
-            others().map(CompleteRebalance).for_each(&mut arm);
+impl Actor for Group {
+    type Context<'a> = LeaderContext<'a>;
+    type Host<'a> = &'a mut Partition;
+
+    fn timers(&self, leader: &LeaderContext<'_>, budgets: &Budgets, mut arm: impl FnMut(Action)) {
+        let others = || {
+            (0..leader.members)
+                .map(ProducerIndex)
+                .filter(|member| *member != self.member)
+        };
+        if !self.unapplied.is_empty() {
+            arm(Materialise);
+        }
+        if budgets.has(Fault::Rebalance) {
+            arm(PrepareRebalance);
+        }
+        if budgets.has(Fault::MemberExpiry) {
+            arm(ExpireMember);
+        }
+        if budgets.has(Fault::StaticReplacement) {
+            others().map(ReplaceStaticMember).for_each(&mut arm);
+        }
+        if self.state == GroupState::PreparingRebalance {
+            // A rebalance moves the input to another member, if there is one.
+            if leader.members == 1 {
+                arm(CompleteRebalance(ProducerIndex(0)));
+            } else {
+                others().map(CompleteRebalance).for_each(&mut arm);
+            }
+        }
+        if budgets.has(Fault::OffsetExpiry) && self.can_expire_offsets(&leader.broker.rules.group) {
+            arm(ExpireOffsets);
         }
     }
-    if budgets.has(Fault::OffsetExpiry) && group.can_expire_offsets(rules) {
-        arm(ExpireOffsets);
-    }
-}
 
-pub(crate) struct GroupActor<'a> {
-    pub leader: PartitionActor<'a>,
-    pub group: &'a mut Group,
-    /// The group coordinator on the previous leader.
-    pub deposed: &'a mut Option<Box<DeposedGroup>>,
-}
-
-impl GroupActor<'_> {
-    pub(crate) fn step(&mut self, input: &Input, outbox: &mut Outbox) -> Step {
-        let ctx = self.leader.ctx;
-        let group = &mut *self.group;
-        let out = &mut outbox.out;
+    fn step(
+        &mut self,
+        leader: &LeaderContext<'_>,
+        partition: &mut Partition,
+        input: &Input,
+        out: &mut Out,
+    ) -> Step {
+        let ctx = &leader.broker;
         match *input {
             // Requests and responses.
             Input::Action(Deliver { ref message, .. }) => {
-                self.leader.learn_coordinator(message);
-                self.receive(message, out)
+                partition.learn_coordinator(leader, message);
+                self.receive(ctx, partition, message, out)
             }
             Input::ArbitraryRequest(ArbitraryRequest { ref message, .. }) => {
-                self.receive(message, out)
+                self.receive(ctx, partition, message, out)
             }
             Input::Action(FailVerification(response)) => self.receive(
+                ctx,
+                partition,
                 &timed_out(response, ErrorCode::CoordinatorLoadInProgress),
                 out,
             ),
@@ -82,59 +74,76 @@ impl GroupActor<'_> {
             Input::Action(LoseMarkerResponse(_)) => Step::NotEnabled,
 
             // Offsets.
-            Input::Action(Materialise) => group.apply_marker(self.leader.partition, &ctx, out),
-            Input::Action(ExpireOffsets) if !self.leader.partition.recovering => {
-                group.remove_expired_offsets(&ctx.rules.group)
+            Input::Action(Materialise) => self.apply_marker(partition, ctx, out),
+            Input::Action(ExpireOffsets) if !partition.recovering => {
+                self.remove_expired_offsets(&ctx.rules.group)
             }
 
             // Membership.
-            Input::Action(PrepareRebalance) => group.prepare_rebalance(),
-            Input::Action(CompleteRebalance(member)) => group.complete_rebalance(member),
-            Input::Action(ExpireMember) => group.expire_member(),
-            Input::Action(ReplaceStaticMember(member)) => group.replace_static_member(member),
+            Input::Action(PrepareRebalance) => self.prepare_rebalance(),
+            Input::Action(CompleteRebalance(member)) => self.complete_rebalance(member),
+            Input::Action(ExpireMember) => self.expire_member(),
+            Input::Action(ReplaceStaticMember(member)) => self.replace_static_member(member),
 
             // Leadership of the offsets partition.
             Input::Action(Restart(_)) => {
-                group.unload(out);
-                self.leader.step(input, outbox)
+                self.unload(out);
+                partition.step(leader, (), input, out)
             }
             Input::Action(Promote(_)) => {
-                group.retain_tombstone();
-                self.leader.step(input, outbox)
+                self.retain_tombstone();
+                partition.step(leader, (), input, out)
             }
             Input::Action(Recover(_)) => {
-                let step = self.leader.step(input, outbox);
-                group.load_offsets(&ctx.rules.group, self.leader.partition);
+                let step = partition.step(leader, (), input, out);
+                self.load_offsets(&ctx.rules.group, partition);
                 step
             }
             Input::Action(Varied(MoveGroup(_))) => {
-                fail_over::move_group(group, self.leader.partition, self.deposed, ctx.rules, out)
+                fail_over::move_group(self, partition, ctx.rules, out)
             }
-            Input::Action(Varied(FetchFromDeposedGroup(ref request))) => match self.deposed {
-                Some(deposed) => deposed.offset_fetch(self.leader.partition, &ctx, request, out),
+            Input::Action(Varied(FetchFromDeposedGroup(ref request))) => match &mut self.deposed {
+                Some(deposed) => deposed.offset_fetch(partition, ctx, request, out),
                 None => Step::NotEnabled,
             },
 
-            _ => self.leader.step(input, outbox),
+            _ => partition.step(leader, (), input, out),
         }
     }
+}
 
-    fn receive(&mut self, message: &Message, out: &mut Out) -> Step {
-        let ctx = self.leader.ctx;
-        let partition = &mut *self.leader.partition;
+impl Group {
+    fn receive(
+        &mut self,
+        ctx: &Context<'_>,
+        partition: &mut Partition,
+        message: &Message,
+        out: &mut Out,
+    ) -> Step {
+        Arrival::handle(self.arrival(partition, message), ctx, out, |out| {
+            self.dispatch(ctx, partition, message, out)
+        })
+    }
+
+    fn dispatch(
+        &mut self,
+        ctx: &Context<'_>,
+        partition: &mut Partition,
+        message: &Message,
+        out: &mut Out,
+    ) -> Step {
         match *message {
-            Message::TxnOffsetCommit(ref request) => self
-                .group
-                .handle_txn_offset_commit(partition, &ctx, request, out),
-            Message::WriteTxnMarkers(ref request) => self
-                .group
-                .handle_write_txn_markers(partition, &ctx, request, out),
+            Message::TxnOffsetCommit(ref request) => {
+                self.handle_txn_offset_commit(partition, ctx, request, out)
+            }
+            Message::WriteTxnMarkers(ref request) => {
+                self.handle_write_txn_markers(partition, ctx, request, out)
+            }
             Message::OffsetFetch(ref request) => {
-                if let Some(deposed) = self.deposed {
+                if let Some(deposed) = &mut self.deposed {
                     deposed.note_fetch_from_successor(request.producer);
                 }
-                self.group
-                    .handle_offset_fetch(partition, &ctx, request, out)
+                self.handle_offset_fetch(partition, ctx, request, out)
             }
             Message::VerifyResponse {
                 identity,
@@ -146,13 +155,12 @@ impl GroupActor<'_> {
                     return Step::Handled;
                 };
                 let ParkedRequest::TxnOffsetCommit(request) = &write.request else {
-                    return self.leader.resume_produce(&write, error, out);
+                    return partition.resume_produce(ctx, &write, error, out);
                 };
                 let verified = (request, write.guard_stands);
-                self.group
-                    .txn_offset_commit_verified(partition, &ctx, verified, error, out)
+                self.txn_offset_commit_verified(partition, ctx, verified, error, out)
             }
-            _ => self.leader.receive(message, out),
+            _ => partition.dispatch(ctx, message, out),
         }
     }
 }

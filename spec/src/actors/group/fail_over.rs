@@ -6,36 +6,39 @@
 
 use super::deviations::{bug, repair};
 use super::{Group, MemberSet};
+use crate::actors::arrival::Arrival;
 use crate::actors::partition::{Partition, RecordKind, marker_response};
 use crate::actors::{Context, Out, Step};
 use crate::protocol::error_code::ErrorCode;
-use crate::protocol::message::Correlation;
+use crate::protocol::message::{Correlation, Message};
 use crate::protocol::types::ProducerIndex;
 use crate::rules::ProtocolRules;
 use serde::{Deserialize, Serialize};
 
 /// A group coordinator that has not learned of its successor.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct DeposedGroup {
-    pub group: Group,
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct DeposedGroup {
+    pub(crate) group: Group,
     /// The members whose consumers have fetched offsets from the successor.
-    pub has_moved: MemberSet,
+    pub(crate) has_moved: MemberSet,
 }
 
 /// The new leader has only the replicated records, and loads the group from them.
 pub(super) fn move_group(
     group: &mut Group,
     partition: &mut Partition,
-    deposed: &mut Option<Box<DeposedGroup>>,
     rules: &ProtocolRules,
     out: &mut Out,
 ) -> Step {
     let has_pending_write =
         partition.high_watermark < partition.log_end || !group.unapplied.is_empty();
     let keeps_responding = !has_pending_write && !repair::confirms_leadership(rules);
-    *deposed = keeps_responding.then(|| {
+    group.deposed = keeps_responding.then(|| {
         Box::new(DeposedGroup {
-            group: group.clone(),
+            group: Group {
+                deposed: None,
+                ..group.clone()
+            },
             has_moved: MemberSet::default(),
         })
     });
@@ -88,7 +91,10 @@ impl DeposedGroup {
         }
         // Its own replica is not recovering.
         let own = Partition::new(successor.index, successor.pace);
-        self.group.handle_offset_fetch(&own, ctx, request, out)
+        let arrival = self.group.arrival(&own, &Message::OffsetFetch(*request));
+        Arrival::handle(arrival, ctx, out, |out| {
+            self.group.handle_offset_fetch(&own, ctx, request, out)
+        })
     }
 
     /// A consumer does not return to the deposed coordinator. Its producer finds the coordinator on its own, so only fetches count.

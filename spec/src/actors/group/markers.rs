@@ -25,7 +25,7 @@ impl Group {
         if partition.recovering {
             return Step::NotEnabled;
         }
-        match partition.append_marker(ctx, request, out) {
+        match partition.append_marker(ctx, request) {
             Err(error) => out.send(marker_response(request, error)),
             Ok(_) if bug::ignores_marker(&ctx.rules.group, self.state) => {
                 out.send(marker_response(request, ErrorCode::None))

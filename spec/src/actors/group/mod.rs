@@ -1,6 +1,7 @@
 //! The group coordinator: generations, and the pending and committed offsets that the offsets partition stores.
 
-pub(crate) mod actor;
+mod actor;
+mod coverage;
 mod deviations;
 mod expiry;
 pub(crate) mod fail_over;
@@ -13,6 +14,7 @@ mod txn_offset_commit;
 
 pub use crate::protocol::guard::StagingGuard;
 use deviations::bug;
+pub use fail_over::DeposedGroup;
 pub use membership::MemberSet;
 
 use crate::clone_in_place;
@@ -87,6 +89,8 @@ pub struct Group {
     pub staged: List<Staged, 2>,
     /// Markers in the log that are not applied yet.
     pub unapplied: List<WriteTxnMarkers, 1>,
+    /// The group coordinator on the previous leader, while it still responds.
+    pub deposed: Option<Box<DeposedGroup>>,
     /// The transactions whose offsets were committed.
     pub ghost_published: List<Ghost, 2>,
 }
@@ -94,6 +98,7 @@ pub struct Group {
 clone_in_place!(Group {
     values: [state, generation, member, members, replaced, committed],
     lists: [staged, unapplied, ghost_published],
+    options: [deposed],
 });
 
 impl Default for Group {
@@ -107,6 +112,7 @@ impl Default for Group {
             committed: Payload(0),
             staged: List::new(),
             unapplied: List::new(),
+            deposed: None,
             ghost_published: List::new(),
         }
     }

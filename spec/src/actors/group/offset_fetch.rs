@@ -6,7 +6,6 @@ use super::deviations::bug;
 use super::{Group, GroupState};
 use crate::actors::partition::Partition;
 use crate::actors::{Context, Out, Step};
-use crate::protocol::coverage::{Cell, CellRequest};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{Correlation, Message};
 
@@ -29,14 +28,6 @@ impl Group {
         } else {
             ErrorCode::None
         };
-        out.cell = Some(Cell {
-            request: CellRequest::OffsetFetch,
-            state: self.cell_state(),
-            answer: error,
-        });
-        if unstable && ctx.blocking {
-            return Step::NotEnabled;
-        }
         out.send(Message::OffsetFetchResponse {
             correlation: *correlation,
             error,

@@ -4,10 +4,9 @@
 //! KIP-890 (verification, implicit add); KAFKA-15449 and KAFKA-15784 (check and append are atomic).
 
 use super::deviations::bug;
-use super::{Group, GroupState, Staged};
+use super::{Group, Staged};
 use crate::actors::partition::{ParkedRequest, Partition, Record, RecordKind, passed_error};
 use crate::actors::{Context, Out, Step};
-use crate::protocol::coverage::{Cell, CellRequest, CellState};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::guard::StagingGuard;
 use crate::protocol::message::{Message, TxnOffsetCommit};
@@ -30,13 +29,13 @@ impl Group {
         if bug::checks_before_verification(rules)
             && let Some(error) = self.staging_rejection(guards, partition, ctx, (request, true))
         {
-            return self.stage_response(request, error, out);
+            return reject(request, error, out);
         }
         let verifies = partition.must_verify(ctx, request.identity, true, request.version);
         if verifies && !bug::skips_verification(rules) {
             let old = partition.epoch_error(request.identity);
             if let Some(error) = old.filter(|_| !bug::ignores_producer_epoch(rules)) {
-                return self.stage_response(request, error, out);
+                return reject(request, error, out);
             }
             let parked = ParkedRequest::TxnOffsetCommit(*request);
             let id = request.transactional_id;
@@ -58,7 +57,7 @@ impl Group {
     ) -> Step {
         match passed_error(error) {
             ErrorCode::None => self.stage(partition, ctx, request, guard_stands, out),
-            error => self.stage_response(request, error, out),
+            error => reject(request, error, out),
         }
     }
 
@@ -76,7 +75,7 @@ impl Group {
             && let Some(error) =
                 self.staging_rejection(guards, partition, ctx, (request, guard_stands))
         {
-            return self.stage_response(request, error, out);
+            return reject(request, error, out);
         }
         let record = Record {
             offset: partition.log_end,
@@ -99,8 +98,7 @@ impl Group {
             .retain(|s| s.decided || s.identity.producer_id != staged.identity.producer_id);
         self.staged.push(staged);
         self.staged.sort_short();
-        out.cell = Some(self.stage_cell(ErrorCode::None));
-        let response = stage_response(request, ErrorCode::None);
+        let response = response_to(request, ErrorCode::None);
         partition.respond_when_replicated(ctx.rules, at, response, out);
         Step::Handled
     }
@@ -144,30 +142,14 @@ impl Group {
         };
         guards.iter().find_map(rejection)
     }
-
-    fn stage_response(&self, request: &TxnOffsetCommit, error: ErrorCode, out: &mut Out) -> Step {
-        out.cell = Some(self.stage_cell(error));
-        out.send(stage_response(request, error));
-        Step::Handled
-    }
-
-    fn stage_cell(&self, response: ErrorCode) -> Cell {
-        Cell {
-            request: CellRequest::TxnOffsetCommit,
-            state: self.cell_state(),
-            answer: response,
-        }
-    }
-
-    pub(super) fn cell_state(&self) -> CellState {
-        match self.state {
-            GroupState::Stable => CellState::GroupStable,
-            GroupState::PreparingRebalance => CellState::GroupRebalancing,
-        }
-    }
 }
 
-fn stage_response(request: &TxnOffsetCommit, error: ErrorCode) -> Message {
+fn reject(request: &TxnOffsetCommit, error: ErrorCode, out: &mut Out) -> Step {
+    out.send(response_to(request, error));
+    Step::Handled
+}
+
+fn response_to(request: &TxnOffsetCommit, error: ErrorCode) -> Message {
     Message::TxnOffsetCommitResponse {
         correlation: request.correlation,
         error,

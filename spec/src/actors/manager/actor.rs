@@ -1,28 +1,36 @@
 //! The external manager's timers and steps.
 
 use super::Manager;
-use crate::actors::{Input, Step};
+use crate::actors::{Actor, Input, Out, Step};
 use crate::protocol::action::Action::{self, ManagerDecides};
+use crate::protocol::fault::Budgets;
 use crate::protocol::types::TransactionResult;
 
-pub(crate) fn timers(manager: &Manager, mut arm: impl FnMut(Action)) {
-    if is_undecided(manager) {
-        arm(ManagerDecides(TransactionResult::Abort));
-        arm(ManagerDecides(TransactionResult::Commit));
-    }
-}
+impl Actor for Manager {
+    type Context<'a> = ();
+    type Host<'a> = ();
 
-pub(crate) fn step(manager: &mut Manager, input: &Input) -> Step {
-    match *input {
-        Input::Prepared(identity) => manager.prepared = manager.prepared.or(identity),
-        Input::Action(ManagerDecides(result)) if is_undecided(manager) => {
-            manager.decision = Some(result)
+    fn timers(&self, (): &(), _: &Budgets, mut arm: impl FnMut(Action)) {
+        if self.is_undecided() {
+            arm(ManagerDecides(TransactionResult::Abort));
+            arm(ManagerDecides(TransactionResult::Commit));
         }
-        _ => return Step::NotEnabled,
     }
-    Step::Handled
+
+    fn step(&mut self, (): &(), (): (), input: &Input, _: &mut Out) -> Step {
+        match *input {
+            Input::Prepared(identity) => self.prepared = self.prepared.or(identity),
+            Input::Action(ManagerDecides(result)) if self.is_undecided() => {
+                self.decision = Some(result)
+            }
+            _ => return Step::NotEnabled,
+        }
+        Step::Handled
+    }
 }
 
-fn is_undecided(manager: &Manager) -> bool {
-    manager.prepared.is_some() && manager.decision.is_none()
+impl Manager {
+    fn is_undecided(&self) -> bool {
+        self.prepared.is_some() && self.decision.is_none()
+    }
 }

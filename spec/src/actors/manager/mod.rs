@@ -1,6 +1,6 @@
 //! The external transaction manager of KIP-939, which decides the first transaction that is prepared.
 
-pub(crate) mod actor;
+mod actor;
 
 use crate::protocol::types::{Identity, TransactionResult};
 use serde::{Deserialize, Serialize};

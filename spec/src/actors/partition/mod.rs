@@ -2,9 +2,10 @@
 //! index. The offsets partition is one of them, with a [`crate::actors::group::Group`] beside it.
 
 mod aborted_index;
-pub(crate) mod actor;
+mod actor;
 mod append;
 mod compaction;
+mod coverage;
 mod deviations;
 mod expiry;
 mod fetch;
@@ -18,6 +19,8 @@ mod write_txn_markers;
 pub use crate::protocol::guard::ProduceGuard;
 pub use crate::protocol::record::{Record, RecordKind};
 pub use aborted_index::AbortedTxn;
+pub(crate) use actor::LeaderContext;
+pub(super) use actor::timed_out;
 pub use fetch::{Bound, decided, read_committed_view};
 pub(crate) use produce::passed_error;
 pub use producer_state::{Batch, ProducerEntry};

@@ -7,7 +7,6 @@
 use super::deviations::{bug, repair, trunk};
 use super::{Parked, ParkedRequest, Partition, Record, RecordKind};
 use crate::actors::{Context, Out, Step};
-use crate::protocol::coverage::{Cell, CellRequest, CellState};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::guard::ProduceGuard;
 use crate::protocol::message::{Message, Produce};
@@ -20,7 +19,7 @@ impl Partition {
             return Step::NotEnabled;
         }
         if self.deleted {
-            return self.produce_response(ctx, request, ErrorCode::UnknownTopicOrPartition, out);
+            return reject(request, ErrorCode::UnknownTopicOrPartition, out);
         }
         let verifies = self.must_verify(
             ctx,
@@ -29,7 +28,7 @@ impl Partition {
             request.version,
         );
         if verifies && let Some(error) = self.epoch_error(request.identity) {
-            return self.produce_response(ctx, request, error, out);
+            return reject(request, error, out);
         }
         match (verifies, request.transactional_id) {
             (true, Some(id)) => {
@@ -72,7 +71,7 @@ impl Partition {
     ) -> Step {
         match verified_error(error, request.version) {
             ErrorCode::None => self.append_batch(ctx, request, parked.guard_stands, out),
-            error => self.produce_response(ctx, request, error, out),
+            error => reject(request, error, out),
         }
     }
 
@@ -88,15 +87,13 @@ impl Partition {
         if error == Some(ErrorCode::None)
             && let Some(offset) = self.duplicate(ctx, request)
         {
-            out.cell = Some(self.produce_cell(request, ErrorCode::None));
             let response = response_to(request, ErrorCode::None);
             self.respond_when_replicated(ctx.rules, offset, response, out);
             return Step::Handled;
         }
         if let Some(error) = error {
-            return self.produce_response(ctx, request, error, out);
+            return reject(request, error, out);
         }
-        out.cell = Some(self.produce_cell(request, ErrorCode::None));
         let record = Record {
             offset: self.log_end,
             kind: RecordKind::Data,
@@ -221,38 +218,11 @@ impl Partition {
         (open && !request.transactional && !bug::accepts_plain_batch(ctx.rules))
             .then_some(ErrorCode::InvalidTxnState)
     }
+}
 
-    fn produce_response(
-        &self,
-        ctx: &Context<'_>,
-        request: &Produce,
-        error: ErrorCode,
-        out: &mut Out,
-    ) -> Step {
-        out.cell = Some(self.produce_cell(request, error));
-        if ctx.blocking && error == ErrorCode::ConcurrentTransactions {
-            return Step::NotEnabled;
-        }
-        out.send(response_to(request, error));
-        Step::Handled
-    }
-
-    fn produce_cell(&self, request: &Produce, response: ErrorCode) -> Cell {
-        Cell {
-            request: CellRequest::Produce,
-            state: self.producer_cell(request.identity.producer_id),
-            answer: response,
-        }
-    }
-
-    /// The state in which a request finds the producer, for coverage.
-    pub(crate) fn producer_cell(&self, id: ProducerId) -> CellState {
-        match self.producer(id) {
-            None => CellState::NoProducerState,
-            Some(e) if e.open.is_some() => CellState::Open,
-            Some(_) => CellState::Closed,
-        }
-    }
+fn reject(request: &Produce, error: ErrorCode, out: &mut Out) -> Step {
+    out.send(response_to(request, error));
+    Step::Handled
 }
 
 /// Maps the coordinator's error to the Produce error. Transient errors become one that every producer retries; a TV2

@@ -6,7 +6,7 @@
 
 use super::deviations::{bug, repair};
 use super::{Partition, Record, RecordKind};
-use crate::protocol::message::{Produce, TxnOffsetCommit, VerifyPartition};
+use crate::protocol::message::{Message, Produce, TxnOffsetCommit, VerifyPartition};
 use crate::protocol::short_list::ShortList;
 use crate::protocol::types::*;
 use crate::rules::ProtocolRules;
@@ -87,6 +87,18 @@ impl Partition {
             verify_only: version == TransactionVersion::Tv1,
             ghost,
         }
+    }
+
+    /// The write that waits for this message, if that is a verification response.
+    pub(crate) fn continued_by(&self, message: &Message) -> Option<&ParkedRequest> {
+        let Message::VerifyResponse {
+            identity, sequence, ..
+        } = *message
+        else {
+            return None;
+        };
+        let mut writes = self.parked.iter().map(|parked| &parked.request);
+        writes.find(|write| (write.identity(), write.sequence()) == (identity, sequence))
     }
 
     /// Removes and returns the waiting request that matches a verification response.

@@ -7,29 +7,18 @@
 use super::deviations::bug;
 use super::{Partition, Record, RecordKind};
 use crate::actors::{Context, Out, Step};
-use crate::protocol::coverage::{Cell, CellRequest};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{MarkerResponse, Message, WriteTxnMarkers};
 use crate::protocol::types::*;
 
 impl Partition {
     /// Handles WriteTxnMarkers: appends the marker and returns its offset, or returns the error.
-    pub fn append_marker(
+    pub(crate) fn append_marker(
         &mut self,
         ctx: &Context<'_>,
         request: &WriteTxnMarkers,
-        out: &mut Out,
     ) -> Result<Offset, ErrorCode> {
-        let verdict = self.marker_error(ctx, request);
-        out.cell = Some(Cell {
-            request: match request.version {
-                TransactionVersion::Tv1 => CellRequest::WriteTxnMarkersTv1,
-                TransactionVersion::Tv2 => CellRequest::WriteTxnMarkersTv2,
-            },
-            state: self.producer_cell(request.identity.producer_id),
-            answer: verdict.unwrap_or(ErrorCode::None),
-        });
-        if let Some(error) = verdict {
+        if let Some(error) = self.marker_error(ctx, request) {
             return Err(error);
         }
         Ok(self.append(
@@ -57,7 +46,7 @@ impl Partition {
         if self.recovering {
             return Step::NotEnabled;
         }
-        match self.append_marker(ctx, request, out) {
+        match self.append_marker(ctx, request) {
             Ok(offset) => {
                 let response = marker_response(request, ErrorCode::None);
                 self.respond_when_replicated(ctx.rules, offset, response, out);

@@ -4,7 +4,7 @@
 //! (commit or abort, give up, crash), the choice is an action of its own.
 
 mod abort;
-pub(crate) mod actor;
+mod actor;
 mod deviations;
 mod end;
 mod errors;

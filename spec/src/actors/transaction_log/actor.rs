@@ -1,58 +1,60 @@
 //! The timers and steps of the transaction log, which also tells the coordinators about its leadership.
 
-use super::TransactionLog;
 use super::deviations::repair;
-use super::tail::{self, TimedOut};
-use crate::actors::{Address, Input, Outbox, Step};
+use super::{TransactionLog, tail};
+use crate::actors::{Actor, Address, Input, Out, Step};
 use crate::protocol::action::Action::{self, *};
+use crate::protocol::fault::Budgets;
 use crate::protocol::message::{AppendTxnRecord, Message};
 use crate::protocol::variation::Variation::*;
 use crate::protocol::variation::{AppendError, LoadError};
 use crate::rules::ProtocolRules;
 
-#[inline]
-pub(crate) fn timers(log: &TransactionLog, mut arm: impl FnMut(Action)) {
-    if !log.appended.is_empty() {
-        arm(CommitRecord);
+impl Actor for TransactionLog {
+    type Context<'a> = ProtocolRules;
+    type Host<'a> = ();
+
+    fn timers(&self, _: &ProtocolRules, _: &Budgets, mut arm: impl FnMut(Action)) {
+        if !self.appended.is_empty() {
+            arm(CommitRecord);
+        }
     }
-}
 
-pub(crate) struct LogActor<'a> {
-    pub rules: &'a ProtocolRules,
-    pub log: &'a mut TransactionLog,
-    pub timed_out: &'a mut TimedOut,
-}
-
-impl LogActor<'_> {
-    #[inline]
-    pub(crate) fn step(&mut self, input: &Input, outbox: &mut Outbox) -> Step {
-        let log = &mut *self.log;
+    fn step(&mut self, rules: &ProtocolRules, (): (), input: &Input, out: &mut Out) -> Step {
         let (broker, signal) = match *input {
             Input::Action(Deliver {
                 message: Message::AppendTxnRecord(ref record),
                 ..
             }) => {
-                log.append(record, false, &mut outbox.out);
+                self.append(record, false, out);
                 return Step::Handled;
             }
             Input::Action(FailAppend(ref record)) => {
-                log.append(record, true, &mut outbox.out);
+                self.append(record, true, out);
                 return Step::Handled;
             }
             Input::Action(CommitRecord) => {
-                return tail::commit_record(log, self.timed_out, &mut outbox.out);
+                return tail::commit_record(self, out);
             }
-            Input::Elect(leader) => return tail::elect(log, self.timed_out, leader, 0),
+            Input::Elect(leader) => return tail::elect(self, leader, 0),
             Input::ElectWithTail(leader, records) => {
-                return tail::elect(log, self.timed_out, leader, records);
+                return tail::elect(self, leader, records);
+            }
+            Input::CacheLost(epoch) => {
+                self.leader_has_no_cache |= epoch == self.epoch;
+                return Step::Handled;
             }
 
             // These continue at a coordinator.
-            Input::Action(LearnElected(broker)) => (broker, Input::Elected(log.epoch)),
-            Input::Action(Resign(broker)) => (broker, Input::Deposed(log.leader, log.epoch)),
-            Input::Action(Load(broker)) => (broker, Input::LogRecords(tail::as_loaded(log).into())),
+            Input::Action(LearnElected(broker)) if !self.leader_has_no_cache => {
+                (broker, Input::Elected(self.epoch))
+            }
+            Input::Action(Resign(broker)) => (broker, Input::Deposed(self.leader, self.epoch)),
+            Input::Action(Load(broker)) => {
+                (broker, Input::LogRecords(tail::as_loaded(self).into()))
+            }
             Input::Action(Varied(PauseLoad(broker))) => {
-                (broker, Input::SlowLogRecords(tail::as_loaded(log).into()))
+                (broker, Input::SlowLogRecords(tail::as_loaded(self).into()))
             }
             Input::Action(Varied(LoadFails(broker, error))) => {
                 (broker, Input::LoadFailed(error, None))
@@ -62,23 +64,25 @@ impl LogActor<'_> {
                 Input::LoadFailed(LoadError::CorruptMessage, Some(last_read)),
             ),
             Input::Action(Varied(AppendFails(record, error))) => {
-                self.fail_append(record, error);
+                self.fail_append(rules, record, error);
                 (record.broker, Input::AppendFailed(record, error))
             }
 
             _ => return Step::NotEnabled,
         };
-        outbox.signal(Address::Coordinator(broker), signal)
+        out.signal(Address::Coordinator(broker), signal)
     }
+}
 
+impl TransactionLog {
     /// A record whose append times out stays in the log, and may still be replicated.
-    fn fail_append(&mut self, record: AppendTxnRecord, error: AppendError) {
+    fn fail_append(&mut self, rules: &ProtocolRules, record: AppendTxnRecord, error: AppendError) {
         if error != AppendError::RequestTimedOut {
             return;
         }
-        if !repair::awaits_timed_out_append(self.rules) {
-            self.timed_out.insert(self.log.appended.len());
+        if !repair::awaits_timed_out_append(rules) {
+            self.timed_out.insert(self.appended.len());
         }
-        self.log.appended.push(record);
+        self.appended.push(record);
     }
 }

@@ -3,7 +3,7 @@
 //! The committed part is kept compacted (the last record of each id), which loses nothing: load
 //! reads no more than that. An election truncates what is not replicated.
 
-pub(crate) mod actor;
+mod actor;
 mod deviations;
 pub(crate) mod tail;
 
@@ -14,6 +14,7 @@ use crate::protocol::message::{AppendTxnRecord, AppendTxnRecordResponse, Message
 use crate::protocol::transaction_metadata::TransactionMetadata;
 use crate::protocol::types::{BrokerId, CoordinatorEpoch, List};
 use serde::{Deserialize, Serialize};
+use tail::TimedOut;
 
 /// The log of `__transaction_state`, for the ids of the scenario.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -26,10 +27,14 @@ pub struct TransactionLog {
     pub committed: List<Option<TransactionMetadata>, 2>,
     /// Appended by the leader, not replicated yet.
     pub appended: List<AppendTxnRecord, 2>,
+    /// Which of those have timed out.
+    pub(crate) timed_out: TimedOut,
+    /// Whether the leader's load has failed, or an older one has replaced its cache. It then serves nothing until the next election.
+    pub(crate) leader_has_no_cache: bool,
 }
 
 clone_in_place!(TransactionLog {
-    values: [leader, epoch],
+    values: [leader, epoch, timed_out, leader_has_no_cache],
     lists: [committed, appended],
 });
 
@@ -41,6 +46,8 @@ impl TransactionLog {
             epoch: CoordinatorEpoch(0),
             committed: (0..ids).map(|_| None).collect(),
             appended: List::new(),
+            timed_out: TimedOut::NONE,
+            leader_has_no_cache: false,
         }
     }
 
@@ -71,6 +78,8 @@ impl TransactionLog {
         self.leader = leader;
         self.epoch = CoordinatorEpoch(self.epoch.0 + 1);
         self.appended.clear();
+        self.timed_out = TimedOut::NONE;
+        self.leader_has_no_cache = false;
     }
 
     fn respond(&self, record: &AppendTxnRecord, error: ErrorCode, out: &mut Out) {
@@ -102,6 +111,7 @@ impl LoadedLog {
             epoch: self.epoch,
             committed: self.committed.clone(),
             appended: self.appended.clone(),
+            ..TransactionLog::new(0)
         }
     }
 }

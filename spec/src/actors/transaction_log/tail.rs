@@ -11,7 +11,7 @@ use crate::protocol::types::BrokerId;
 use serde::{Deserialize, Serialize};
 
 /// The unreplicated records whose append has timed out, so that no callback waits for them. The lowest bit is the oldest record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(crate) struct TimedOut(u8);
 
 impl TimedOut {
@@ -34,27 +34,17 @@ impl TimedOut {
 }
 
 /// An election or restart after which the leader has this many of the oldest unreplicated records.
-pub(super) fn elect(
-    log: &mut TransactionLog,
-    timed_out: &mut TimedOut,
-    leader: BrokerId,
-    records: u8,
-) -> Step {
+pub(super) fn elect(log: &mut TransactionLog, leader: BrokerId, records: u8) -> Step {
     let mut tail = std::mem::take(&mut log.appended);
     tail.truncate(records.into());
     log.elect(leader);
     log.appended = tail;
-    *timed_out = TimedOut::NONE;
     Step::Handled
 }
 
 /// Replicates the oldest record. No callback waits for one of an earlier epoch, or for one whose append has timed out.
-pub(super) fn commit_record(
-    log: &mut TransactionLog,
-    timed_out: &mut TimedOut,
-    out: &mut Out,
-) -> Step {
-    let has_timed_out = timed_out.pop_oldest();
+pub(super) fn commit_record(log: &mut TransactionLog, out: &mut Out) -> Step {
+    let has_timed_out = log.timed_out.pop_oldest();
     if has_timed_out || has_tail(log) {
         return log.commit(&mut Out::default());
     }

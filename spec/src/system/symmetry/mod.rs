@@ -4,8 +4,8 @@
 //! Two instances of one transactional ID with the same script are interchangeable. A script orders the partitions that
 //! it uses, so partitions can be swapped only together with producers whose scripts use them in opposite orders.
 
-mod effects;
 mod messages;
+mod threads;
 
 use super::{Actors, System};
 use crate::actors::coordinator::{Pending, Slot, Stage, Then, TransactionLog, TransactionMetadata};
@@ -195,6 +195,9 @@ impl Renaming {
             for ghost in &mut coordinator.ghost_timed_out {
                 *ghost = self.ghost(*ghost);
             }
+            for thread in &mut coordinator.paused {
+                threads::rename(&mut thread.work, self);
+            }
             // The model keeps them sorted.
             coordinator.ghost_timed_out.sort_short();
         }
@@ -372,6 +375,10 @@ impl Renaming {
         }
         for ghost in &mut group.ghost_published {
             *ghost = self.ghost(*ghost);
+        }
+        if let Some(deposed) = &mut group.deposed {
+            deposed.group = self.group(&deposed.group);
+            deposed.has_moved = self.members(deposed.has_moved);
         }
         // The model keeps them sorted.
         group.staged.sort_short();

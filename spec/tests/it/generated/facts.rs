@@ -10,7 +10,7 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use fencepost_spec::properties::PROPERTIES;
 use fencepost_spec::scenario::Scenario;
-use fencepost_spec::system::{Action, Fault, State};
+use fencepost_spec::system::{Action, Fault, State, World};
 use fencepost_spec::trace::Line;
 use fencepost_spec::types::*;
 

@@ -20,7 +20,7 @@ use fencepost_spec::actors::{Context, Out};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{AppendTxnRecordResponse, CoordinatorResponse, Message, RequestKind};
 use fencepost_spec::scenario::Seed;
-use fencepost_spec::system::{Actors, System};
+use fencepost_spec::system::{Actors, System, World};
 use fencepost_spec::types::*;
 
 /// A scenario as seen from one of its transactional IDs.

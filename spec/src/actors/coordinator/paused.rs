@@ -1,33 +1,20 @@
-//! A coordinator together with the threads that a fault has paused on its broker.
+//! The state of a thread that a fault has paused. `threads.rs` pauses and resumes it.
 
-use super::{Coordinator, Then, TransactionLog, TransactionMetadata};
-use crate::actors::Context;
+use super::{Then, TransactionLog, TransactionMetadata};
 use crate::protocol::message::{AppendTxnRecordResponse, InitProducerId};
 use crate::protocol::types::*;
 use serde::{Deserialize, Serialize};
 
-/// Everything that a step of a coordinator may read or change.
-pub(crate) struct Broker<'a> {
-    pub ctx: Context<'a>,
-    pub coordinator: &'a mut Coordinator,
-    /// Oldest first. The compact system lists the threads of other brokers too.
-    pub paused: &'a mut Vec<Thread>,
-    /// The coordinator epoch for the rest of which it has no usable cache.
-    pub stale_at: &'a mut Option<CoordinatorEpoch>,
-    pub ghost_has_thrown: &'a mut bool,
-}
-
 /// A paused thread of a coordinator.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct Thread {
-    pub broker: BrokerId,
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Thread {
     /// The coordinator epoch at which it stopped.
-    pub epoch: CoordinatorEpoch,
-    pub work: Work,
+    pub(crate) epoch: CoordinatorEpoch,
+    pub(crate) work: Work,
 }
 
 /// What a paused thread has left to do, with its local variables.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(crate) enum Work {
     /// Fence this overdue transaction.
     Fence(TransactionalId, ProducerId),
@@ -44,7 +31,7 @@ pub(crate) enum Work {
 }
 
 /// Kafka's PrepareEpochFence.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(crate) struct Fence {
     pub id: TransactionalId,
     /// The producer ID with the bumped epoch.
