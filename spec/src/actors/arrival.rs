@@ -34,14 +34,15 @@ impl Arrival {
         {
             return step;
         }
+        let response = sent.iter().find_map(Response::of);
         // A request without a response is accepted: the response follows once its record is replicated.
-        let answer = sent.iter().find_map(error).unwrap_or(ErrorCode::None);
+        let answer = response.map_or(ErrorCode::None, |it| it.error);
         out.cell = Some(Cell {
             request,
             state,
             answer,
         });
-        if ctx.blocking && sent.iter().any(only_causes_a_retry) {
+        if ctx.blocking && response.is_some_and(|it| it.only_causes_a_retry) {
             out.messages.truncate(earlier);
             return Step::NotEnabled;
         }
@@ -49,28 +50,44 @@ impl Arrival {
     }
 }
 
-/// The error code of a response.
-fn error(message: &Message) -> Option<ErrorCode> {
-    match *message {
-        Message::CoordinatorResponse(response) => Some(response.error),
-        Message::WriteTxnMarkersResponse(response) => Some(response.error),
-        Message::ProduceResponse { error, .. }
-        | Message::TxnOffsetCommitResponse { error, .. }
-        | Message::OffsetFetchResponse { error, .. }
-        | Message::VerifyResponse { error, .. } => Some(error),
-        _ => None,
-    }
+#[derive(Clone, Copy)]
+struct Response {
+    error: ErrorCode,
+    /// Whether the request may stay in flight instead of getting this response.
+    only_causes_a_retry: bool,
 }
 
-/// Whether the request may stay in flight instead of getting this response.
-fn only_causes_a_retry(response: &Message) -> bool {
-    match *response {
-        Message::CoordinatorResponse(response) => {
-            classify(Some(response.request), response.error) == ErrorClass::Retriable
-        }
-        Message::VerifyResponse { error, .. } => error.is_retriable(),
-        Message::ProduceResponse { error, .. } => error == ErrorCode::ConcurrentTransactions,
-        Message::OffsetFetchResponse { error, .. } => error == ErrorCode::UnstableOffsetCommit,
-        _ => false,
+impl Response {
+    fn of(message: &Message) -> Option<Self> {
+        let (error, only_causes_a_retry) = match *message {
+            Message::CoordinatorResponse(it) => (
+                it.error,
+                classify(Some(it.request), it.error) == ErrorClass::Retriable,
+            ),
+            Message::VerifyResponse { error, .. } => (error, error.is_retriable()),
+            Message::ProduceResponse { error, .. } => {
+                (error, error == ErrorCode::ConcurrentTransactions)
+            }
+            Message::OffsetFetchResponse { error, .. } => {
+                (error, error == ErrorCode::UnstableOffsetCommit)
+            }
+            Message::TxnOffsetCommitResponse { error, .. } => (error, false),
+            Message::WriteTxnMarkersResponse(it) => (it.error, false),
+            Message::InitProducerId(_)
+            | Message::AddPartitionsToTxn(_)
+            | Message::AddOffsetsToTxn(_)
+            | Message::EndTxn(_)
+            | Message::Produce(_)
+            | Message::TxnOffsetCommit(_)
+            | Message::OffsetFetch(_)
+            | Message::VerifyPartition(_)
+            | Message::WriteTxnMarkers(_)
+            | Message::AppendTxnRecord(_)
+            | Message::AppendTxnRecordResponse(_) => return None,
+        };
+        Some(Self {
+            error,
+            only_causes_a_retry,
+        })
     }
 }

@@ -3,7 +3,7 @@
 pub(crate) mod action;
 pub(crate) mod clone_in_place;
 pub mod coverage;
-pub(crate) mod end_txn_table;
+pub(crate) mod end_txn_cell;
 pub mod error_code;
 pub(crate) mod fault;
 pub(crate) mod guard;

@@ -4,7 +4,7 @@ use super::field::Field;
 use super::groups::Rule;
 use super::overrides::{Override, Overrides};
 use super::value::Value;
-use crate::protocol::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
+use crate::protocol::end_txn_cell::{EndTxnCell, EndTxnRow, Freshness};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::transaction_metadata::TransactionState;
 use crate::protocol::types::{TransactionResult, TransactionVersion};

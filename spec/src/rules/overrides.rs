@@ -1,7 +1,7 @@
 //! Overrides of single cells of EndTxn's decision table.
 
 use super::value::Value;
-use crate::protocol::end_txn_table::{EndTxnCell, EndTxnRow};
+use crate::protocol::end_txn_cell::{EndTxnCell, EndTxnRow};
 use crate::protocol::error_code::ErrorCode;
 use std::collections::BTreeMap;
 
@@ -52,7 +52,7 @@ impl Value for Overrides {
         self.extend(value);
     }
 
-    /// Every cell with every other common row.
+    /// Every cell with every common row, which may be Kafka's own.
     fn mutations(&self) -> Vec<Self> {
         let rows = [
             EndTxnRow::Begin,
@@ -63,7 +63,7 @@ impl Value for Overrides {
         ];
         let mut mutations = Vec::new();
         for cell in EndTxnCell::all() {
-            for row in rows.into_iter().filter(|row| *row != cell.row()) {
+            for row in rows {
                 let mut overrides = Self::new();
                 overrides.insert(cell, row);
                 mutations.push(overrides);
@@ -120,7 +120,7 @@ fn parse_cell(text: &str) -> Option<Override> {
 
 #[cfg(test)]
 mod tests {
-    use crate::protocol::end_txn_table::{EndTxnCell, EndTxnRow};
+    use crate::protocol::end_txn_cell::{EndTxnCell, EndTxnRow};
     use crate::protocol::types::TransactionVersion::Tv2;
     use crate::rules::{ProtocolRules, Setting};
     use crate::scenario::{RuleSet, named};

@@ -1,7 +1,7 @@
 //! Parsing and printing of rule values.
 
 use super::choices::{EpochRule, OpenRule};
-use crate::protocol::end_txn_table::Freshness;
+use crate::protocol::end_txn_cell::Freshness;
 use crate::protocol::guard::EndTxnGuard;
 use crate::protocol::transaction_metadata::TransactionState;
 use crate::protocol::types::{TransactionResult, TransactionVersion};

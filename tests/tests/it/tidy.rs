@@ -380,7 +380,7 @@ fn state_machines_derive_hash_and_equality_and_have_no_interior_mutability() {
 /// A new state or request must break the build: decisions have no wildcard arm.
 #[test]
 fn transactional_decisions_have_no_wildcard() {
-    let model = ["actors", "protocol/end_txn_table"].map(|it| format!("spec/src/{it}"));
+    let model = ["spec/src/actors".to_owned()];
     let production = ["coordinator", "partition", "client"].map(|it| format!("impl/src/{it}"));
     for folder in model.iter().chain(&production) {
         let is_test = |path: &PathBuf| {

@@ -10,7 +10,7 @@ use fencepost_runs::protocol::Found;
 use fencepost_search::Options;
 use fencepost_spec::properties::Id;
 use fencepost_spec::rules::precedence::Precedence;
-use fencepost_spec::rules::{ProtocolRules, Rule};
+use fencepost_spec::rules::{ProtocolRules, Rule, Setting};
 use fencepost_spec::types::TransactionVersion;
 use fencepost_spec_models::mutants::{SURVIVORS, Survivor};
 use serde::Serialize;
@@ -74,6 +74,17 @@ impl Trial {
     }
 }
 
+/// Whether a setting overrides a cell of EndTxn's table with the row that Kafka has there.
+fn restates_kafka(setting: &Setting) -> bool {
+    let mut rules = ProtocolRules::kafka(TransactionVersion::Tv2);
+    rules.set(setting);
+    rules
+        .end_txn
+        .cell
+        .iter()
+        .any(|(cell, row)| cell.row() == *row)
+}
+
 /// The values with one of these prefixes, such as `end_txn` or `end_txn.cell=tv1:empty`; all values if there are no prefixes.
 pub(crate) fn all(keys: &[String]) -> Result<Vec<Value>, Failure> {
     let right = ProtocolRules::with_kip_939(TransactionVersion::Tv2);
@@ -88,6 +99,7 @@ pub(crate) fn all(keys: &[String]) -> Result<Vec<Value>, Failure> {
         .filter(|rule| !own.contains(&rule.key));
     let settings = rules
         .flat_map(|rule| right.mutations(rule))
+        .filter(|setting| !restates_kafka(setting))
         .map(Value::Rule);
     let orders = Precedence::swaps().into_iter().map(Value::Order);
     let values: Vec<_> = settings.chain(orders).filter(wanted).collect();

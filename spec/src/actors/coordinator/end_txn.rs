@@ -3,13 +3,24 @@
 //! WHO: producer to coordinator; the request's version decides which table applies.
 //! SOURCE: KIP-98; KIP-890 part 2 (v5: bump at the decision, retry recognition, empty abort);
 //! KAFKA-18464 and KAFKA-18660 (order of the guards); KIP-939 (the client's producer ID and epoch).
+//!
+//! `end_txn_row` checks the guards and then looks the request up in `end_txn_table.rs`. Only the calls with `bug::`, `repair::` or
+//! `trunk::` depart from Kafka 4.4.0; `deviations.rs` has them.
+//!
+//! Under TV2, an epoch overflows when producer ID P ends a transaction at 32766 (`EXHAUSTED`), because the markers need 32767 (`MAX`):
+//!
+//! | State | Producer ID and epoch | NextProducerId | PrevProducerId | Set by |
+//! |---|---|---|---|---|
+//! | Ongoing | P, 32766 | | P | |
+//! | PrepareCommit | P, 32767 | Q, at epoch 0 | P | `prepare_tv2` |
+//! | CompleteCommit | Q, 0 | | P | `completed`, in `transitions.rs` |
+//!
+//! `retry_on_overflow` then recognizes a request with P and 32766.
 
-use super::deviations::{bug, follows_tv1_end, repair, trunk};
-use super::{
-    Coordinator, Prepared, Role, Slot, Then, TransactionMetadata, TransactionState, conclude,
-};
+use super::deviations::{bug, repair, trunk};
+use super::{Coordinator, Prepared, Slot, Then, TransactionMetadata, TransactionState, conclude};
 use crate::actors::{Context, Out, Step};
-use crate::protocol::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
+use crate::protocol::end_txn_cell::{EndTxnCell, EndTxnRow, Freshness};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::guard::EndTxnGuard;
 use crate::protocol::message::{Correlation, EndTxn, RequestKind};
@@ -90,19 +101,6 @@ impl Coordinator {
         }
     }
 
-    /// Whether these rules take the request for a retry, and `repair.retry_needs_tv2` would reject it.
-    pub fn mistakes_for_retry(&self, rules: &ProtocolRules, request: &EndTxn) -> bool {
-        let slot = &self.slots[usize::from(request.transactional_id.0)];
-        let is_served = self.role == Role::Leader && slot.pending.is_none();
-        let is_mistaken = |metadata: TransactionMetadata| {
-            wrong_producer_id(rules, request, &metadata).is_none()
-                && is_retry(&metadata, request.identity)
-                && follows_tv1_end(request, &metadata)
-                && !repair::rejects_false_retry(rules, request, &metadata)
-        };
-        is_served && slot.metadata.is_some_and(is_mistaken)
-    }
-
     /// Appends PrepareCommit or PrepareAbort. The response and the markers follow once it is replicated.
     fn begin_end(
         &mut self,
@@ -166,6 +164,7 @@ impl Coordinator {
 
 /// Checks the guards in order, then looks up the decision table.
 fn end_txn_row(ctx: &Context<'_>, request: &EndTxn, slot: &Slot) -> EndTxnRow {
+    // Kafka's order for TV1 is mapping, producer ID, epoch, pending transition. TV2 checks for a pending transition second.
     let guards = match request.version {
         TransactionVersion::Tv1 => &ctx.rules.end_txn.guards_tv1,
         TransactionVersion::Tv2 => &ctx.rules.end_txn.guards_tv2,
@@ -245,7 +244,7 @@ fn rejection(
     }
 }
 
-fn wrong_producer_id(
+pub(super) fn wrong_producer_id(
     rules: &ProtocolRules,
     request: &EndTxn,
     metadata: &TransactionMetadata,
@@ -275,13 +274,16 @@ fn wrong_epoch(
             CompleteCommit | CompleteAbort => equal || is_retry(metadata, request.identity),
         },
     };
-    let is_fenced = is_retry(metadata, request.identity)
-        && repair::rejects_false_retry(ctx.rules, request, metadata);
-    (!valid || is_fenced).then_some(ErrorCode::ProducerFenced)
+    if is_retry(metadata, request.identity)
+        && repair::rejects_false_retry(ctx.rules, request, metadata)
+    {
+        return Some(ErrorCode::ProducerFenced);
+    }
+    (!valid).then_some(ErrorCode::ProducerFenced)
 }
 
 /// Whether the request carries the producer ID and epoch from before the last decision.
-fn is_retry(metadata: &TransactionMetadata, identity: Identity) -> bool {
+pub(super) fn is_retry(metadata: &TransactionMetadata, identity: Identity) -> bool {
     retry_on_epoch_bump(metadata, identity) || retry_on_overflow(metadata, identity)
 }
 

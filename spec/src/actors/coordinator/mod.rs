@@ -9,9 +9,11 @@ mod append;
 mod coverage;
 mod deviations;
 mod end_txn;
+mod end_txn_table;
 mod errors;
 mod exceptions;
 mod expiry;
+mod false_retry;
 mod init_producer_id;
 mod load;
 mod markers;
@@ -19,16 +21,16 @@ mod paused;
 mod precedence;
 mod threads;
 mod timeout;
+mod transitions;
 
 pub use crate::actors::transaction_log::TransactionLog;
-pub use crate::protocol::end_txn_table::{
-    EndTxnCell, EndTxnRow, Freshness, end_txn_row_tv1, end_txn_row_tv2,
-};
+pub use crate::protocol::end_txn_cell::{EndTxnCell, EndTxnRow, Freshness};
 pub use crate::protocol::guard::{AddGuard, EndTxnGuard, InitGuard};
-pub use crate::protocol::transaction_metadata::{Prepared, TransactionMetadata, TransactionState};
+pub use crate::protocol::transaction_metadata::{TransactionMetadata, TransactionState};
 pub(crate) use load::reject_then;
 pub use paused::Thread;
 pub(crate) use paused::Work;
+pub use transitions::Prepared;
 
 use crate::actors::{Context, Out, Step};
 use crate::clone_in_place;

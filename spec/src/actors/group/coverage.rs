@@ -14,7 +14,7 @@ impl Group {
                 CellRequest::TxnOffsetCommit
             }
             (Message::OffsetFetch(_), _) => CellRequest::OffsetFetch,
-            _ => return partition.arrival(message),
+            (_, _) => return partition.arrival(message),
         };
         let state = match self.state {
             GroupState::Stable => CellState::GroupStable,

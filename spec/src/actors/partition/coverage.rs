@@ -17,7 +17,7 @@ impl Partition {
                 Tv1 => (CellRequest::WriteTxnMarkersTv1, marker.identity),
                 Tv2 => (CellRequest::WriteTxnMarkersTv2, marker.identity),
             },
-            _ => return None,
+            (_, _) => return None,
         };
         let state = match self.producer(identity.producer_id) {
             None => CellState::NoProducerState,

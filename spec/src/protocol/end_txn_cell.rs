@@ -1,10 +1,4 @@
-//! EndTxn's decision tables, which the coordinator applies and a rule can override.
-
-mod tv1;
-mod tv2;
-
-pub use tv1::end_txn_row_tv1;
-pub use tv2::end_txn_row_tv2;
+//! The cells and outcomes of EndTxn's decision tables, by which a rule can override them.
 
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::transaction_metadata::TransactionState;
@@ -49,14 +43,6 @@ impl EndTxnCell {
                 freshness,
             },
         )
-    }
-
-    /// Kafka's outcome for this cell.
-    pub fn row(self) -> EndTxnRow {
-        match self.version {
-            TransactionVersion::Tv1 => end_txn_row_tv1(self.state, self.result),
-            TransactionVersion::Tv2 => end_txn_row_tv2(self.state, self.result, self.freshness),
-        }
     }
 }
 
