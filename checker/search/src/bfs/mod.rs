@@ -112,16 +112,18 @@ pub fn run_bfs_within<M: SearchModel>(
             .map(|spill| Spool::create(&storage.directory, name, spill.keep, spill))
             .transpose()
     };
-    let spools = [spool("frontier-a.spool")?, spool("frontier-b.spool")?];
-    let mut search = Search::new(Task { model, checks }, options, (), spools);
-    search.budget = visited_memory.map(|bytes| (bytes, storage.directory.as_path()));
-    let mut journal = if storage.resume {
-        let (journal, records) = Journal::resume(&storage.directory, &storage.label)?;
-        search.restore(records)?;
-        journal
+    let new_search = || {
+        let spools = [spool("frontier-a.spool")?, spool("frontier-b.spool")?];
+        let mut search = Search::new(Task { model, checks }, options, (), spools);
+        search.budget = visited_memory.map(|bytes| (bytes, storage.directory.as_path()));
+        Ok(search)
+    };
+    let (mut search, mut journal) = if storage.resume {
+        Search::resume(new_search, &storage.directory, &storage.label)?
     } else {
+        let mut search = new_search()?;
         search.admit_initial_states()?;
-        Journal::begin(&storage.directory, &storage.label)?
+        (search, Journal::begin(&storage.directory, &storage.label)?)
     };
     let incomplete = search.run(Some(&mut journal))?;
     Ok(search.finish(incomplete).0)
@@ -196,7 +198,7 @@ impl<'a, M: SearchModel, O: Observer<M>> Search<'a, M, O> {
             if let Some(journal) = &mut journal
                 && journal.levels() <= self.levels.len()
             {
-                journal.append(&self.record_level())?;
+                journal.append(&self.record_level(&self.frontier))?;
             }
             if self.frontier.is_empty() {
                 return Ok(None);

@@ -1,19 +1,22 @@
 //! Saves and restores checkpoints.
 
+use std::path::Path;
+
 use super::Search;
+use super::frontier::Frontier;
 use super::hits::{FirstHits, Totals};
 use super::worker::Worker;
 use crate::links::PackedLinks;
 use crate::model::SearchModel;
 use crate::observer::Observer;
-use crate::outcome::HitPlace;
-use crate::storage::{LevelRecord, StorageError};
+use crate::outcome::{HitPlace, Reason};
+use crate::storage::{Journal, LevelRecord, StorageError};
 
 impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
-    /// The level that is about to be expanded, and the totals up to now.
-    pub(super) fn record_level(&self) -> LevelRecord {
+    /// The level that was found last, and the totals up to now.
+    pub(super) fn record_level(&self, level: &Frontier<M::State>) -> LevelRecord {
         let totals = self.totals();
-        let first = self.links.len() - self.frontier.len() as u64;
+        let first = self.links.len() - level.len() as u64;
         LevelRecord {
             generated: totals.generated,
             terminal: totals.terminal,
@@ -29,13 +32,58 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         }
     }
 
-    /// Reconstructs the levels of a checkpoint, so that the search can resume from the last one.
-    pub(super) fn restore(&mut self, records: Vec<LevelRecord>) -> Result<(), StorageError> {
+    /// A search that has reached the last level of the directory's checkpoint, and that checkpoint in the newest format.
+    pub(super) fn resume(
+        new_search: impl Fn() -> Result<Self, StorageError>,
+        directory: &Path,
+        label: &str,
+    ) -> Result<(Self, Journal), StorageError> {
+        let (mut journal, mut records) = Journal::resume(directory, label)?;
+        let mut search = new_search()?;
+        match search.restore(&records) {
+            Err(StorageError::OtherModel { .. }) if journal.is_outdated() => {
+                // It removes its spill files, whose names the next search takes.
+                drop(search);
+                search = new_search()?;
+                search.migrate(&mut records)?;
+            }
+            restored => restored?,
+        }
+        // Only now, because a checkpoint of another model must stay usable by the release that wrote it.
+        if journal.is_outdated() {
+            journal.upgrade(label, &records)?;
+        }
+        Ok((search, journal))
+    }
+
+    /// Searches the levels of a checkpoint whose digests cannot be compared, verifies their counts, and replaces their records.
+    ///
+    /// Repeating only the saved steps would be faster, but would miss the states that a changed model has gained.
+    fn migrate(&mut self, records: &mut [LevelRecord]) -> Result<(), StorageError> {
+        self.admit_initial_states()?;
+        for (done, saved) in records.iter_mut().enumerate() {
+            if done > 0 {
+                self.go_to_next_level()?;
+                self.levels.push(self.frontier.len() as u64);
+                // As in `restore`, the user's limits apply only after the saved levels.
+                while !self.frontier.is_empty() && self.round()? != Some(Reason::TooManyStates) {}
+            }
+            let found = self.record_level(&self.next);
+            if !counts_agree(&found, saved) {
+                return Err(StorageError::OtherModel { level: done + 1 });
+            }
+            *saved = found;
+        }
+        Ok(())
+    }
+
+    /// Reconstructs the levels of a checkpoint from their steps, and verifies their digests.
+    fn restore(&mut self, records: &[LevelRecord]) -> Result<(), StorageError> {
         if records.is_empty() {
             // Killed before the first level was written.
             return self.admit_initial_states();
         }
-        for (done, record) in records.into_iter().enumerate() {
+        for (done, record) in records.iter().enumerate() {
             let other_model = || StorageError::OtherModel { level: done + 1 };
             if done == 0 {
                 self.admit_initial_states()?;
@@ -93,7 +141,16 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
     }
 }
 
-fn totals_of(record: LevelRecord) -> Totals {
+/// Whether two records agree on the numbers of states and steps, and on the first violations. None of those depends on a hash.
+fn counts_agree(one: &LevelRecord, other: &LevelRecord) -> bool {
+    one.links.iter().count() == other.links.iter().count()
+        && one.generated == other.generated
+        && one.terminal == other.terminal
+        && one.outside_boundary == other.outside_boundary
+        && one.violated == other.violated
+}
+
+fn totals_of(record: &LevelRecord) -> Totals {
     let hits = |list: &[(u32, u64, HitPlace)]| {
         let mut hits = FirstHits::new();
         for (bit, state, place) in list {
@@ -109,6 +166,6 @@ fn totals_of(record: LevelRecord) -> Totals {
         too_many_actions: record.too_many_actions,
         violated: hits(&record.violated),
         reached: hits(&record.reached),
-        by_action: record.by_action,
+        by_action: record.by_action.clone(),
     }
 }

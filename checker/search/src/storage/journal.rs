@@ -41,7 +41,7 @@ impl Journal {
         Ok(Self {
             file: file.map_err(failed(&path))?,
             path,
-            format: Format::V3,
+            format: Format::NEWEST,
             levels: 0,
             synced: Instant::now(),
         })
@@ -82,10 +82,7 @@ impl Journal {
 
     /// Appends a level. It survives a process crash immediately, and power loss after about a second.
     pub(crate) fn append(&mut self, record: &LevelRecord) -> Result<(), StorageError> {
-        // Not on opening: a checkpoint of another model must stay usable by the release that wrote it.
-        if self.format != Format::V3 {
-            self.upgrade().map_err(failed(&self.path))?;
-        }
+        debug_assert!(!self.is_outdated());
         write_frame(&mut self.file, &record::encode(record)).map_err(failed(&self.path))?;
         if self.synced.elapsed() >= SYNC_EVERY {
             self.synced = Instant::now();
@@ -95,18 +92,29 @@ impl Journal {
         Ok(())
     }
 
-    /// Atomically rewrites the file in the newest format.
-    fn upgrade(&mut self) -> io::Result<()> {
-        self.file.rewind()?;
-        let (format, label) = read_header(&mut self.file)?.ok_or(io::ErrorKind::InvalidData)?;
+    /// Whether it has an earlier format, whose digests may differ from today's for the same states.
+    pub(crate) fn is_outdated(&self) -> bool {
+        self.format != Format::NEWEST
+    }
+
+    /// Atomically replaces the file with these levels, in the newest format.
+    pub(crate) fn upgrade(
+        &mut self,
+        label: &str,
+        records: &[LevelRecord],
+    ) -> Result<(), StorageError> {
         let temporary = self.path.with_extension("new");
-        let mut file = create(&temporary, &label)?;
-        for record in recover_records(&mut self.file, format)? {
-            write_frame(&mut file, &record::encode(&record))?;
-        }
-        file.sync_data()?;
-        (self.file, self.format) = (file, Format::V3);
-        fs::rename(temporary, &self.path)
+        let rewrite = || {
+            let mut file = create(&temporary, label)?;
+            for record in records {
+                write_frame(&mut file, &record::encode(record))?;
+            }
+            file.sync_data()?;
+            Ok(file)
+        };
+        self.file = rewrite().map_err(failed(&temporary))?;
+        (self.format, self.levels) = (Format::NEWEST, records.len());
+        fs::rename(temporary, &self.path).map_err(failed(&self.path))
     }
 }
 
@@ -118,7 +126,7 @@ fn failed(path: &Path) -> impl FnOnce(io::Error) -> StorageError {
 }
 
 fn create(path: &Path, label: &str) -> io::Result<File> {
-    let mut header = [MAGIC, &[Format::V3 as u8]].concat();
+    let mut header = [MAGIC, &[Format::NEWEST as u8]].concat();
     write_frame(&mut header, label.as_bytes())?;
     let mut file = File::create(path)?;
     file.write_all(&header)?;
@@ -131,6 +139,7 @@ fn read_header(file: &mut File) -> io::Result<Option<(Format, String)>> {
     let format = match magic.strip_prefix(MAGIC) {
         Some([2]) => Format::V2,
         Some([3]) => Format::V3,
+        Some([4]) => Format::V4,
         _ => return Ok(None),
     };
     let label = read_frame(file)?.and_then(|label| String::from_utf8(label).ok());

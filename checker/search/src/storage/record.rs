@@ -1,6 +1,6 @@
 //! The checkpoint record of one level, and its encodings.
 //!
-//! In format 3, integers are little-endian, and each list follows its `u64` length:
+//! In formats 3 and 4, integers are little-endian, and each list follows its `u64` length:
 //!
 //! | Bytes | Field |
 //! |---|---|
@@ -20,8 +20,15 @@ use crate::outcome::HitPlace;
 pub(super) enum Format {
     /// 32-bit state numbers and six bytes per link. Only read.
     V2 = 2,
-    /// 64-bit state numbers and packed links.
+    /// 64-bit state numbers and packed links. Only read.
     V3 = 3,
+    /// The layout of format 3. The models hash their states differently since, so only this format's digests must match.
+    V4 = 4,
+}
+
+impl Format {
+    /// The one that is written. Add another whenever a release changes the digests of unchanged states.
+    pub(super) const NEWEST: Self = Self::V4;
 }
 
 /// A level that was completely found but not yet expanded, and the totals at that time.
@@ -119,7 +126,7 @@ fn decode_links(bytes: &mut Bytes<'_>) -> Option<PackedLinks> {
                 ))
             })
             .collect(),
-        Format::V3 => Some(PackedLinks(bytes.take(length)?.into())),
+        Format::V3 | Format::V4 => Some(PackedLinks(bytes.take(length)?.into())),
     }
 }
 
@@ -167,7 +174,7 @@ impl<'a> Bytes<'a> {
     fn state(&mut self) -> Option<u64> {
         match self.1 {
             Format::V2 => self.u32().map(u64::from),
-            Format::V3 => self.u64(),
+            Format::V3 | Format::V4 => self.u64(),
         }
     }
 
@@ -204,7 +211,7 @@ mod tests {
             links: [Link::new(state, 300)].into_iter().collect(),
         };
         let bytes = encode(&record);
-        assert_eq!(decode(&bytes, Format::V3), Some(record));
-        assert!((0..bytes.len()).all(|end| decode(&bytes[..end], Format::V3).is_none()));
+        assert_eq!(decode(&bytes, Format::NEWEST), Some(record));
+        assert!((0..bytes.len()).all(|end| decode(&bytes[..end], Format::NEWEST).is_none()));
     }
 }

@@ -182,15 +182,17 @@ fn a_spilled_visited_set_changes_nothing_even_across_a_resume() {
     assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
 }
 
+/// A checkpoint of each format, oldest first. Each has a side of 12, and was stopped at depth 13. Never regenerate them.
+const SAMPLES: [&[u8]; 3] = [
+    include_bytes!("../checkpoints/format-2/search.checkpoint"),
+    include_bytes!("../checkpoints/format-3/search.checkpoint"),
+    include_bytes!("../checkpoints/format-4/search.checkpoint"),
+];
+
 #[test]
 fn checkpoints_of_every_released_format_resume() {
-    // Each was stopped at depth 13. Never regenerate them.
-    let samples: [&[u8]; _] = [
-        include_bytes!("../checkpoints/format-2/search.checkpoint"),
-        include_bytes!("../checkpoints/format-3/search.checkpoint"),
-    ];
     let plain = run_bfs(&Triangle { side: 12 }, &checks(), &threads(1));
-    for sample in samples {
+    for sample in SAMPLES {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("search.checkpoint");
         fs::write(&file, sample).unwrap();
@@ -208,9 +210,47 @@ fn checkpoints_of_every_released_format_resume() {
         ));
         assert_eq!(fs::read(&file).unwrap(), sample);
         assert_eq!(resume(12, Some(1)).unwrap().depth, 13);
+        assert_eq!(fs::read(&file).unwrap(), SAMPLES[2]);
         assert_same(&resume(12, None).unwrap(), &plain);
         // The file is now complete, so a depth limit no longer matters.
         assert_same(&resume(12, Some(1)).unwrap(), &plain);
+    }
+}
+
+/// The same states with other digests, as after an upgrade.
+fn rehashed() -> Checks<Triangle> {
+    checks().symmetry(|_, &(x, y, flag)| (y, x, !flag))
+}
+
+#[test]
+fn an_earlier_format_resumes_with_other_digests_only_if_its_counts_match() {
+    let plain = run_bfs(&Triangle { side: 12 }, &rehashed(), &threads(1));
+    for (sample, keep) in [(SAMPLES[0], None), (SAMPLES[1], Some(3))] {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("search.checkpoint");
+        fs::write(&file, sample).unwrap();
+        let storage = storage(directory.path(), true, keep);
+        let resume = |side, checks: Checks<Triangle>, max_states| {
+            let options = Options {
+                max_states,
+                ..Options::default()
+            };
+            run_bfs_stored(&Triangle { side }, &checks, &options, &storage)
+        };
+        // The larger triangle has every saved step, and more.
+        for side in [11, 13] {
+            let other = resume(side, rehashed(), None);
+            assert!(matches!(other, Err(StorageError::OtherModel { .. })));
+            assert_eq!(fs::read(&file).unwrap(), sample);
+        }
+        assert!(resume(12, rehashed(), Some(1)).unwrap().depth >= 13);
+        // The file now has the new digests, and they are verified.
+        let earlier = resume(12, checks(), None);
+        assert!(matches!(
+            earlier,
+            Err(StorageError::OtherModel { level: 1 })
+        ));
+        assert_same(&resume(12, rehashed(), None).unwrap(), &plain);
     }
 }
 
