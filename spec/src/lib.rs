@@ -63,7 +63,7 @@
 //! | [`types`], [`error_code`], [`message`] | The values that actors exchange |
 //! | [`trace`], [`spelling`] | A path as text, and corrections of names |
 //!
-//! The crate `fencepost-spec-models` has the mutants, and seven other models, such as those of Fencepost's journal and of Kafka's replication.
+//! The crate `fencepost-spec-models` has the mutants, the fault combinations, and seven other models, such as those of Fencepost's journal and of Kafka's replication.
 
 pub mod actor_model;
 pub mod actors;

@@ -7,6 +7,7 @@ use fencepost_model::select::Run;
 use fencepost_spec::system::{Action, Fault};
 use fencepost_spec::types::TransactionalId;
 use fencepost_spec_models::query::Condition;
+use fencepost_spec_models::scenarios::Edit;
 
 /// A trace and the faults in it.
 pub(crate) struct Cause {

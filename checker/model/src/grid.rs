@@ -3,8 +3,8 @@
 use crate::numbers::several;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::scenario::pairs::{APART, News, Square, reasons};
 use fencepost_spec::system::Fault;
+use fencepost_spec_models::scenarios::pairs::{APART, News, Square, reasons};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;

@@ -10,6 +10,8 @@ use crate::traces::{Cause, Execution, Trace, replay};
 use fencepost_search::Options;
 use fencepost_spec::properties::Id;
 use fencepost_spec::system::{Budgets, System};
+use fencepost_spec_models::scenarios::Edit;
+use fencepost_spec_models::scenarios::known_violations;
 
 /// The properties that a search found violated, and that are known to be violated without the change too.
 #[derive(Default)]
@@ -271,7 +273,7 @@ fn remedied(target: Target) -> Option<Target> {
     let (entry, rules) = target
         .entry()
         .filter(|(entry, _)| !entry.has_line("breaks"))?;
-    Some(target.with_lines(&entry.remedy(rules)?))
+    Some(target.with_lines(&known_violations::remedy(entry, rules)?))
 }
 
 /// A counterexample within these fault budgets, if the baseline has none. Sets `stopped` if a limit prevents a decision.

@@ -9,6 +9,7 @@ use fencepost_search::{Options, TooManyProperties};
 use fencepost_spec::scenario::Entry;
 use fencepost_spec::system::System;
 use fencepost_spec_models::mutants::Mutant;
+use fencepost_spec_models::scenarios::{Edit, built_in};
 use std::time::Duration;
 
 pub use fencepost_runs::Found;
@@ -45,7 +46,7 @@ pub fn warn_if_large(run: Run, limits: &Limits) {
     const LARGE: f64 = 500_000.0;
     const TIMEOUT: Duration = Duration::from_secs(2);
     let is_only_fixed = run.0.rules_name(run.1) != run.1.name()
-        && fencepost_spec::scenario::find(run.0.name).is_some_and(|it| {
+        && built_in(run.0.name).is_some_and(|it| {
             [
                 it.fixed().word(),
                 it.on_trunk().word(),

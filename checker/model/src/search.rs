@@ -9,8 +9,8 @@ use fencepost_runs::any_model::{self, Search};
 use fencepost_runs::protocol;
 use fencepost_search::{Checks, Hit, HitPlace, Options, Outcome, Reason, Verdict};
 use fencepost_spec::properties::Id;
-use fencepost_spec::scenario::pairs::Faults;
 use fencepost_spec::system::System;
+use fencepost_spec_models::scenarios::pairs::Faults;
 use fencepost_spec_models::trace_file::Expect;
 use serde::Serialize;
 

@@ -6,7 +6,9 @@ use crate::file_kind::{is_scenario, scenario_hint};
 use crate::input;
 use fencepost_spec::properties;
 use fencepost_spec::properties::{Id, PROPERTIES};
-use fencepost_spec::scenario::{self, Entry, RuleSet, overflow, pairs};
+use fencepost_spec::scenario::{self, Entry, RuleSet, overflow};
+use fencepost_spec_models::scenarios;
+use fencepost_spec_models::scenarios::pairs;
 use fencepost_spec_models::{
     cluster, connections, consumer_group, journal, offsets, replicas, shards,
 };
@@ -23,7 +25,7 @@ pub fn scenario(name: &str) -> Result<&'static Entry, Failure> {
         )));
     }
     if name.contains(':') {
-        return scenario::named(name).map_err(|error| Failure::Usage(error.to_string()));
+        return scenarios::named(name).map_err(|error| Failure::Usage(error.to_string()));
     }
     if overflow::is_selected_by(name) {
         let message = "`overflow` stands for several scenarios; name one, such as `rotation` or `zombie-overflow`";
@@ -41,7 +43,7 @@ pub fn scenario(name: &str) -> Result<&'static Entry, Failure> {
             "this command needs a scenario of the protocol model, which `{name}` is not"
         )));
     }
-    scenario::find(name)
+    scenarios::built_in(name)
         .ok_or_else(|| no_scenario(name, scenario::CATALOGUE.iter().map(|e| e.name)))
 }
 
@@ -96,7 +98,7 @@ pub fn runs(names: &[String], rules: RulesArg) -> Result<Vec<Run>, Failure> {
             continue;
         }
         // Some scenarios have the same name as a fault.
-        let combinations = match scenario::find(name) {
+        let combinations = match scenarios::built_in(name) {
             Some(_) => Vec::new(),
             None => pairs::named(name),
         };
@@ -113,7 +115,7 @@ pub fn runs(names: &[String], rules: RulesArg) -> Result<Vec<Run>, Failure> {
 /// Whether the name matches a scenario or several: a fault has one scenario for each cast that it applies to.
 pub fn is_known(name: &str) -> bool {
     overflow::is_selected_by(name)
-        || scenario::find(name).is_some()
+        || scenarios::built_in(name).is_some()
         || !pairs::named(name).is_empty()
 }
 

@@ -7,6 +7,7 @@ use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, RuleSet};
 use fencepost_spec::system::{Action, Actors, System};
 use fencepost_spec::types::TransactionVersion;
 use fencepost_spec_models::mutants::Mutant;
+use fencepost_spec_models::scenarios::Edit;
 
 /// The assumptions, each of which is a guard or the absence of an action in the abstract protocol.
 pub const ASSUMPTIONS: [&str; 26] = [

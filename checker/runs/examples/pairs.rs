@@ -1,7 +1,7 @@
 //! Searches every pair of faults, or those that are named, and writes what it finds into the table of pairs:
 //!
 //! ```sh
-//! cargo run --release -p fencepost-runs --example pairs -- spec/src/scenario/pairs/found.txt
+//! cargo run --release -p fencepost-runs --example pairs -- spec/models/src/scenarios/pairs/found.txt
 //! ```
 //!
 //! Further arguments filter by cast, fault or pair (`two`, `timer`, `timer.election`); a number sets the state limit
@@ -10,10 +10,10 @@
 use fencepost_runs::protocol::{self, Instrumented, Search};
 use fencepost_search::Options;
 use fencepost_spec::properties::Id;
-use fencepost_spec::scenario::pairs::found::{self, Found};
-use fencepost_spec::scenario::pairs::{self, FaultCombination};
 use fencepost_spec::scenario::{Entry, RuleSet};
 use fencepost_spec::system::System;
+use fencepost_spec_models::scenarios::pairs::found::{self, Found};
+use fencepost_spec_models::scenarios::pairs::{self, FaultCombination};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::thread;
@@ -33,7 +33,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             .filter(|word| word.parse::<u64>().is_err())
             .all(has)
     };
-    let of_entry = |entry: &'static Entry| entry.combination().map(|pair| (entry, pair));
+    let of_entry = |entry: &'static Entry| FaultCombination::of(entry).map(|pair| (entry, pair));
     let pairs = pairs::scenarios()
         .filter_map(of_entry)
         .filter(|(_, pair)| wanted(*pair));

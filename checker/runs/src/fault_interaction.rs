@@ -1,8 +1,8 @@
 //! Fault interaction: whether two faults were injected in one run, and together led to a state that needs both.
 
 use fencepost_search::{Checks, Options, Simulation, TooManyProperties};
-use fencepost_spec::scenario::pairs::Faults;
 use fencepost_spec::system::{Action, Budgets, State, System};
+use fencepost_spec_models::scenarios::pairs::Faults;
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex, PoisonError};
 

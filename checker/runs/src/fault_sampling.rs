@@ -6,8 +6,8 @@
 use fencepost_search::{
     Hit, HitPlace, Options, Random, Simulation, TooManyProperties, Trace, run_simulation,
 };
-use fencepost_spec::scenario::pairs::Faults;
 use fencepost_spec::system::{Action, Budgets, Fault, State, System};
+use fencepost_spec_models::scenarios::pairs::Faults;
 use stateright::Model;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -260,8 +260,9 @@ fn only(faults: Faults, budgets: Budgets) -> Budgets {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use fencepost_spec::scenario::{RuleSet, named};
+    use fencepost_spec::scenario::RuleSet;
     use fencepost_spec::system::System;
+    use fencepost_spec_models::scenarios::named;
 
     const WALKS: u64 = 60;
 

@@ -6,8 +6,8 @@ use fencepost_search::{
     TooManyProperties,
 };
 use fencepost_spec::coverage::Cell;
-use fencepost_spec::scenario::pairs::Faults;
 use fencepost_spec::system::{Action, State, System};
+use fencepost_spec_models::scenarios::pairs::Faults;
 use std::collections::BTreeMap;
 use std::time::Duration;
 

@@ -19,7 +19,9 @@ use fencepost_model::parallel::in_order;
 use fencepost_model::reports::{self, Destination};
 use fencepost_model::{interrupt, select, warnings};
 use fencepost_refinement::equivalence::Summary;
-use fencepost_spec::scenario::{overflow, pairs};
+use fencepost_spec::scenario::overflow;
+use fencepost_spec_models::scenarios::pairs;
+use fencepost_spec_models::scenarios::pairs::FaultCombination;
 use serde::Serialize;
 use std::thread::available_parallelism;
 
@@ -278,7 +280,7 @@ fn walks(args: &Conform) -> Option<Walks> {
         ConformProfile::Mutation => lockstep::walk_large_scenarios(times, seed, true),
         ConformProfile::Pairs => {
             let unsearched = pairs::scenarios().filter(|it| {
-                it.has_internal_faults() || !it.combination().is_some_and(of_one_producer)
+                it.has_internal_faults() || !FaultCombination::of(it).is_some_and(of_one_producer)
             });
             lockstep::sample_runs(unsearched.flat_map(runs), lockstep::SAMPLED_STEPS)
         }

@@ -9,9 +9,10 @@ use fencepost_model::exit::Failure;
 use fencepost_model::model::{self, Kind, SCENARIOS, Scenario, Source};
 use fencepost_model::select;
 use fencepost_spec::properties::fair::FAIR_SCENARIOS;
-use fencepost_spec::scenario::pairs::{self, ClientSet, FaultCombination};
 use fencepost_spec::scenario::{Entry, Profile, RuleSet, overflow};
 use fencepost_spec::system::Fault;
+use fencepost_spec_models::scenarios::Edit;
+use fencepost_spec_models::scenarios::pairs::{self, ClientSet, FaultCombination};
 
 /// No limit on the number of replayed paths.
 const EXHAUSTIVE: u64 = u64::MAX;
@@ -186,7 +187,8 @@ fn of_profile(profile: ConformProfile, rules: RulesArg) -> Result<Vec<Comparison
         }
         ConformProfile::Pairs => {
             let pairs = pairs::scenarios().filter(|it| !it.has_internal_faults());
-            let entries = pairs.filter(|entry| entry.combination().is_some_and(of_one_producer));
+            let entries =
+                pairs.filter(|entry| FaultCombination::of(entry).is_some_and(of_one_producer));
             entries.flat_map(runs_of).collect()
         }
     };

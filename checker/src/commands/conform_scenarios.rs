@@ -6,6 +6,7 @@ use fencepost_model::exit::Failure;
 use fencepost_model::model::{self, Target};
 use fencepost_model::{idle, run, select, warnings};
 use fencepost_spec::scenario::{Entry, RuleSet};
+use fencepost_spec_models::scenarios::Edit;
 use std::path::Path;
 
 /// The arguments with each scenario file replaced by its one-line form, and the warnings about the user's scenarios.

@@ -9,7 +9,8 @@ use std::rc::Rc;
 
 use fencepost_harness::kafka_server::resolve_classpath;
 use fencepost_spec::rules::Setting;
-use fencepost_spec::scenario::{self, Entry, RuleSet};
+use fencepost_spec::scenario::{Entry, RuleSet};
+use fencepost_spec_models::scenarios;
 use itertools::Itertools;
 
 use crate::explain::Explainer;
@@ -70,7 +71,7 @@ pub fn compare(
     progress: impl Fn(&str),
     on_search: impl Fn(&Search),
 ) -> io::Result<Report> {
-    let entry = variant(scenario::named(SCENARIO).expect("a valid scenario"));
+    let entry = variant(scenarios::named(SCENARIO).expect("a valid scenario"));
     let without = |setting| {
         let others = settings.iter().filter(|other| *other != setting).cloned();
         (

@@ -6,7 +6,8 @@ use fencepost_lockstep::{
     DEFAULT, MUTATION, Options, Report, Run, SAMPLED_STEPS, run, run_case, run_offsets_case,
     run_replicas_case,
 };
-use fencepost_spec::scenario::{RuleSet, named};
+use fencepost_spec::scenario::RuleSet;
+use fencepost_spec_models::scenarios::named;
 use fencepost_spec_models::{offsets, replicas};
 use std::collections::BTreeMap;
 

@@ -17,7 +17,8 @@
 //!
 //! ```
 //! use fencepost_lockstep::{Options, run_case};
-//! use fencepost_spec::scenario::{RuleSet, named};
+//! use fencepost_spec::scenario::RuleSet;
+//! use fencepost_spec_models::scenarios::named;
 //!
 //! let run = run_case(named("rotation")?, RuleSet::Tv2, Options::default());
 //! assert!(run.is_ok());

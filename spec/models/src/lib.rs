@@ -11,6 +11,7 @@
 //! | [`replicas`] | The protocol's actors with Kafka's followers: the ISR, elections and compaction |
 //! | [`offsets`] | One group's committed offsets, in more detail than [`group`](fencepost_spec::actors::group) |
 //! | [`consumer_group`] | KIP-848 member epochs, which fence transactional offset commits |
+//! | [`scenarios`] | The protocol model's fault combinations, known violations, and rules of `trunk`, `tv2-fixed` and `fencepost` |
 //! | [`mutants`] | Edits of the protocol model's rules that inject bugs |
 //! | [`trace_file`] | A saved path, with its scenario, rules and mutant |
 //! | [`query`] | Conditions: descriptions of the states to search for |
@@ -23,5 +24,6 @@ pub mod mutants;
 pub mod offsets;
 pub mod query;
 pub mod replicas;
+pub mod scenarios;
 pub mod shards;
 pub mod trace_file;

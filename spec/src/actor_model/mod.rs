@@ -19,11 +19,11 @@
 //!
 //! ```
 //! use fencepost_spec::actor_model::ActorSystem;
-//! use fencepost_spec::scenario::{RuleSet, named};
+//! use fencepost_spec::scenario::{RuleSet, find};
 //! use fencepost_spec::properties::Id;
 //! use fencepost_spec::system::System;
 //!
-//! let entry = named("operator").unwrap();
+//! let entry = find("operator").unwrap();
 //! let system = System::of(entry, RuleSet::Tv2);
 //! let report = ActorSystem::from_system(&system).search(1, None);
 //! assert_eq!(report.violated(), [Id::S1, Id::S3]);

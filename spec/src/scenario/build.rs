@@ -172,12 +172,4 @@ impl Scenario {
             ..self
         }
     }
-
-    /// The same with `transaction.partition.verification.enable` off.
-    pub fn unverified(self) -> Self {
-        Self {
-            verification: false,
-            ..self
-        }
-    }
 }

@@ -1,10 +1,9 @@
 //! A named scenario with its rule sets and known violations.
 
 use super::Scenario;
-use super::combination::FaultCombination;
-use super::fixes::Variant;
 pub use super::rule_set::RuleSet;
 use super::seed::Seed;
+use super::variant::Variant;
 use crate::protocol::fault::Fault;
 use crate::protocol::property_id::Id;
 use crate::protocol::types::*;
@@ -66,21 +65,56 @@ impl Producers {
 
 /// The contents of a scenario file.
 #[derive(Debug)]
-pub(super) struct Definition {
+pub struct Definition {
     /// Identifies it in traces and URLs: the name of a fault combination, or the whole text in one line.
     pub key: String,
+    /// Its name.
     pub name: String,
-    pub description: String,
+    pub(super) description: String,
     /// Its rule sets, each with the known violations.
     pub runs: Vec<(RuleSet, Vec<Id>)>,
+    /// Its actors and fault budgets.
     pub scenario: Scenario,
-    pub variant: Variant,
-    pub producers: Producers,
-    pub settings: Vec<Setting>,
+    pub(super) variant: Variant,
+    /// How the variant differs from Kafka 4.4.0.
+    pub(super) variant_settings: Vec<Setting>,
+    pub(super) producers: Producers,
+    pub(super) settings: Vec<Setting>,
     /// The built-in scenario that it extends, whatever its own name.
     pub like: Option<&'static str>,
-    /// The fault combination that generated it.
-    pub combination: Option<FaultCombination>,
+    /// Whether a fault combination generated it.
+    pub is_generated: bool,
+}
+
+impl Definition {
+    /// A scenario under Kafka's rules, without runs.
+    pub fn new(name: String, description: String, scenario: Scenario) -> Self {
+        Self {
+            key: name.clone(),
+            name,
+            description,
+            runs: Vec::new(),
+            scenario,
+            variant: Variant::Release,
+            variant_settings: Vec::new(),
+            producers: Producers::DEFAULT,
+            settings: Vec::new(),
+            like: None,
+            is_generated: false,
+        }
+    }
+
+    /// Replaces its runs by those of a variant, which differs from Kafka 4.4.0 by `settings`.
+    pub fn select(
+        &mut self,
+        variant: Variant,
+        settings: Vec<Setting>,
+        runs: Vec<(RuleSet, Vec<Id>)>,
+    ) {
+        self.variant = variant;
+        self.variant_settings = settings;
+        self.runs = runs;
+    }
 }
 
 impl Entry {
@@ -117,10 +151,7 @@ impl Entry {
         // Under TV1, AddPartitionsToTxn precedes EndTxn in the sender's queue.
         let sender_pauses = producers.sender_pauses || producers.clients.include(Client::Java);
         value.client.end_waits_for_registration = !(sender_pauses && rules == RuleSet::Tv2);
-        for setting in self.variant().settings() {
-            value.set(&setting);
-        }
-        for setting in self.settings() {
+        for setting in self.variant_settings().iter().chain(self.settings()) {
             value.set(setting);
         }
         value
@@ -151,6 +182,13 @@ impl Entry {
         }
     }
 
+    pub(super) fn variant_settings(&self) -> &'static [Setting] {
+        match self.build {
+            Build::BuiltIn(_) | Build::Seeded(..) => &[],
+            Build::Defined(definition) => &definition.variant_settings,
+        }
+    }
+
     pub(super) fn producers(&self) -> Producers {
         match self.build {
             Build::Seeded(original, _) => original.producers(),
@@ -163,17 +201,17 @@ impl Entry {
         self.producers().clients
     }
 
-    /// Whether it runs under [`tv2-fixed`](Self::fixed).
+    /// Whether it runs under `tv2-fixed`.
     pub fn is_fixed(&self) -> bool {
         self.variant() == Variant::Fixed
     }
 
-    /// Whether it runs under [`trunk`](Self::on_trunk).
+    /// Whether it runs under `trunk`.
     pub fn is_on_trunk(&self) -> bool {
         self.variant() == Variant::Trunk
     }
 
-    /// Whether it runs under [`fencepost`](Self::on_fencepost).
+    /// Whether it runs under `fencepost`.
     #[doc(hidden)]
     pub fn is_on_fencepost(&self) -> bool {
         self.variant() == Variant::Fencepost
@@ -192,14 +230,6 @@ impl Entry {
         }
     }
 
-    /// The fault combination that generated it, if any.
-    pub fn combination(&self) -> Option<FaultCombination> {
-        match self.build {
-            Build::BuiltIn(_) | Build::Seeded(..) => None,
-            Build::Defined(it) => it.combination,
-        }
-    }
-
     /// Its key in traces and URLs: the name of a built-in scenario, or the whole text of a user-defined one.
     pub fn word(&self) -> &'static str {
         match self.build {
@@ -209,15 +239,15 @@ impl Entry {
     }
 
     /// The name of the built-in scenario that it is or extends, whose known violations it has.
-    pub(super) fn origin(&self) -> Option<&'static str> {
+    pub fn origin(&self) -> Option<&'static str> {
         match self.build {
-            Build::Defined(definition) if definition.combination.is_none() => definition.like,
+            Build::Defined(definition) if !definition.is_generated => definition.like,
             Build::BuiltIn(_) | Build::Seeded(..) | Build::Defined(_) => Some(self.name),
         }
     }
 
     /// Whether it is an unmodified catalogue entry or fault combination.
     pub fn is_built_in(&self) -> bool {
-        !matches!(self.build, Build::Defined(_)) || self.combination().is_some()
+        !matches!(self.build, Build::Defined(it) if !it.is_generated)
     }
 }

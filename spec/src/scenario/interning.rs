@@ -10,7 +10,8 @@ use std::sync::{Mutex, PoisonError};
 static ENTRIES: Mutex<BTreeMap<&str, &Entry>> = Mutex::new(BTreeMap::new());
 
 impl Definition {
-    pub(super) fn intern(self) -> &'static Entry {
+    /// The entry with its key.
+    pub fn intern(self) -> &'static Entry {
         let mut entries = ENTRIES.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(entry) = entries.get(self.key.as_str()) {
             return entry;

@@ -1,17 +1,13 @@
-//! Finds a built-in scenario by name.
+//! Finds a scenario of the catalogue by name.
 
 use super::catalogue::CATALOGUE;
 use super::entry::Entry;
-use super::{overflow, pairs};
+use super::overflow;
 
-/// The scenario with this name, ignoring case: a catalogue entry, its `-overflow` variant, or a combination of [faults](pairs).
+/// The scenario with this name, ignoring case: a catalogue entry or its `-overflow` variant.
+///
+/// `fencepost_spec_models::scenarios::built_in` also finds fault combinations, such as `two.timer.election`.
 pub fn find(name: &str) -> Option<&'static Entry> {
-    let known = CATALOGUE
-        .iter()
-        .chain(overflow::variants())
-        .find(|e| e.name.eq_ignore_ascii_case(name));
-    known.or_else(|| match pairs::named(name).as_slice() {
-        [one] => Some(one),
-        _ => None,
-    })
+    let mut entries = CATALOGUE.iter().chain(overflow::variants());
+    entries.find(|entry| entry.name.eq_ignore_ascii_case(name))
 }

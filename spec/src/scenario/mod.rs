@@ -1,32 +1,28 @@
 //! Scenarios: small, named, overlapping configurations with stated bounds.
+//!
+//! This module defines, parses and prints them. `fencepost_spec_models::scenarios` adds what searches have established: the fault
+//! combinations, the causes of known violations, and the rules that repair them.
 
 mod build;
 mod catalogue;
-mod combination;
 mod entry;
-#[doc(hidden)]
-pub mod fencepost;
 mod file_format;
-mod fixes;
 mod interning;
-mod known_violations;
 mod lookup;
 #[doc(hidden)]
 pub mod overflow;
-pub mod pairs;
 mod rule_set;
 pub(crate) mod seed;
-mod user_defined;
+mod text;
+mod variant;
 
 pub use catalogue::CATALOGUE;
-pub use entry::{Entry, Profile, RuleSet};
-pub use file_format::KEYS;
-pub use fixes::{TRUNK, TRUNK_NOTE, TV2_FIXED};
-#[doc(hidden)]
-pub use known_violations::Cause;
-pub use known_violations::{KNOWN_VIOLATIONS, KnownViolation};
+pub use entry::{Definition, Entry, Profile, RuleSet};
+pub use file_format::{KEYS, Purpose, SEPARATOR};
 pub use lookup::find;
-pub use user_defined::{named, of_trace};
+#[cfg(test)]
+pub(crate) use text::named;
+pub use variant::{TRUNK, TV2_FIXED, Variant};
 
 /// The scenarios that are too large to search, and are only walked at random.
 #[doc(hidden)]
@@ -98,6 +94,12 @@ impl Scenario {
         self.workloads.iter().any(|it| it.two_phase)
             || matches!(self.seed, Seed::TakenOver { .. })
             || self.budgets.left(Fault::ArbitraryClient) > 0
+    }
+
+    /// Whether an instance takes over a prepared transaction. KIP-939 identifies that by its epoch, so it needs TV2.
+    pub fn has_takeover(&self) -> bool {
+        matches!(self.seed, Seed::TakenOver { .. })
+            || self.workloads.iter().any(|it| it.takes_over.is_some())
     }
 
     /// What the fault needs and this scenario lacks.

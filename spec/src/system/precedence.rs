@@ -142,18 +142,21 @@ fn at_append(
 mod tests {
     use super::*;
     use crate::rules::precedence::Swap;
-    use crate::scenario::{RuleSet, find};
+    use crate::scenario::{RuleSet, named};
     use crate::system::State;
     use fencepost_search::{Checks, Options, run_bfs};
     use std::sync::LazyLock;
 
     static SWAPS: LazyLock<Vec<Swap>> = LazyLock::new(Precedence::swaps);
 
+    const TIMER_AND_REBALANCE: &str = "P: id 0, fetch offset, send p0, commit offset, 1 input;\
+        Q: id 1, fetch offset, send p0, commit offset, 1 input;faults: timer 1, rebalance 1;answers: at once";
+
     const RUNS: [(&str, RuleSet); 4] = [
         ("rotation-deleted-topic", RuleSet::Tv2),
         ("bump-retry", RuleSet::Tv1),
         ("storage", RuleSet::Tv1),
-        ("group.timer.rebalance", RuleSet::Tv2),
+        (TIMER_AND_REBALANCE, RuleSet::Tv2),
     ];
 
     /// Whether any of the first states searched satisfies `broken`.
@@ -162,7 +165,7 @@ mod tests {
         order: Precedence,
         broken: fn(&System, &State) -> bool,
     ) -> bool {
-        let entry = find(name).expect("a scenario");
+        let entry = named(name).expect("a scenario");
         let mut system = System::of(entry, rules);
         system.rules.precedence = order;
         let broken = move |system: &System, state: &State| u64::from(broken(system, state));

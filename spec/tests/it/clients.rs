@@ -1,8 +1,10 @@
 //! The named clients: each has exactly its library's defects, under every broker's rules.
 
 use super::search::{broken, search, world};
-use fencepost_spec::scenario::{RuleSet, named};
+use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::{Fault, System};
+use fencepost_spec_models::scenarios::Edit;
+use fencepost_spec_models::scenarios::named;
 use itertools::iproduct;
 
 fn violations(scenario: &str, rules: RuleSet) -> Vec<String> {

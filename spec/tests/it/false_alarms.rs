@@ -3,7 +3,8 @@
 use super::search::{broken, search, world};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet::{self, Tv1, Tv2};
-use fencepost_spec::scenario::named;
+use fencepost_spec_models::scenarios::named;
+use fencepost_spec_models::scenarios::waiver;
 
 fn violated(scenario: &str, rules: RuleSet) -> Vec<String> {
     broken(&search(&world(scenario, rules)))
@@ -119,9 +120,8 @@ fn an_overtaken_first_batch_is_a_waived_violation() {
     assert_eq!(violated(scenario, Tv2), ["S6", "S7"]);
     let scenario = world(scenario, Tv2).scenario;
     assert!(
-        scenario
-            .waiver(Id::S6)
-            .and(scenario.waiver(Id::S7))
+        waiver(&scenario, Id::S6)
+            .and(waiver(&scenario, Id::S7))
             .is_some()
     );
 }
@@ -156,7 +156,7 @@ fn a_violation_that_needs_two_faults_is_waived_only_with_both() {
                 faults[..count].join(", ")
             );
             let is_violated = violated(&text, Tv2).contains(&id.name().to_owned());
-            let is_waived = world(&text, Tv2).scenario.waiver(id).is_some();
+            let is_waived = waiver(&world(&text, Tv2).scenario, id).is_some();
             assert_eq!([is_violated, is_waived], [count == 2; 2], "{text}");
         }
     }

@@ -2,9 +2,10 @@
 
 use super::search::checks;
 use fencepost_search::{Options, run_bfs};
-use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, find, named};
+use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, find};
 use fencepost_spec::system::{Fault, System};
 use fencepost_spec_models::mutants;
+use fencepost_spec_models::scenarios::named;
 
 /// The state limit that keeps this test fast.
 const QUICK: u64 = 1_000;

@@ -3,9 +3,11 @@
 use super::patched::broken_if;
 use super::search::{broken, search, world};
 use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::CATALOGUE;
 use fencepost_spec::scenario::RuleSet::Tv2;
-use fencepost_spec::scenario::{CATALOGUE, named};
 use fencepost_spec::system::{Action, State, World};
+use fencepost_spec_models::scenarios::Edit;
+use fencepost_spec_models::scenarios::named;
 
 /// The line that reverts each fix, a scenario, and the violations that return there.
 const REVERTED: [(&str, &str, &[&str]); 7] = [

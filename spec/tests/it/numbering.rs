@@ -2,8 +2,9 @@
 
 use crate::search::{broken, search};
 use fencepost_search::Fingerprint;
-use fencepost_spec::scenario::{RuleSet, named};
+use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::System;
+use fencepost_spec_models::scenarios::named;
 use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};

@@ -2,8 +2,9 @@
 
 use fencepost_search::{Checks, Options, Outcome, run_bfs};
 use fencepost_spec::properties::NAMES;
-use fencepost_spec::scenario::{RuleSet, named};
+use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::{Action, State, System};
+use fencepost_spec_models::scenarios::named;
 
 /// The checks of the properties, in the order of their bits.
 pub(crate) fn checks() -> Checks<System> {

@@ -8,8 +8,11 @@ use fencepost_model::traces::{Trace, replay};
 use fencepost_model::{address, model};
 use fencepost_proof::assumptions::NAMES;
 use fencepost_spec::properties::Id;
-use fencepost_spec::scenario::pairs::reasons;
-use fencepost_spec::scenario::{RuleSet, named};
+use fencepost_spec::scenario::RuleSet;
+use fencepost_spec_models::scenarios::known_violations;
+use fencepost_spec_models::scenarios::named;
+use fencepost_spec_models::scenarios::pairs::FaultCombination;
+use fencepost_spec_models::scenarios::pairs::reasons;
 use fencepost_tests::cpu;
 use fencepost_tests::setup::{Missing, skip};
 use std::collections::BTreeSet;
@@ -112,8 +115,10 @@ fn cause(defect: &Defect) -> &'static str {
         let entry = named(defect.scenario).ok()?;
         let rules = RuleSet::parse(defect.rules)?;
         let of_pair =
-            || reasons::cause(entry.combination()?, rules, defect.property).map(|it| it.0);
-        entry.cause(rules).map(|it| it.description).or_else(of_pair)
+            || reasons::cause(FaultCombination::of(entry)?, rules, defect.property).map(|it| it.0);
+        known_violations::cause(entry, rules)
+            .map(|it| it.description)
+            .or_else(of_pair)
     };
     let of_other_model = || {
         model::scenario(defect.scenario)

@@ -8,7 +8,7 @@ use fencepost_model::args::RulesArg;
 use fencepost_model::defects::KNOWN;
 use fencepost_model::model::{SCENARIOS, Target};
 use fencepost_spec::scenario::Profile;
-use fencepost_spec::scenario::fencepost::{DIFFERENCES, LIMITS, Limit};
+use fencepost_spec_models::scenarios::fencepost::{DIFFERENCES, LIMITS, Limit};
 use fencepost_storage::{Fsync, Options, SimDisk};
 use fencepost_tests::cpu;
 use fencepost_tests::program::program;

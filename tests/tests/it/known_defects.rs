@@ -8,8 +8,10 @@ use fencepost_model::model::SCENARIOS;
 use fencepost_model::names::{Example, examples};
 use fencepost_model::traces::{Cause, known_defect, replay};
 use fencepost_spec::properties::{Id, PROPERTIES};
-use fencepost_spec::scenario::{Profile, RuleSet, pairs};
+use fencepost_spec::scenario::{Profile, RuleSet};
 use fencepost_spec::system::Fault;
+use fencepost_spec_models::scenarios::pairs;
+use fencepost_spec_models::scenarios::waiver;
 use fencepost_tests::cpu;
 use std::collections::BTreeSet;
 
@@ -256,7 +258,7 @@ fn a_profile_opens_with_a_table_that_claims_only_what_its_runs_show() {
 fn a_property_that_a_fault_pair_violates_is_violated_in_the_catalogue_or_by_default() {
     for entry in pairs::scenarios() {
         for (rules, _) in entry.runs {
-            let is_waived = |id: Id| entry.scenario(*rules).waiver(id).is_some();
+            let is_waived = |id: Id| waiver(&entry.scenario(*rules), id).is_some();
             for id in entry.known_violations(*rules) {
                 let by_default = SCENARIOS.iter().any(|it| {
                     let mut sets = it

@@ -12,6 +12,7 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{self, Entry, Profile, RuleSet, overflow};
 use fencepost_spec::system::{Action, State, System};
+use fencepost_spec_models::scenarios;
 use fencepost_tests::cpu;
 use std::collections::{BTreeSet, HashSet};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -189,7 +190,7 @@ fn every_decision_table_row_is_compared_at_the_overflow() {
         ),
     ] {
         let text = format!("like: {text};faults: stranger 1;retriable: sent;answers: at once");
-        let entry = scenario::named(&text).expect(&text);
+        let entry = scenarios::named(&text).expect(&text);
         for (rules, _) in entry.runs {
             let compared = rows_compared_at_overflow(entry, *rules, follow);
             missing.retain(|row| !compared.contains(row));

@@ -4,9 +4,10 @@ use super::{page, property, rules};
 use fencepost_model::model::Target;
 use fencepost_model::select::Run;
 use fencepost_model::{address, program};
-use fencepost_spec::scenario::pairs::{APART, ClientSet, Faults, News, Square, reasons};
-use fencepost_spec::scenario::{RuleSet, find};
+use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::Fault;
+use fencepost_spec_models::scenarios::built_in;
+use fencepost_spec_models::scenarios::pairs::{APART, ClientSet, Faults, News, Square, reasons};
 use maud::{Markup, html};
 
 /// The page.
@@ -71,7 +72,7 @@ fn square(squares: &[Square], faults: Faults) -> Markup {
 
 /// The run of a cast under rules.
 fn model(faults: Faults, (cast, rules): (ClientSet, RuleSet)) -> Option<Target> {
-    let entry = find(&format!("{}.{faults}", cast.name()))?;
+    let entry = built_in(&format!("{}.{faults}", cast.name()))?;
     let run: Run = (entry, rules);
     Some(run.into())
 }

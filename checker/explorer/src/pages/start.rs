@@ -11,8 +11,8 @@ use fencepost_model::model::{
 use fencepost_model::program;
 use fencepost_model::traces::Cause;
 use fencepost_spec::properties::{PROPERTIES, Row};
-use fencepost_spec::scenario::pairs::Faults;
 use fencepost_spec::scenario::{CROWDS, Profile, overflow};
+use fencepost_spec_models::scenarios::pairs::Faults;
 use fencepost_spec_models::trace_file::Expect;
 use maud::{Markup, html};
 use std::collections::BTreeMap;

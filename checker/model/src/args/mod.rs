@@ -13,6 +13,7 @@ pub use user_inputs::UserInputs;
 
 use clap::{Args, Subcommand, ValueEnum};
 use fencepost_spec::scenario::{Entry, RuleSet};
+use fencepost_spec_models::scenarios::Edit;
 use help::example;
 use std::path::PathBuf;
 

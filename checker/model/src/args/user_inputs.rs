@@ -5,6 +5,7 @@ use crate::{input, program};
 use clap::Args;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
+use fencepost_spec_models::scenarios;
 use std::path::{Path, PathBuf};
 
 /// Scenarios and rules that are not built in.
@@ -68,7 +69,7 @@ pub fn agree(settings: &[Setting]) -> Result<(), Failure> {
 fn entry(path: &Path) -> Result<&'static Entry, Failure> {
     let text = input::small_text(path)?;
     // The appended newline makes even a one-line file parse as a file.
-    scenario::named(&format!("{text}\n")).map_err(|source| Failure::Trace {
+    scenarios::named(&format!("{text}\n")).map_err(|source| Failure::Trace {
         path: path.display().to_string(),
         source,
     })
@@ -109,7 +110,7 @@ mod tests {
         assert_eq!(argument(late), "late");
         assert_eq!(argument(changed), "late --rule log.timer_bumps_epoch=off");
         assert!(std::ptr::eq(changed, late.with_settings(&[rule])));
-        let own = scenario::named("P: id 0, send p0;faults: timer 1").expect("a scenario");
+        let own = scenarios::named("P: id 0, send p0;faults: timer 1").expect("a scenario");
         assert_eq!(argument(own), "'P: id 0, send p0;faults: timer 1'");
     }
 }

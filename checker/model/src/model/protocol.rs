@@ -16,6 +16,8 @@ use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec_models::mutants;
 use fencepost_spec_models::mutants::{FAIR_PLANS, MUTANTS};
 use fencepost_spec_models::query::Condition;
+use fencepost_spec_models::scenarios::Edit;
+use fencepost_spec_models::scenarios::known_violations;
 use fencepost_spec_models::trace_file::Expect;
 
 impl Catalogued for System {
@@ -76,7 +78,7 @@ impl Catalogued for System {
         let Some((entry, rules)) = target.entry() else {
             return Vec::new();
         };
-        let remedy = entry.remedy(rules).unwrap_or_default();
+        let remedy = known_violations::remedy(entry, rules).unwrap_or_default();
         let changes = remedy.split(';').filter_map(|line| match line {
             "routing: shared" => Some("rule: repair.coordinator_confirms_leadership=on"),
             // Other lines would change the actors, and with them the states.

@@ -7,8 +7,10 @@ use crate::run;
 use crate::select::Run;
 use fencepost_spec::properties::{Id, WITH_LASSOS};
 use fencepost_spec::rules::{ProtocolRules, Setting};
-use fencepost_spec::scenario::{Entry, Granularity, RuleSet, fencepost};
+use fencepost_spec::scenario::{Entry, Granularity, RuleSet, Variant};
 use fencepost_spec::system::Budgets;
+use fencepost_spec_models::scenarios::Edit;
+use fencepost_spec_models::scenarios::fencepost;
 
 /// A scenario under a rule set, optionally with a mutant.
 #[derive(Clone, Copy, Debug)]
@@ -57,7 +59,7 @@ impl Target {
     /// Its rules in a trace or URL, beside the scenario's key.
     pub fn rules_word(self) -> &'static str {
         match self.has_our_rules {
-            true => fencepost::name(self.rules),
+            true => Variant::Fencepost.name(self.rules),
             false => self.rules.name(),
         }
     }

@@ -18,9 +18,10 @@ use fencepost_runs::FaultCoverage;
 use fencepost_runs::protocol::{self, FaultInteraction, Found, Instrumented, Search};
 use fencepost_search::{Options, Storage, StorageError};
 use fencepost_spec::properties::Id;
-use fencepost_spec::scenario::pairs::reasons;
 use fencepost_spec::scenario::{RuleSet, Seed};
 use fencepost_spec::system::{Budgets, Fault, Idle, State, System};
+use fencepost_spec_models::scenarios::pairs::FaultCombination;
+use fencepost_spec_models::scenarios::pairs::reasons;
 use symmetry::Orbits;
 
 /// The data that a search records besides its verdict. Only the protocol model is instrumented.
@@ -115,7 +116,7 @@ pub(crate) fn search(
             };
             found.map_err(|source| kept.failed(source))?
         }
-        (How::Bfs(_), None) => match run.0.combination().filter(|_| !method.symmetry) {
+        (How::Bfs(_), None) => match FaultCombination::of(run.0).filter(|_| !method.symmetry) {
             Some(pair) => {
                 let (found, coverage) = search.interaction(pair.faults, method.reports_details)?;
                 met = Some(coverage);
@@ -124,7 +125,7 @@ pub(crate) fn search(
             None => search.breadth_first(),
         },
         (How::Dfs, _) => search.depth_first(),
-        (How::Simulate(walks), _) => match run.0.combination() {
+        (How::Simulate(walks), _) => match FaultCombination::of(run.0) {
             Some(combination) => {
                 let (found, coverage) = search.walks_injecting(*walks, combination.faults)?;
                 met = Some(coverage);

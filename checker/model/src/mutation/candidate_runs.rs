@@ -11,9 +11,10 @@ use fencepost_spec::coverage::{Cell, CellRequest, CellState};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::rules::precedence::Precedence;
 use fencepost_spec::rules::{Clients, ProtocolRules, Setting};
-use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, find};
+use fencepost_spec::scenario::{CATALOGUE, Entry, Profile};
 use fencepost_spec::types::{TransactionResult, TransactionVersion};
 use fencepost_spec_models::mutants::{MUTANTS, Mutant};
+use fencepost_spec_models::scenarios::built_in;
 use std::collections::{BTreeSet, HashSet};
 
 /// Scenarios that cover what the default set does not: cells of the EndTxn tables, group members whose transaction has timed out
@@ -55,7 +56,7 @@ impl CandidateRuns {
         // No mutant of a handler needs a fault inside a broker or a named client.
         let default =
             default.filter(|it| !it.has_internal_faults() && it.clients() == Clients::DEFAULT);
-        let more = MORE.into_iter().filter_map(find);
+        let more = MORE.into_iter().filter_map(built_in);
         let mut runs: Vec<Run> = default.chain(more).flat_map(runs_of).collect();
         let searched = runs.len();
         runs.extend(of_mutants());

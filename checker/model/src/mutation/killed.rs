@@ -13,7 +13,8 @@ use super::values::{self, Trial};
 use crate::args::Limits;
 use crate::exit::Failure;
 use crate::select::Run;
-use fencepost_spec::scenario::{RuleSet, find};
+use fencepost_spec::scenario::RuleSet;
+use fencepost_spec_models::scenarios::built_in;
 
 const KILLED: &str = include_str!("killed.txt");
 
@@ -22,7 +23,7 @@ fn rows() -> impl Iterator<Item = (&'static str, Run)> {
     KILLED.lines().filter_map(|line| {
         let mut words = line.split(' ');
         let (value, _property) = (words.next()?, words.next()?);
-        let run = (find(words.next()?)?, RuleSet::parse(words.next()?)?);
+        let run = (built_in(words.next()?)?, RuleSet::parse(words.next()?)?);
         Some((value, run))
     })
 }

@@ -4,8 +4,12 @@ use super::execution::Execution;
 use crate::defects::Defect;
 use crate::model::{Mutant, Target};
 use fencepost_spec::properties::Id;
-use fencepost_spec::scenario::pairs::reasons;
-use fencepost_spec::scenario::{fencepost, overflow};
+use fencepost_spec::scenario::overflow;
+use fencepost_spec_models::scenarios::fencepost;
+use fencepost_spec_models::scenarios::known_violations;
+use fencepost_spec_models::scenarios::pairs::FaultCombination;
+use fencepost_spec_models::scenarios::pairs::reasons;
+use fencepost_spec_models::scenarios::waiver;
 use std::fmt;
 
 pub struct Cause {
@@ -43,7 +47,9 @@ impl Cause {
 
     /// A defect in the words of the target's scenario if that is about it, and otherwise in those of the catalogue.
     pub fn of_defect(defect: &'static Defect, target: Target, property: Id) -> Self {
-        let remedy = target.entry().map(|(entry, rules)| entry.remedy(rules));
+        let remedy = target
+            .entry()
+            .map(|(entry, rules)| known_violations::remedy(entry, rules));
         let is_about_it = remedy.is_none_or(|remedy| {
             let main = remedy.as_deref().and_then(|it| it.split(';').next());
             main.is_some_and(|line| defect.signs.repairs.contains(&line))
@@ -100,10 +106,12 @@ impl Cause {
                 ..Self::new(ours.unwrap_or(target.scenario.description), &[])
             });
         };
-        let (text, reference) = match entry.combination() {
+        let (text, reference) = match FaultCombination::of(entry) {
             Some(faults) => reasons::cause(faults, rules, property)?,
-            None if entry.is_fixed() => (entry.scenario(rules).waiver(property)?, None),
-            None => entry.cause(rules).map(|it| (it.description, it.reported))?,
+            None if entry.is_fixed() => (waiver(&entry.scenario(rules), property)?, None),
+            None => {
+                known_violations::cause(entry, rules).map(|it| (it.description, it.reported))?
+            }
         };
         Some(Self {
             mechanism,

@@ -11,6 +11,8 @@ use crate::notation::Event;
 use fencepost_spec::properties::Id;
 use fencepost_spec::rules::Client;
 use fencepost_spec::scenario::RuleSet;
+use fencepost_spec_models::scenarios::Edit;
+use fencepost_spec_models::scenarios::waiver;
 use fencepost_spec_models::trace_file::Expect;
 
 impl Defect {
@@ -174,7 +176,7 @@ impl<'a> Evidence<'a> {
         };
         let mut scenario = entry.scenario(rules);
         scenario.budgets = scenario.budgets.spent(*last.budgets);
-        scenario.waiver(property).is_some()
+        waiver(&scenario, property).is_some()
     }
 }
 

@@ -8,6 +8,7 @@ use fencepost_spec::scenario::{self, RuleSet};
 use fencepost_spec::system::{Action, Fault, System};
 use fencepost_spec_models::mutants;
 use fencepost_spec_models::mutants::{Expect, MUTANTS, Mutant};
+use fencepost_spec_models::scenarios;
 
 fn world(scenario: &str, version: Version, mutant: Option<&str>) -> System {
     let mutant = mutant.map(|it| mutants::find(it).expect(it));
@@ -144,7 +145,7 @@ fn nothing_is_excluded_when_the_model_drops_late_messages() {
     let (protocol, mut random) = (correct(Tv1), Random::from_seed(0));
     let rules = "rules: fencepost-tv1;rule: assume.no_late_coordinator_request=on;rule: assume.no_late_write=on;rule: assume.no_late_marker=on";
     for entry in assumptions::scenarios(Tv1).filter(|it| it.name != "operator") {
-        let ordered = scenario::named(&format!("like: {};{rules}", entry.name)).expect(entry.name);
+        let ordered = scenarios::named(&format!("like: {};{rules}", entry.name)).expect(entry.name);
         let model = System::of(ordered, RuleSet::Tv1);
         for _ in 0..10 {
             let (mut state, mut image) = (model.initial(), 0);
@@ -199,7 +200,7 @@ fn an_operators_markers_are_counted_as_excluded() {
 #[test]
 fn compaction_that_overtakes_a_verification_is_counted_as_excluded() {
     let name = "two.resent-batch.compaction";
-    let world = assumptions::world(scenario::named(name).expect(name), Tv2, None);
+    let world = assumptions::world(scenarios::named(name).expect(name), Tv2, None);
     let result = check(&correct(Tv2), &world);
     assert!(
         result.failure.is_none() && result.excluded > 0,
@@ -268,7 +269,7 @@ fn walk(
 
 fn walk_fault_combinations(version: Version, size: usize, walks: usize, seed: u64) {
     let (protocol, mut random) = (correct(version), Random::from_seed(seed));
-    let mut entries = Vec::from_iter(scenario::pairs::scenarios_of(size));
+    let mut entries = Vec::from_iter(scenarios::pairs::scenarios_of(size));
     entries.retain(|it| !it.has_internal_faults());
     entries.retain(|it| it.runs.iter().any(|(set, _)| *set == version.rule_set()));
     assert!(entries.len() > 1000);

@@ -3,9 +3,10 @@
 pub(crate) mod protocol_fixes;
 
 use fencepost_spec::rules::Setting;
-use fencepost_spec::scenario::fencepost::{self as ours, DIFFERENCES, Difference, Scope};
 use fencepost_spec::scenario::{Entry, RuleSet};
 use fencepost_spec::system::System;
+use fencepost_spec_models::scenarios::fencepost::{self as ours, DIFFERENCES, Difference, Scope};
+use fencepost_spec_models::scenarios::known_violations;
 use serde::Serialize;
 
 /// A rule that Fencepost implements instead of Kafka's.
@@ -149,7 +150,7 @@ pub(crate) fn may_repair(entry: &Entry, rules: RuleSet) -> bool {
     if entry.clients().are_named() {
         return true;
     }
-    let remedy = entry.cause(rules).and_then(|cause| cause.remedy);
+    let remedy = known_violations::cause(entry, rules).and_then(|cause| cause.remedy);
     deviations(entry, rules).iter().any(|deviation| {
         let is_default_fix = Deviation::default_fixes().any(|fix| fix == *deviation);
         !is_default_fix || remedy.is_none_or(|remedy| remedy.contains(deviation.rule))
@@ -170,6 +171,7 @@ pub(crate) fn implemented_model(entry: &'static Entry, rules: RuleSet) -> System
 #[cfg(test)]
 mod tests {
     use super::*;
+    use fencepost_spec_models::scenarios::Edit;
 
     #[test]
     fn the_rules_named_fencepost_have_every_deviation_of_the_broker() {

@@ -15,9 +15,10 @@ use crate::{
 };
 use fencepost_search::Fingerprint;
 use fencepost_spec::properties::Id;
-use fencepost_spec::scenario::{self, Entry, RuleSet};
+use fencepost_spec::scenario::{Entry, RuleSet};
 use fencepost_spec::system::{Action, Actors, State};
 use fencepost_spec::trace::Line;
+use fencepost_spec_models::scenarios::built_in;
 use stateright::Model;
 use std::collections::{VecDeque, hash_map};
 use std::time::Instant;
@@ -37,7 +38,7 @@ pub struct Options {
 pub fn run(cases: &[Case], options: Options) -> Report {
     let found: Vec<(&'static Entry, RuleSet)> = cases
         .iter()
-        .filter_map(|case| Some((scenario::find(case.scenario)?, case.rules)))
+        .filter_map(|case| Some((built_in(case.scenario)?, case.rules)))
         .collect();
     run_all(&found, options, &|_| {})
 }

@@ -7,9 +7,11 @@ use fencepost_lockstep::{
 };
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{AddPartitionsToTxn, EndTxn, Message, WriteTxnMarkers};
-use fencepost_spec::scenario::{RuleSet, find, named, pairs};
+use fencepost_spec::scenario::{RuleSet, find};
 use fencepost_spec::system::{Action, System};
 use fencepost_spec::types::*;
+use fencepost_spec_models::scenarios::Edit;
+use fencepost_spec_models::scenarios::{named, pairs};
 use fencepost_spec_models::trace_file::TraceFile;
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -2,8 +2,9 @@
 
 use fencepost_lockstep::{Deviation, Options, ReplayError, replay, run_case_counted, sample_runs};
 use fencepost_spec::properties::Id;
-use fencepost_spec::scenario::{RuleSet, named};
+use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::{Fault, System};
+use fencepost_spec_models::scenarios::named;
 use fencepost_spec_models::trace_file::{Expect, TraceFile};
 use stateright::{Checker, Model, Property};
 

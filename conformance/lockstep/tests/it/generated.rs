@@ -9,7 +9,9 @@ use fencepost_lockstep::{Divergence, Options, run_case, sample_runs};
 use fencepost_spec::actors::producer::{ErrorClass, classify};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::RequestKind;
-use fencepost_spec::scenario::{RuleSet, named};
+use fencepost_spec::scenario::RuleSet;
+use fencepost_spec_models::scenarios::Edit;
+use fencepost_spec_models::scenarios::named;
 use scenario_text::{for_all, for_all_small, nightly};
 
 fn agree(seed: u64, cases: u64) {

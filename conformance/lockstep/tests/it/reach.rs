@@ -6,8 +6,10 @@ use fencepost_lockstep::{
 };
 use fencepost_search::Random;
 use fencepost_spec::rules::Setting;
-use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, named, pairs};
+use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet};
 use fencepost_spec::system::System;
+use fencepost_spec_models::scenarios::Edit;
+use fencepost_spec_models::scenarios::{named, pairs};
 use fencepost_spec_models::trace_file::TraceFile;
 use std::path::Path;
 

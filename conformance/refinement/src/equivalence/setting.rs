@@ -2,8 +2,8 @@
 
 use fencepost_spec::actors::Context;
 use fencepost_spec::rules::{ProtocolRules, Setting as RuleSetting};
-use fencepost_spec::scenario::fencepost::{DIFFERENCES, FENCED_MARKER, Scope};
 use fencepost_spec::types::TransactionVersion;
+use fencepost_spec_models::scenarios::fencepost::{DIFFERENCES, FENCED_MARKER, Scope};
 
 #[derive(Clone, Debug)]
 pub(super) struct Setting {

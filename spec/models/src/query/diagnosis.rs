@@ -297,7 +297,8 @@ fn subject_of(term: Term) -> Option<Subject> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use fencepost_spec::scenario::{RuleSet, named};
+    use crate::scenarios::named;
+    use fencepost_spec::scenario::RuleSet;
 
     #[test]
     fn the_obstacle_names_what_the_scenario_lacks() {

@@ -1,9 +1,10 @@
 //! Tests of conditions: the examples, the vocabulary, and suggestions for parse errors.
 
 use super::*;
+use crate::scenarios::named;
 use fencepost_search::{Checks, Options, run_bfs};
 use fencepost_spec::actors::coordinator::TransactionState;
-use fencepost_spec::scenario::{RuleSet, find, named};
+use fencepost_spec::scenario::{RuleSet, find};
 use fencepost_spec::system::Action;
 use fencepost_spec::system::Fault;
 use fencepost_spec::system::System;

@@ -3,6 +3,7 @@
 use super::faults::Faults;
 use super::operator::Procedures;
 use super::placement::{COORDINATOR, Placement, REMOTE};
+use crate::scenarios;
 use fencepost_spec::scenario::{self, RuleSet};
 use itertools::Itertools;
 
@@ -88,7 +89,7 @@ impl Entry {
     }
 
     pub(super) fn scenario(&self) -> Scenario {
-        let actors = scenario::named(self.actors).expect("a valid scenario");
+        let actors = scenarios::named(self.actors).expect("a valid scenario");
         Scenario {
             // The shards decide which responses are still awaited.
             actors: scenario::Scenario {

@@ -70,6 +70,7 @@ impl TraceFile {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::scenarios::Edit;
 
     const START: &str = "P start
         coordinator/0 init_producer_id from=P number=1

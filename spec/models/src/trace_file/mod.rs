@@ -21,10 +21,11 @@ mod tests;
 pub use expect::Expect;
 
 use crate::mutants::{self, MUTANTS, Mutant};
+use crate::scenarios;
 use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet};
+use fencepost_spec::spelling;
 use fencepost_spec::system::System;
 use fencepost_spec::trace::{Line, NotEnabled, Replayed, Unreadable, header_line, lines};
-use fencepost_spec::{scenario, spelling};
 use std::{fmt, iter};
 
 /// Whether a header has a whole scenario in place of a name.
@@ -34,7 +35,7 @@ fn is_written(word: &str) -> bool {
 
 /// The scenario that a header has in one line.
 fn written(word: &str, line: usize, rules: RuleSet) -> Result<&'static Entry, Unreadable> {
-    scenario::of_trace(word, rules).map_err(|error| Unreadable { line, ..error })
+    scenarios::of_trace(word, rules).map_err(|error| Unreadable { line, ..error })
 }
 
 /// A trace.
@@ -65,10 +66,10 @@ impl TraceFile {
         let parts = Parts::of(text)?;
         let sets = RuleSet::ALL.iter().map(|r| r.name());
         let rules = parts.named("rules", RuleSet::parse, sets)?;
-        let scenarios = CATALOGUE.iter().map(|e| e.name);
+        let names = CATALOGUE.iter().map(|e| e.name);
         let scenario = match parts.get("scenario")? {
             (line, word) if is_written(word) => written(word, line, rules)?,
-            _ => parts.named("scenario", scenario::find, scenarios)?,
+            _ => parts.named("scenario", scenarios::built_in, names)?,
         };
         if !scenario.runs.iter().any(|(r, _)| *r == rules) {
             let names: Vec<_> = scenario.runs.iter().map(|(r, _)| r.name()).collect();

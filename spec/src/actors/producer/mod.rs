@@ -16,8 +16,7 @@ mod sending;
 mod workload;
 
 pub use errors::{ErrorClass, classify};
-pub(crate) use workload::misuse_of_offsets;
-pub use workload::{Item, Workload};
+pub use workload::{Item, Workload, misuse_of_offsets};
 
 use crate::clone_in_place;
 use crate::protocol::message::{Correlation, RequestKind};

@@ -85,7 +85,7 @@ impl Workload {
 
 /// Why these applications may skip or repeat input whatever the broker does. Exactly-once processing needs each transaction to
 /// start from the committed offset and to commit the next one.
-pub(crate) fn misuse_of_offsets(workloads: &[Workload]) -> Option<&'static str> {
+pub fn misuse_of_offsets(workloads: &[Workload]) -> Option<&'static str> {
     let has_input = workloads.iter().any(Workload::processes_input);
     workloads.iter().filter(|_| has_input).find_map(|it| {
         let commits = it.items.contains(&Item::CommitOffset);

@@ -14,7 +14,7 @@ const PRODUCERS: &[&str] = &["P", "Q", "R", "S", "like"];
 
 /// What a scenario is read for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::scenario) enum Purpose {
+pub enum Purpose {
     /// No verdict is given on clients that cannot exist.
     Search,
     /// A stored trace opens whatever its clients do.

@@ -21,10 +21,10 @@ mod fields;
 mod parse;
 mod print;
 
-pub(super) use bounds::Purpose;
+pub use bounds::Purpose;
 pub use fields::KEYS;
 pub(super) use fields::fields;
-pub(super) use parse::{has_takeover, read_self_contained, reject_contradictory_rules};
+pub(super) use parse::{read_self_contained, reject_contradictory_rules};
 
 /// Separates lines in the one-line form.
-pub(super) const SEPARATOR: char = ';';
+pub const SEPARATOR: char = ';';

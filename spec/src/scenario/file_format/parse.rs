@@ -9,9 +9,8 @@ use crate::protocol::property_id::{Id, PROPERTIES};
 use crate::protocol::short_list::ShortList;
 use crate::protocol::types::IsolationLevel;
 use crate::rules::{Client, Clients, NoSetting, Setting};
-use crate::scenario::entry::{Definition, Producers};
-use crate::scenario::fixes::{TRUNK, Variant};
-use crate::scenario::seed::Seed;
+use crate::scenario::entry::Definition;
+use crate::scenario::variant::{TRUNK, Variant};
 use crate::scenario::{Entry, Granularity, RuleSet, Scenario};
 use crate::spelling;
 use crate::syntax::Unreadable;
@@ -39,7 +38,7 @@ pub(in crate::scenario) fn reject_contradictory_rules(text: &str) -> Result<(), 
 
 impl Definition {
     /// An editable copy of an entry.
-    pub(crate) fn of(entry: &Entry) -> Self {
+    pub fn of(entry: &Entry) -> Self {
         let runs = entry
             .runs
             .iter()
@@ -51,10 +50,11 @@ impl Definition {
             // The rule set that adds nothing to it.
             scenario: entry.scenario(RuleSet::Tv2),
             variant: entry.variant(),
+            variant_settings: entry.variant_settings().to_vec(),
             producers: entry.producers(),
             settings: entry.settings().to_vec(),
             like: entry.origin(),
-            combination: None,
+            is_generated: false,
             key: entry.word().to_owned(),
         }
     }
@@ -88,7 +88,7 @@ impl Definition {
                 expected,
             }
         })?;
-        if fields.iter().all(|it| it.key != "rules") && has_takeover(&draft.scenario) {
+        if fields.iter().all(|it| it.key != "rules") && draft.scenario.has_takeover() {
             let tv2 = draft.runs.iter().find(|(set, _)| *set == RuleSet::Tv2);
             draft.runs = vec![tv2.cloned().unwrap_or((RuleSet::Tv2, Vec::new()))];
         }
@@ -129,18 +129,11 @@ impl Definition {
                         .to_owned(),
                 });
             }
-            None => Self {
-                name: "written".to_owned(),
-                description: "A user-defined scenario.".to_owned(),
-                runs: Vec::new(),
-                scenario: Scenario::plain(Vec::new(), 1),
-                variant: Variant::Release,
-                producers: Producers::DEFAULT,
-                settings: Vec::new(),
-                like: None,
-                combination: None,
-                key: String::new(),
-            },
+            None => Self::new(
+                "written".to_owned(),
+                "A user-defined scenario.".to_owned(),
+                Scenario::plain(Vec::new(), 1),
+            ),
         };
         if !workloads.is_empty() {
             draft.workloads(workloads);
@@ -201,7 +194,7 @@ impl Definition {
         match key {
             "scenario" => self.name = name(value)?,
             "says" => self.description = value.to_owned(),
-            "rules" => (self.runs, self.variant) = (sets(value)?, Variant::Release),
+            "rules" => self.select(Variant::Release, Vec::new(), sets(value)?),
             "breaks" => self.breaks(value)?,
             "ids" => scenario.ids = usize::from(number(value)?),
             "brokers" => scenario.brokers = number(value)?,
@@ -304,12 +297,6 @@ impl Definition {
         }
         Ok(())
     }
-}
-
-/// KIP-939 identifies a prepared transaction by its epoch, so a takeover needs TV2.
-pub(in crate::scenario) fn has_takeover(scenario: &Scenario) -> bool {
-    matches!(scenario.seed, Seed::TakenOver { .. })
-        || scenario.workloads.iter().any(|it| it.takes_over.is_some())
 }
 
 const IN_STEPS: [(&str, bool); 2] = [("in steps", true), ("at once", false)];

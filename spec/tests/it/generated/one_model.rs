@@ -6,10 +6,12 @@ use fencepost_search::{Goal, Liveness, Options, Random, Strength, run_bfs, run_l
 use fencepost_spec::message::Message;
 use fencepost_spec::properties::fair::{FAIR_CLASSES, fair_class};
 use fencepost_spec::properties::{Id, WITH_LASSOS};
+use fencepost_spec::scenario::Entry;
 use fencepost_spec::scenario::RuleSet::{Tv1, Tv2};
-use fencepost_spec::scenario::{Entry, named};
 use fencepost_spec::system::{Action, Budgets, Fault, State, System};
 use fencepost_spec_models::mutants::MUTANTS;
+use fencepost_spec_models::scenarios::Edit;
+use fencepost_spec_models::scenarios::named;
 use itertools::iproduct;
 
 /// The violated properties as a mask, in states and on fair cycles; `None` if that takes more than `max_states`. The search stops

@@ -1,8 +1,9 @@
 //! Generates and shrinks scenario text. Lockstep's tests share this file.
 
 use fencepost_search::Random;
-use fencepost_spec::scenario::{Entry, named};
+use fencepost_spec::scenario::Entry;
 use fencepost_spec::system::Fault;
+use fencepost_spec_models::scenarios::named;
 use itertools::Itertools;
 use std::collections::BTreeSet;
 use std::fmt;

@@ -8,8 +8,10 @@ use fencepost_search::{Checks, Options, Random, run_bfs, run_liveness};
 use fencepost_spec::actor_model::ActorSystem;
 use fencepost_spec::properties::{Id, Kind};
 use fencepost_spec::rules::Client;
-use fencepost_spec::scenario::{Entry, Granularity, KEYS, RuleSet, Scenario, Seed, named};
+use fencepost_spec::scenario::{Entry, Granularity, KEYS, RuleSet, Scenario, Seed};
 use fencepost_spec::system::{Fault, System};
+use fencepost_spec_models::scenarios::named;
+use fencepost_spec_models::scenarios::waiver;
 use std::collections::BTreeSet;
 
 /// How many scenarios an oracle gets, and how many states of each it searches.
@@ -77,7 +79,7 @@ fn holds_unless_waived(world: System, states: u64) -> Result<(), String> {
     let lassos = run_liveness(&retrying, &fair(), &limit(states / 2)).violations;
     let on_cycles = lassos.iter().filter_map(|it| Id::parse(&it.property));
     let ids = in_states.chain(on_cycles);
-    let ids = Vec::from_iter(ids.filter(|id| retrying.scenario.waiver(*id).is_none()));
+    let ids = Vec::from_iter(ids.filter(|id| waiver(&retrying.scenario, *id).is_none()));
     match ids.is_empty() {
         true => Ok(()),
         false => Err(format!(
@@ -204,8 +206,8 @@ fn rarely_generated_scenarios_raise_no_false_alarm() {
         // Another client repeats the bump that used the last epoch.
         "P: 2 transactions;start: id 0 at 200/32766, next producer id 1;faults: stranger 1",
     ] {
-        let entry =
-            fencepost_spec::scenario::named(&format!("{text};rules: tv2-fixed")).expect(text);
+        let entry = fencepost_spec_models::scenarios::named(&format!("{text};rules: tv2-fixed"))
+            .expect(text);
         for world in worlds(Some(entry)) {
             assert_eq!(holds_unless_waived(world, 10_000), Ok(()), "{text}");
         }

@@ -2,10 +2,10 @@
 
 #![no_main]
 
-use fencepost_spec::scenario;
+use fencepost_spec_models::scenarios;
 use fencepost_spec_models::trace_file::TraceFile;
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
     let _ = TraceFile::read(text);
-    let _ = scenario::named(text);
+    let _ = scenarios::named(text);
 });

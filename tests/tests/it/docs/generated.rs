@@ -11,8 +11,9 @@ use fencepost_conformance::suite::wire::{
 };
 use fencepost_proof::assumptions::GROUNDS;
 use fencepost_spec::properties::PROPERTIES;
-use fencepost_spec::scenario::{KEYS, pairs};
+use fencepost_spec::scenario::KEYS;
 use fencepost_spec::system::Fault;
+use fencepost_spec_models::scenarios::pairs;
 use fencepost_tests::program::{program, root};
 use kafka_protocol::messages::ApiKey;
 use serde_json::Value;

@@ -1,7 +1,8 @@
 //! Counts the fault combinations whose faults interacted.
 
 use super::report::Report;
-use fencepost_spec::scenario::pairs::Faults;
+use fencepost_spec_models::scenarios::pairs::FaultCombination;
+use fencepost_spec_models::scenarios::pairs::Faults;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
@@ -9,7 +10,7 @@ use std::fmt::Write;
 pub(super) fn summary(report: &Report) -> String {
     let mut sets: BTreeMap<Faults, bool> = BTreeMap::new();
     for run in &report.runs {
-        if let Some(combination) = run.target.scenario.entry().and_then(|it| it.combination()) {
+        if let Some(combination) = run.target.scenario.entry().and_then(FaultCombination::of) {
             let met = run.met.as_ref().is_some_and(|met| met.states > 0);
             *sets.entry(combination.faults).or_default() |= met;
         }

@@ -2,7 +2,8 @@
 
 use crate::select::Run;
 use fencepost_runs::protocol::FaultInteraction;
-use fencepost_spec::scenario::pairs::found;
+use fencepost_spec_models::scenarios::pairs::FaultCombination;
+use fencepost_spec_models::scenarios::pairs::found;
 use serde::Serialize;
 
 /// Whether the faults of a pair interacted.
@@ -20,7 +21,7 @@ pub(super) struct Interaction {
 impl Interaction {
     /// There is no expectation under rules other than Kafka's.
     pub(super) fn of((entry, rules): Run, changed: bool, met: &FaultInteraction) -> Option<Self> {
-        let known = found::recorded(entry.combination()?, rules);
+        let known = found::recorded(FaultCombination::of(entry)?, rules);
         let states = met.mattered;
         let expected = match known.filter(|_| !changed) {
             Some(known) => known.meet,

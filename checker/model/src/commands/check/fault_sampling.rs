@@ -4,8 +4,8 @@ use crate::numbers::several;
 use crate::select::Run;
 use fencepost_runs::FaultCoverage;
 use fencepost_spec::properties::Id;
-use fencepost_spec::scenario::pairs::{Faults, reasons};
 use fencepost_spec::system::Fault;
+use fencepost_spec_models::scenarios::pairs::{Faults, reasons};
 use serde::Serialize;
 use std::fmt::Write;
 

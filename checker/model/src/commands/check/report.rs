@@ -16,8 +16,11 @@ use crate::search::{Counterexample, Stats};
 use crate::traces::{known_defect, replay};
 use crate::{actor_model, address, program, warnings};
 use fencepost_spec::properties::Id;
-use fencepost_spec::scenario::{TRUNK, TRUNK_NOTE};
+use fencepost_spec::scenario::TRUNK;
 use fencepost_spec::system::{Fault, Idle};
+use fencepost_spec_models::scenarios::TRUNK_NOTE;
+use fencepost_spec_models::scenarios::pairs::FaultCombination;
+use fencepost_spec_models::scenarios::waiver;
 use serde::{Serialize, Serializer};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -192,7 +195,7 @@ impl Report {
 
 /// Whether it combines more than two faults. No search of those is recorded, so their known violations are those of their pairs.
 fn has_estimated_result(target: Target) -> bool {
-    let combination = target.scenario.entry().and_then(|it| it.combination());
+    let combination = target.scenario.entry().and_then(FaultCombination::of);
     combination.is_some_and(|it| it.faults.members().count() > 2)
 }
 
@@ -437,7 +440,7 @@ impl Violation {
         let target = self.target();
         let run = target.entry().filter(|_| target.modification().is_none());
         run.is_some_and(|(entry, rules)| {
-            entry.scenario(rules).waiver(self.found.property).is_some()
+            waiver(&entry.scenario(rules), self.found.property).is_some()
         })
     }
 

@@ -8,7 +8,8 @@ use crate::plan::properties::Checked;
 use crate::select;
 use crate::traces::known_defect;
 use fencepost_spec::properties::Id;
-use fencepost_spec::scenario::{Profile, overflow, pairs};
+use fencepost_spec::scenario::{Profile, overflow};
+use fencepost_spec_models::scenarios::pairs;
 use fencepost_spec_models::trace_file::Expect;
 
 /// The positional arguments, resolved.

@@ -10,6 +10,7 @@ use crate::regression::Comparison;
 use crate::traces::{Trace, replay, text};
 use crate::{program, wrap};
 use fencepost_spec::system::System;
+use fencepost_spec_models::scenarios::waiver;
 use fencepost_spec_models::trace_file::Expect;
 
 /// One run, for `--verbose`. A known violation takes one line unless its scenario was `named`.
@@ -119,7 +120,7 @@ pub(super) fn counterexample(
     let waiver = trace
         .target
         .entry()
-        .and_then(|(entry, rules)| entry.scenario(rules).waiver(id));
+        .and_then(|(entry, rules)| waiver(&entry.scenario(rules), id));
     let cause = comparison
         .cause(&violation.found, &run)
         .map(|it| text::cause(&it));

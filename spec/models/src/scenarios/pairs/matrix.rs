@@ -1,9 +1,9 @@
 //! A cell of the fault-pair matrix: where two faults interact, and the violations that neither causes alone.
 
 use super::{Apart, ClientSet, FaultCombination, Faults, apart, found, singles_and_pairs};
-use crate::protocol::fault::Fault;
-use crate::protocol::property_id::Id;
-use crate::scenario::RuleSet;
+use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::RuleSet;
+use fencepost_spec::system::Fault;
 
 /// The results for two faults, or for one alone.
 #[derive(Clone, Debug, PartialEq, Eq)]

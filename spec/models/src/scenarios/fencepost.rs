@@ -3,16 +3,15 @@
 //! `--rules fencepost`, lockstep and `replay --on impl` read it. Tests compare it with the "Fencepost:" entries of
 //! `conformance/findings.md`, and reproduce each [`Limit`] on the broker.
 
-use super::Scenario;
-use super::rule_set::RuleSet;
-use crate::actors::producer::Workload;
-use crate::protocol::fault::Fault;
-use crate::protocol::fault::Fault::{
+use Scope::{Adapted, DefaultFix, Node, Producer, StateMachines};
+use fencepost_spec::actors::producer::Workload;
+use fencepost_spec::rules::{ProtocolRules, Setting};
+use fencepost_spec::scenario::Scenario;
+use fencepost_spec::system::Fault;
+use fencepost_spec::system::Fault::{
     LateCallback, OffsetsFailOver, UnexpectedError, UnreplicatedTail,
 };
-use crate::protocol::types::TransactionVersion::Tv2;
-use crate::rules::{ProtocolRules, Setting};
-use Scope::{Adapted, DefaultFix, Node, Producer, StateMachines};
+use fencepost_spec::types::TransactionVersion::Tv2;
 
 /// A rule that our broker has instead of Kafka's.
 #[derive(Clone, Copy, Debug)]
@@ -286,15 +285,6 @@ const fn default_fix(rule: &'static str, findings: &'static [&'static str]) -> D
         reason: "Kafka rejects a healthy producer without these, and Fencepost does not",
         scope: DefaultFix,
         findings,
-    }
-}
-
-/// The value of `--rules` for our broker under a rule set.
-pub fn name(rules: RuleSet) -> &'static str {
-    match rules {
-        RuleSet::Tv1 => "fencepost-tv1",
-        RuleSet::Tv2 => "fencepost",
-        RuleSet::Upgrade => "fencepost-upgrade",
     }
 }
 

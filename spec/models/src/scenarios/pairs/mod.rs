@@ -12,9 +12,9 @@ pub use super::combination::{ClientSet, FaultCombination, Faults};
 pub use independent::{APART, Apart, apart};
 pub use matrix::{News, Square};
 
-use super::entry::{Definition, Entry, RuleSet};
-use crate::protocol::fault::Fault;
-use crate::protocol::short_list::ShortList;
+use fencepost_spec::scenario::{Definition, Entry, RuleSet};
+use fencepost_spec::system::Fault;
+use fencepost_spec::types::ShortList;
 
 impl FaultCombination {
     /// The rule sets that it runs under.
@@ -28,18 +28,10 @@ impl FaultCombination {
     fn entry(self) -> &'static Entry {
         let run = |set: &RuleSet| (*set, found::known_violations(self, *set));
         let faults: Vec<_> = self.faults.members().map(Fault::name).collect();
-        let definition = Definition {
-            key: self.to_string(),
-            name: self.to_string(),
-            description: format!("{}: {}.", self.cast.description(), faults.join(" and ")),
-            runs: self.rules().iter().map(run).collect(),
-            scenario: self.scenario(),
-            variant: super::fixes::Variant::Release,
-            producers: super::entry::Producers::DEFAULT,
-            settings: Vec::new(),
-            like: None,
-            combination: Some(self),
-        };
+        let description = format!("{}: {}.", self.cast.description(), faults.join(" and "));
+        let mut definition = Definition::new(self.to_string(), description, self.scenario());
+        definition.runs = self.rules().iter().map(run).collect();
+        definition.is_generated = true;
         definition.intern()
     }
 }

@@ -6,8 +6,8 @@ mod faults;
 pub use client_set::ClientSet;
 pub use faults::Faults;
 
-use super::Scenario;
-use crate::protocol::fault::Fault;
+use fencepost_spec::scenario::{Entry, Scenario};
+use fencepost_spec::system::Fault;
 use std::fmt;
 
 /// A fault combination with the clients that it runs against.
@@ -20,6 +20,16 @@ pub struct FaultCombination {
 }
 
 impl FaultCombination {
+    /// The combination that generated this scenario, if any.
+    pub fn of(entry: &Entry) -> Option<Self> {
+        // No name in the catalogue has a dot, but that of a user's scenario may.
+        let (cast, faults) = entry.name.split_once('.').filter(|_| entry.is_built_in())?;
+        Some(Self {
+            cast: ClientSet::ALL.into_iter().find(|it| it.name() == cast)?,
+            faults: Faults::parse(faults)?,
+        })
+    }
+
     /// The scenario. An upgrade comes from its rule set.
     pub(super) fn scenario(self) -> Scenario {
         let faults = self.faults.members().filter(|fault| !fault.is_variation());

@@ -1,6 +1,6 @@
 //! The set of faults injected in one run: one, a pair, or more.
 
-use crate::protocol::fault::Fault;
+use fencepost_spec::system::Fault;
 use std::cmp::Ordering;
 use std::fmt;
 

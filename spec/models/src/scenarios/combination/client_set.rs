@@ -1,9 +1,9 @@
 //! The clients that a fault combination runs against: four small sets, each exposing behaviour that the others cannot.
 
 use super::Faults;
-use crate::actors::producer::Workload;
-use crate::protocol::fault::Fault;
-use crate::scenario::Scenario;
+use fencepost_spec::actors::producer::Workload;
+use fencepost_spec::scenario::Scenario;
+use fencepost_spec::system::Fault;
 
 /// The faults that affect only group members.
 const OF_GROUP: [Fault; 4] = [

@@ -1,13 +1,12 @@
 //! Why Kafka's own rules violate a property in a scenario, in one sentence, with the upstream issue if there is one.
 //! `docs/results/kafka-violations.md` has the details.
 
-use super::entry::{Entry, RuleSet};
-use super::fixes::TRUNK;
-use super::lookup::find;
+use super::fencepost;
+use super::lookup::built_in;
 use super::pairs::reasons;
-use super::{fencepost, overflow};
-use crate::protocol::fault::Fault;
-use crate::protocol::property_id::Id::{self, *};
+use fencepost_spec::properties::Id::{self, *};
+use fencepost_spec::scenario::{Entry, RuleSet, TRUNK, overflow};
+use fencepost_spec::system::Fault;
 
 /// The explanation of a scenario's expected violations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -195,7 +194,7 @@ const LAST_EPOCH: &str = "rule: log.log_last_epoch=on";
 const FAILED_COMPLETION: &str = "rule: log.refused_completion_clears_pending=off";
 
 /// The remedy of a row of [`KNOWN_VIOLATIONS`], unless it follows from the scenario's faults.
-fn remedy(scenario: &str, rules: RuleSet) -> Option<&'static str> {
+fn remedy_of_row(scenario: &str, rules: RuleSet) -> Option<&'static str> {
     Some(match scenario {
         "leaderless" => "rule: markers.drop_leaderless=off",
         "compaction-replica" => "rule: storage.compact_after_replicas=on",
@@ -331,42 +330,38 @@ pub(super) fn on_trunk(scenario: &str) -> Option<&'static [Id]> {
     }
 }
 
-impl Entry {
-    /// The cause of the known violations of the built-in scenario that it extends, or of which it is a copy.
-    #[doc(hidden)]
-    pub fn cause(&self, rules: RuleSet) -> Option<Cause> {
-        let is_copy = |built_in: &&Entry| built_in.scenario(rules) == self.scenario(rules);
-        let name = self
-            .origin()
-            .or_else(|| Some(find(self.name).filter(is_copy)?.name))?;
-        if let Some(cause) = overflow_cause(name, rules) {
-            return Some(cause);
-        }
-        let name = overflow::original(name);
-        let mut cause = cause_with_remedy(name, self.rules_name(rules)).or_else(|| {
-            let known = KnownViolation::of(name, rules)?;
-            Some(Cause {
-                description: known.description,
-                reported: known.reported,
-                remedy: remedy(name, rules),
-            })
-        })?;
-        if self.is_on_fencepost() {
-            cause.description = fencepost::cause(name).unwrap_or(cause.description);
-        }
-        Some(cause)
+/// The cause of the known violations of the built-in scenario that `entry` extends, or of which it is a copy.
+pub fn cause(entry: &Entry, rules: RuleSet) -> Option<Cause> {
+    let is_copy = |namesake: &&Entry| namesake.scenario(rules) == entry.scenario(rules);
+    let name = entry
+        .origin()
+        .or_else(|| Some(built_in(entry.name).filter(is_copy)?.name))?;
+    if let Some(cause) = overflow_cause(name, rules) {
+        return Some(cause);
     }
+    let name = overflow::original(name);
+    let mut cause = cause_with_remedy(name, entry.rules_name(rules)).or_else(|| {
+        let known = KnownViolation::of(name, rules)?;
+        Some(Cause {
+            description: known.description,
+            reported: known.reported,
+            remedy: remedy_of_row(name, rules),
+        })
+    })?;
+    if entry.is_on_fencepost() {
+        cause.description = fencepost::cause(name).unwrap_or(cause.description);
+    }
+    Some(cause)
+}
 
-    /// Scenario lines that remove the causes of the known violations.
-    #[doc(hidden)]
-    pub fn remedy(&self, rules: RuleSet) -> Option<String> {
-        if let Some(remedy) = self.cause(rules).and_then(|cause| cause.remedy) {
-            return Some(remedy.to_owned());
-        }
-        // A fault that the user has added is no known cause.
-        let built_in = find(self.origin()?)?;
-        reasons::remedy(built_in.scenario(rules).budgets, rules)
+/// Scenario lines that remove the causes of the known violations.
+pub fn remedy(entry: &Entry, rules: RuleSet) -> Option<String> {
+    if let Some(remedy) = cause(entry, rules).and_then(|cause| cause.remedy) {
+        return Some(remedy.to_owned());
     }
+    // A fault that the user has added is no known cause.
+    let origin = built_in(entry.origin()?)?;
+    reasons::remedy(origin.scenario(rules).budgets, rules)
 }
 
 /// The known violations of a built-in scenario that remain under our broker's rules.
@@ -398,24 +393,21 @@ fn is_repaired(entry: &Entry, rules: RuleSet) -> bool {
         "assume.no_late_write=on" => !budgets.has(Fault::ResendBatch),
         line => fencepost::default_rules().any(|rule| rule == line),
     };
-    let remedy = entry.remedy(rules);
+    let remedy = remedy(entry, rules);
     remedy.is_some_and(|remedy| remedy.split(';').all(is_removed))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::{CATALOGUE, named, pairs};
+    use crate::scenarios::{named, pairs};
+    use fencepost_spec::scenario::CATALOGUE;
 
     #[test]
     fn a_file_has_the_cause_of_its_namesake_only_while_it_is_a_copy() {
         let copy = named("leaderless").expect("it is built in").file();
-        let has_cause = |text: &str| {
-            named(text)
-                .expect("it is valid")
-                .cause(RuleSet::Tv2)
-                .is_some()
-        };
+        let has_cause =
+            |text: &str| cause(named(text).expect("it is valid"), RuleSet::Tv2).is_some();
         assert!(has_cause(&copy));
         assert!(!has_cause(&format!("{copy}faults: operator-marker 1\n")));
     }
@@ -450,7 +442,7 @@ mod tests {
             .chain(pairs::scenarios())
         {
             for (rules, _) in entry.runs.iter().filter(|(_, known)| !known.is_empty()) {
-                let remedy = entry.remedy(*rules).expect(entry.name);
+                let remedy = remedy(entry, *rules).expect(entry.name);
                 let text = format!("like: {};{remedy}", entry.name);
                 assert!(named(&text).is_ok(), "{text}");
             }

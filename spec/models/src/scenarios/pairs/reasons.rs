@@ -2,10 +2,10 @@
 //! violation in [`found`] has a reason, and that every reason is used.
 
 use super::{ClientSet, FaultCombination, Faults, found};
-use crate::protocol::fault::{Budgets, Fault};
-use crate::protocol::property_id::Id::{self, *};
-use crate::protocol::property_id::PROPERTIES;
-use crate::scenario::RuleSet::{self, *};
+use fencepost_spec::properties::Id::{self, *};
+use fencepost_spec::properties::PROPERTIES;
+use fencepost_spec::scenario::RuleSet::{self, *};
+use fencepost_spec::system::{Budgets, Fault};
 use itertools::Itertools;
 
 /// The explanation of a violation.

@@ -2,7 +2,7 @@
 //! finding.
 
 use super::Faults;
-use crate::protocol::fault::Fault;
+use fencepost_spec::system::Fault;
 
 /// Faults that interact in no run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,9 +9,9 @@
 //! (`cargo run --release -p fencepost-runs --example pairs`), and `check --profile pairs` compares each run with it.
 
 use super::{ClientSet, FaultCombination, Faults};
-use crate::protocol::property_id::Id;
-use crate::protocol::short_list::ShortList;
-use crate::scenario::RuleSet;
+use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::RuleSet;
+use fencepost_spec::types::ShortList;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::LazyLock;
