@@ -19,7 +19,7 @@ const MAX_MEMORY: u64 = 4 << 30;
 ///
 /// # Errors
 /// [`Failure::Usage`] if the property holds or the search reaches a limit.
-pub(crate) fn counterexample(target: Target, property: Id) -> Result<Trace, Failure> {
+pub(crate) fn counterexample(target: &Target, property: Id) -> Result<Trace, Failure> {
     let options = Options {
         time_limit: Some(TIMEOUT),
         max_memory: Some(MAX_MEMORY),
@@ -29,7 +29,7 @@ pub(crate) fn counterexample(target: Target, property: Id) -> Result<Trace, Fail
     let condition = format!("{} is violated", property.name()).parse();
     Plan::new(
         &condition.expect("a valid condition"),
-        &[target],
+        &[target.clone()],
         Scope::Named,
     )?;
     let found = violations(target, Some(property), options.clone())?;
@@ -65,10 +65,10 @@ pub(crate) fn counterexample(target: Target, property: Id) -> Result<Trace, Fail
     Err(Failure::Usage(message))
 }
 
-fn hint(target: Target, property: Id) -> String {
+fn hint(target: &Target, property: Id) -> String {
     let known = Target {
         fair: false,
-        ..target
+        ..target.clone()
     }
     .expected_violations();
     let known: Vec<_> = known

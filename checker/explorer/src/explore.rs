@@ -27,16 +27,16 @@ struct Opened {
 
 #[derive(Serialize)]
 struct OpenedModel {
-    scenario: &'static str,
+    scenario: String,
     rules: &'static str,
     mutant: Option<&'static str>,
     steps: usize,
 }
 
 impl OpenedModel {
-    fn new(target: Target, steps: usize) -> Self {
+    fn new(target: &Target, steps: usize) -> Self {
         Self {
-            scenario: target.scenario.name,
+            scenario: target.scenario.name.clone(),
             rules: target.rules_name(),
             mutant: target.mutant_id(),
             steps,
@@ -69,17 +69,15 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
             Subject::Scenario(target, property) => {
                 let mut known = target.known_violations();
                 known.retain(|id| actor_model::is_checked(*id));
-                (
-                    target,
-                    Server::of_scenario(listener, target, property, &known)?,
-                )
+let server = Server::of_scenario(listener, &target, property, &known)?;
+(target, server)
             }
             Subject::Trace(trace) => match replay(&trace) {
-                Ok(run) => (trace.target, Server::of_trace(listener, &trace, &run)?),
+                Ok(run) => (trace.target.clone(), Server::of_trace(listener, &trace, &run)?),
                 Err(error) => return Ok(not_enabled(&error)),
             },
         };
-        let model = OpenedModel::new(target, server.steps);
+        let model = OpenedModel::new(&target, server.steps);
         announce(
             format!("http://{address}/{}", server.fragment),
             Some(model),
@@ -88,8 +86,8 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
         return Err(server.wait());
     }
     // With the property in its address, the page names the defect.
-    let query = match subject {
-        Subject::Scenario(target, Some(id)) if Defect::shown_by(target, id).is_some() => {
+    let query = match &subject {
+        Subject::Scenario(target, Some(id)) if Defect::shown_by(target, *id).is_some() => {
             format!("?at={}", id.name())
         }
         Subject::Defect(defect) => {
@@ -102,14 +100,14 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
         Subject::StartPage | Subject::Scenario(..) | Subject::Defect(_) => None,
     };
     let trace = subject.trace()?;
-    let path = match trace.as_ref().map(|it| (it.target, replay(it))) {
+    let path = match trace.as_ref().map(|it| (&it.target, replay(it))) {
         None => "/".to_owned(),
         Some((target, Ok(run))) => {
-            address::page(target) + &query + &address::fragment(&run.choices, None)
+            address::page(&target) + &query + &address::fragment(&run.choices, None)
         }
         Some((_, Err(error))) => return Ok(not_enabled(&error)),
     };
-    let model = trace.map(|it| OpenedModel::new(it.target, it.lines.len()));
+    let model = trace.map(|it| OpenedModel::new(&it.target, it.lines.len()));
     announce(format!("http://{address}{path}"), model, json)?;
     let traces = args.traces.clone();
     serve(
@@ -153,7 +151,7 @@ impl Subject {
             Self::StartPage => None,
             Self::Trace(trace) => Some(trace),
             Self::Defect(defect) => Some(Example::Defect(defect).trace()?),
-            Self::Scenario(target, Some(property)) => Some(counterexample(target, property)?),
+            Self::Scenario(target, Some(property)) => Some(counterexample(&target, property)?),
             Self::Scenario(target, None) => Some(Trace {
                 description: String::new(),
                 target,
@@ -200,14 +198,14 @@ fn subject(args: &Explore) -> Result<Subject, Failure> {
         (_, _) => return usage("more than one scenario; expected one"),
     };
     let target = target(args, scenario)?.with_settings(&args.inputs.settings()?)?;
-    warnings::print([target]);
+    warnings::print([target.clone()]);
     let property = args.at.as_deref().map(select::property).transpose()?;
-    let property = property.or_else(|| violated_by_mutant(target, args.ui));
+    let property = property.or_else(|| violated_by_mutant(&target, args.ui));
     Ok(Subject::Scenario(target, property))
 }
 
 /// The first property that the mutant violates here. stateright's UI prefers one that the actors have.
-fn violated_by_mutant(target: Target, ui: Ui) -> Option<Id> {
+fn violated_by_mutant(target: &Target, ui: Ui) -> Option<Id> {
     let expected = target.mutant.map(|_| target.expected_violations())?;
     let is_searchable = |id: &Id| ui == Ui::Fencepost || actor_model::is_checked(*id);
     let found = expected.iter().copied().find(is_searchable);
@@ -240,7 +238,7 @@ mod tests {
     #[test]
     fn a_mutant_opens_at_a_property_that_the_ui_checks() {
         let target = address::target("late", "tv2", "M02").expect("a target");
-        assert_eq!(violated_by_mutant(target, Ui::Fencepost), Some(Id::L1));
-        assert_eq!(violated_by_mutant(target, Ui::Stateright), Some(Id::S7));
+        assert_eq!(violated_by_mutant(&target, Ui::Fencepost), Some(Id::L1));
+        assert_eq!(violated_by_mutant(&target, Ui::Stateright), Some(Id::S7));
     }
 }

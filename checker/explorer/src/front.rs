@@ -136,14 +136,14 @@ fn route(front: &Front, request: &Request) -> Result<Response, Problem> {
                 [] => Ok(with_header(
                     server::empty(StatusCode::PERMANENT_REDIRECT),
                     header::LOCATION,
-                    &address::page(model),
+                    &address::page(&model),
                 )),
-                [""] => page(model_page(front, model, &parameters(request)?)?),
-                _ => behind(front, model, &rest.join("/"), &parameters(request)?),
+                [""] => page(model_page(front, &model, &parameters(request)?)?),
+                _ => behind(front, &model, &rest.join("/"), &parameters(request)?),
             }
         }
         ["at", scenario, rules, mutant, property] => {
-            at(front, address::target(scenario, rules, mutant)?, property)
+            at(front, &address::target(scenario, rules, mutant)?, property)
         }
         ["ask"] => page(pages::ask(&parameters(request)?)),
         ["ask", "events"] => {
@@ -156,7 +156,7 @@ fn route(front: &Front, request: &Request) -> Result<Response, Problem> {
         }
         ["stateright", scenario, rules, mutant] => {
             let model = address::target(scenario, rules, mutant)?;
-            stateright(front, model, &parameters(request)?)
+            stateright(front, &model, &parameters(request)?)
         }
         ["trace", ref name @ ..] => trace(front, &name.join("/"), &parameters(request)?),
         ["defect", number] => defect(front, number),
@@ -188,7 +188,7 @@ struct Opened {
     defect: Option<u8>,
 }
 
-fn model_page(front: &Front, model: Target, opened: &Opened) -> Result<String, Problem> {
+fn model_page(front: &Front, model: &Target, opened: &Opened) -> Result<String, Problem> {
     let property = opened.at.as_deref().map(select::property).transpose()?;
     let defect = opened.defect.and_then(Defect::numbered);
     if let Some(defect) = defect.or_else(|| Defect::shown_by(model, property?)) {
@@ -202,7 +202,7 @@ fn model_page(front: &Front, model: Target, opened: &Opened) -> Result<String, P
         Some(name) => front.saved.path(name).and_then(|it| Trace::read(&it).ok()),
         None if property.is_some() => None,
         None => {
-            let is_of_model = |trace: &Trace| address::page(trace.target) == address::page(model);
+            let is_of_model = |trace: &Trace| address::page(&trace.target) == address::page(model);
             front.trace.clone().filter(is_of_model)
         }
     };
@@ -212,7 +212,7 @@ fn model_page(front: &Front, model: Target, opened: &Opened) -> Result<String, P
 /// Views of a run, or stateright's script and steps from the model's process.
 fn behind(
     front: &Front,
-    model: Target,
+    model: &Target,
     subpath: &str,
     opened: &Opened,
 ) -> Result<Response, Problem> {
@@ -301,7 +301,7 @@ fn is_steps(subpath: &str) -> bool {
 }
 
 /// The shortest counterexample of a property, at its last step.
-fn at(front: &Front, model: Target, property: &str) -> Result<Response, Problem> {
+fn at(front: &Front, model: &Target, property: &str) -> Result<Response, Problem> {
     let property = select::property(property)?;
     let key = address::counterexample(model, property);
     let query = format!("at={}", property.name());
@@ -338,7 +338,7 @@ fn search_once(
 }
 
 /// Redirects to stateright's own Explorer, which needs its own port because its script requests absolute paths.
-fn stateright(front: &Front, model: Target, opened: &Opened) -> Result<Response, Problem> {
+fn stateright(front: &Front, model: &Target, opened: &Opened) -> Result<Response, Problem> {
     let property = opened.at.as_deref().map(select::property).transpose()?;
     let url = front.actor_models.stateright_url(model, property);
     Ok(redirect(&url?))
@@ -371,5 +371,5 @@ fn trace(front: &Front, name: &str, Step { step }: &Step) -> Result<Response, Pr
 fn location(trace: &Trace, query: &str, step: Option<usize>) -> Result<String, Failure> {
     let run = replay(trace).map_err(|error| Failure::Usage(error.to_string()))?;
     let fragment = address::fragment(&run.choices, step);
-    Ok(format!("{}?{query}{fragment}", address::page(trace.target)))
+    Ok(format!("{}?{query}{fragment}", address::page(&trace.target)))
 }

@@ -35,8 +35,8 @@ pub fn run(command: &Command, json: bool) -> Result<Exit, Failure> {
         Command::ServeModel(args) => {
             let target = address::target(&args.scenario, &args.rules, &args.mutant)?;
             match args.ui {
-                Ui::Fencepost => model_server::run(target),
-                Ui::Stateright => stateright_ui::run_child(target, args.at.as_deref()),
+                Ui::Fencepost => model_server::run(&target),
+                Ui::Stateright => stateright_ui::run_child(&target, args.at.as_deref()),
             }
         }
         Command::SearchModel => ask::worker::run(),

@@ -24,7 +24,7 @@ const PAUSE: Duration = Duration::from_millis(10);
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Serves a model for the front-end server, and prints its address on stdout.
-pub(crate) fn run(target: Target) -> Result<Exit, Failure> {
+pub(crate) fn run(target: &Target) -> Result<Exit, Failure> {
     exit_with_parent();
     // The server panics if its port is taken, which is expected.
     panic::set_hook(Box::new(|_| {}));
@@ -94,7 +94,7 @@ mod tests {
     #[test]
     fn startup_retries_on_another_port_if_the_bind_fails() {
         let run = (select::scenario("smoke").expect("a scenario"), RuleSet::Tv2);
-        let shown = || Adapter::new(Target::from(run).model(), String::new());
+        let shown = || Adapter::new(Target::from(run.clone()).model(), String::new());
         let taken = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
         let taken_at = taken.local_addr().expect("a bound socket has an address");
         let mut choices = vec![hidden_address().expect("a free port"), taken_at, taken_at];

@@ -55,7 +55,7 @@ impl Models {
     ///
     /// # Errors
     /// [`Failure::Internal`] if the server does not start or does not respond.
-    pub(crate) fn get(&self, model: Target, path: &str) -> Result<ModelResponse, Failure> {
+    pub(crate) fn get(&self, model: &Target, path: &str) -> Result<ModelResponse, Failure> {
         Ok(self.request(&segments(model), path)?.0)
     }
 
@@ -65,7 +65,7 @@ impl Models {
     /// Also [`Failure::Usage`] if the model has no actors or no counterexample is found.
     pub(crate) fn stateright_url(
         &self,
-        model: Target,
+        model: &Target,
         property: Option<Id>,
     ) -> Result<String, Failure> {
         let mut arguments = segments(model).to_vec();

@@ -37,7 +37,7 @@ const CONTENT: &str =
     "default-src 'self' 'unsafe-inline' 'unsafe-eval' data:; frame-ancestors 'none'";
 
 /// Serves on a free port for the front-end server. Prints one line: the address and URL fragment, or why it cannot serve.
-pub(crate) fn run_child(target: Target, property: Option<&str>) -> Result<Exit, Failure> {
+pub(crate) fn run_child(target: &Target, property: Option<&str>) -> Result<Exit, Failure> {
     exit_with_parent();
     let internal = |error: std::io::Error| Failure::Internal(error.to_string());
     let property = property.map(select::property).transpose()?;
@@ -65,7 +65,7 @@ impl Server {
     /// brief search finds.
     pub(crate) fn of_scenario(
         listener: TcpListener,
-        target: Target,
+        target: &Target,
         property: Option<Id>,
         expected: &[Id],
     ) -> Result<Self, Failure> {
@@ -137,7 +137,7 @@ impl Server {
             explanation: explanation(trace, replay),
         }];
         let model = Adapter::new(trace.target.model(), trace.target.title()).standalone();
-        Self::start(listener, model, exhibits, page(trace.target, |_| false))
+        Self::start(listener, model, exhibits, page(&trace.target, |_| false))
     }
 
     /// Serves on the listener's address. Returns once the page is ready.
@@ -228,7 +228,7 @@ fn forward(request: &Request, address: SocketAddr) -> Result<Response, Problem> 
 }
 
 /// What a brief search finds of these properties. These are the traces that `check` prints, so their steps have the same numbers.
-fn counterexamples(target: Target, properties: &[Id]) -> Result<Vec<(Id, Trace)>, Failure> {
+fn counterexamples(target: &Target, properties: &[Id]) -> Result<Vec<(Id, Trace)>, Failure> {
     let options = Options {
         stop_when: properties
             .iter()
@@ -242,7 +242,7 @@ fn counterexamples(target: Target, properties: &[Id]) -> Result<Vec<(Id, Trace)>
 }
 
 fn page<A>(
-    target: Target,
+    target: &Target,
     continues_step: impl Fn(&A) -> bool + Send + Sync + 'static,
 ) -> Standalone<A> {
     Standalone {
@@ -254,7 +254,7 @@ fn page<A>(
 
 fn explanation(trace: &Trace, replay: &Replay) -> String {
     let defect =
-        Defect::found_in(trace).or_else(|| Defect::shown_by(trace.target, trace.violates()?));
+        Defect::found_in(trace).or_else(|| Defect::shown_by(&trace.target, trace.violates()?));
     let page = html! {
         div.explanation {
             @if let Some(defect) = defect {

@@ -54,7 +54,7 @@ pub struct Constraints {
 
 impl Constraints {
     /// The run restricted to what the evidence allows; `None` if it is ruled out entirely.
-    fn possible(&self, run: Run) -> Option<Run> {
+    fn possible(&self, run: &Run) -> Option<Run> {
         let ids = ids(run);
         let known: Vec<_> = ids.iter().copied().flatten().collect();
         let has_others = self.with_ids && known.len() < ids.len();
@@ -64,7 +64,7 @@ impl Constraints {
             return None;
         }
         if self.without.is_empty() {
-            return Some(run);
+            return Some(run.clone());
         }
         let budgets = scenario.budgets;
         let without = self.without.iter();
@@ -83,11 +83,11 @@ pub(crate) fn causes(
     progress: bool,
 ) -> Result<Causes, Failure> {
     let mut all = Causes::default();
-    let runs = runs.filter_map(|run| seen.possible(run));
+    let runs = runs.filter_map(|run| seen.possible(&run));
     for runs in by_likelihood(runs, seen.two_phase) {
         let mut needs_second_instance = false;
         for run in runs {
-            let known: Vec<_> = ids(run).into_iter().flatten().collect();
+            let known: Vec<_> = ids(&run).into_iter().flatten().collect();
             if needs_second_instance && is_twice(&known) {
                 continue;
             }
@@ -138,8 +138,8 @@ fn cause(report: Report, found: Found) -> Cause {
 }
 
 /// The transactional IDs of a run's producers.
-fn ids((entry, rules): Run) -> Vec<Option<TransactionalId>> {
-    let workloads = entry.scenario(rules).workloads;
+fn ids((entry, rules): &Run) -> Vec<Option<TransactionalId>> {
+    let workloads = entry.scenario(*rules).workloads;
     workloads.iter().map(|it| it.transactional_id).collect()
 }
 
@@ -150,7 +150,7 @@ fn is_twice(ids: &[TransactionalId]) -> bool {
 
 /// Whether several instances of one transactional ID start in the trace.
 fn has_second_instance(found: &Found) -> bool {
-    let ids = ids(found.run);
+    let ids = ids(&found.run);
     let started = found.actions.iter().filter_map(|action| match action {
         Action::Start(producer) => *ids.get(usize::from(producer.0))?,
         _ => None,

@@ -57,10 +57,10 @@ struct Other {
     /// A human-readable description of the faults.
     #[serde(skip)]
     faults_text: String,
-    scenario: &'static str,
+    scenario: String,
     steps: usize,
     #[serde(rename = "says")]
-    description: &'static str,
+    description: String,
 }
 
 const OVERDUE: &str = "The transaction is past its timeout. A coordinator normally aborts it within seconds: check the \
@@ -134,7 +134,7 @@ fn search(
     }
     let all = runs(&args.scenarios, args.rules, &args.inputs)?;
     for set in args.rules.sets() {
-        let runs = all.iter().copied().filter(|(_, rules)| *rules == set);
+        let runs = all.iter().filter(|(_, rules)| *rules == set).cloned();
         if runs.clone().next().is_none() {
             continue;
         }
@@ -254,12 +254,12 @@ fn faults_text(cause: &Cause) -> String {
 }
 
 fn other(cause: &Cause) -> Other {
-    let scenario = cause.found.run.0;
+    let scenario = &cause.found.run.0;
     Other {
         faults: names(&cause.faults),
         faults_text: faults_text(cause),
-        scenario: scenario.name,
+        scenario: scenario.name.clone(),
         steps: cause.found.actions.len(),
-        description: scenario.description,
+        description: scenario.description.clone(),
     }
 }

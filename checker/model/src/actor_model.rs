@@ -25,7 +25,7 @@ pub fn is_checked(property: Id) -> bool {
 ///
 /// # Errors
 /// [`Failure::Usage`] unless the scenario belongs to the protocol model.
-pub fn system(target: Target) -> Result<ActorSystem, Failure> {
+pub fn system(target: &Target) -> Result<ActorSystem, Failure> {
     let entry = target.scenario.entry().ok_or_else(|| {
         Failure::Usage(format!(
             "only the protocol model has stateright actors, but scenario `{}` belongs to the {} model",
@@ -37,7 +37,7 @@ pub fn system(target: Target) -> Result<ActorSystem, Failure> {
 }
 
 /// Checks the safety properties. stateright computes no digest and counts no terminal states, so those statistics are empty.
-pub(crate) fn search(target: Target, options: &Options) -> Result<Searched, Failure> {
+pub(crate) fn search(target: &Target, options: &Options) -> Result<Searched, Failure> {
     let limit = options
         .max_states
         .map_or(MAX_GENERATED, |it| it.try_into().unwrap_or(usize::MAX));
@@ -68,7 +68,7 @@ pub(crate) fn search(target: Target, options: &Options) -> Result<Searched, Fail
 }
 
 fn search_actors(
-    target: Target,
+    target: &Target,
     options: &Options,
     limit: usize,
 ) -> Result<(Stats, Vec<Counterexample>), Failure> {
@@ -89,7 +89,7 @@ fn search_actors(
 /// # Errors
 /// [`Failure::Internal`] with stateright's path if our engine finds no violation: a reduction then hides one.
 pub fn counterexample(
-    target: Target,
+    target: &Target,
     found: &actor_model::Counterexample,
     options: &Options,
 ) -> Result<Counterexample, Failure> {
@@ -118,10 +118,10 @@ pub fn counterexample(
 
 /// A trace file can make every delivery a step, but cannot disable pruning, so steps on pruned messages are dropped. `None` if
 /// the violation needs one of them, such as a stale verification response that a retried batch accepts.
-fn convert(target: Target, found: &actor_model::Counterexample) -> Option<Counterexample> {
+fn convert(target: &Target, found: &actor_model::Counterexample) -> Option<Counterexample> {
     let property = found.property;
     let target = target.with_every_delivery_a_step();
-    let world = System::build(target.scenario.entry()?, target);
+    let world = System::build(target.scenario.entry()?, &target);
     let (mut state, mut actions) = (world.initial(), Vec::new());
     for action in &found.actions {
         let mut enabled = Vec::new();
@@ -138,7 +138,7 @@ fn convert(target: Target, found: &actor_model::Counterexample) -> Option<Counte
     }
     Some(Counterexample {
         property,
-        trace: Trace::new::<System>(target, Expect::Violates(vec![property]), &actions),
+        trace: Trace::new::<System>(&target, Expect::Violates(vec![property]), &actions),
         terminal: world.violations(&state) & property.bit() == 0,
         last_action: actions.last().and_then(System::action_name),
         sampled_faults: None,

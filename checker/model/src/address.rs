@@ -16,7 +16,7 @@ const NO_MUTANT: &str = "none";
 pub const MAX_STEPS: usize = 2_000;
 
 /// The path segments that name a target, before encoding.
-pub fn segments(target: Target) -> [String; 3] {
+pub fn segments(target: &Target) -> [String; 3] {
     let rules = target.rules_word().to_owned() + if target.fair { FAIR } else { "" };
     let mutant = target.mutant_id().unwrap_or(NO_MUTANT);
     [target.scenario.key().to_owned(), rules, mutant.to_owned()]
@@ -28,7 +28,7 @@ pub fn target(scenario: &str, rules: &str, mutant: &str) -> Result<Target, Failu
     let fair = rules
         .strip_suffix(FAIR)
         .filter(|_| scenario.entry().is_some());
-    let Some(mut target) = Target::under(scenario, fair.unwrap_or(rules)) else {
+    let Some(mut target) = Target::under(&scenario, fair.unwrap_or(rules)) else {
         return Err(Failure::unknown(
             "rules of this scenario",
             rules,
@@ -43,23 +43,23 @@ pub fn target(scenario: &str, rules: &str, mutant: &str) -> Result<Target, Failu
     )
 }
 
-fn path(target: Target) -> String {
+fn path(target: &Target) -> String {
     let [scenario, rules, mutant] = segments(target);
     format!("{}/{rules}/{mutant}", encode(&scenario).replace('/', "%2F"))
 }
 
 /// The page of a target, at its initial state.
-pub fn page(target: Target) -> String {
+pub fn page(target: &Target) -> String {
     format!("/explore/{}/", path(target))
 }
 
 /// The page at the last step of a run.
-pub fn end_of(target: Target, choices: &[usize]) -> String {
+pub fn end_of(target: &Target, choices: &[usize]) -> String {
     page(target) + &fragment(choices, None)
 }
 
 /// Redirects to the shortest counterexample of a property.
-pub fn counterexample(target: Target, property: Id) -> String {
+pub fn counterexample(target: &Target, property: Id) -> String {
     format!("/at/{}/{}", path(target), property.name())
 }
 
@@ -118,7 +118,7 @@ mod tests {
             ["group-inputs", "tv2", "O01"],
         ] {
             assert_eq!(
-                segments(target(words[0], words[1], words[2]).expect("a target")),
+                segments(&target(words[0], words[1], words[2]).expect("a target")),
                 words
             );
         }

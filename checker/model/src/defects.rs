@@ -223,19 +223,19 @@ impl Defect {
     }
 
     /// The defect that the shortest counterexample of this property shows.
-    pub fn shown_by(target: Target, property: Id) -> Option<&'static Self> {
+    pub fn shown_by(target: &Target, property: Id) -> Option<&'static Self> {
         DEFECTS
             .get(Self::rank(target, property))
             .filter(|defect| defect.condition.is_none())
     }
 
-    pub(crate) fn is_in(&self, target: Target) -> bool {
+    pub(crate) fn is_in(&self, target: &Target) -> bool {
         target.mutant.is_none()
             && (self.scenario, self.rules) == (target.scenario.key(), target.rules_name())
     }
 
     /// Sorts the properties that a defect violates before the others.
-    pub fn rank(target: Target, property: Id) -> usize {
+    pub fn rank(target: &Target, property: Id) -> usize {
         let is_shown = |defect: &Self| defect.is_in(target) && defect.property == property;
         DEFECTS.iter().position(is_shown).unwrap_or(usize::MAX)
     }

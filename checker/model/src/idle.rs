@@ -9,12 +9,12 @@ use fencepost_spec::system::{Idle, System};
 pub(crate) const FIRST_PASS: u64 = 20_000;
 
 /// Whether the scenario is a user's. In a built-in one, everything acts.
-pub fn is_possible(target: Target) -> bool {
+pub fn is_possible(target: &Target) -> bool {
     target.scenario.entry().is_some_and(|it| !it.is_built_in())
 }
 
 /// Finds them by a search of its own, for commands whose search records no coverage. `None` outside the protocol model.
-pub fn search(target: Target, options: &Options) -> Result<Option<Vec<Idle>>, Failure> {
+pub fn search(target: &Target, options: &Options) -> Result<Option<Vec<Idle>>, Failure> {
     let Some(entry) = target.scenario.entry() else {
         return Ok(None);
     };
@@ -33,10 +33,10 @@ pub fn search(target: Target, options: &Options) -> Result<Option<Vec<Idle>>, Fa
 }
 
 /// One line for each, with the rule sets under which it was idle.
-pub(crate) fn warnings<'a>(idle: impl Iterator<Item = (Target, &'a Idle)>) -> String {
+pub(crate) fn warnings<'a>(idle: impl Iterator<Item = (&'a Target, &'a Idle)>) -> String {
     let mut rows: Vec<((&str, &str), Vec<&str>)> = Vec::new();
     for (target, it) in idle {
-        let key = (target.scenario.name, it.description.as_str());
+        let key = (target.scenario.name.as_str(), it.description.as_str());
         match rows.iter_mut().find(|(known, _)| *known == key) {
             Some((_, rules)) => rules.push(target.rules_name()),
             None => rows.push((key, vec![target.rules_name()])),

@@ -24,9 +24,9 @@ pub enum Example {
 impl Example {
     pub fn target(&self) -> Target {
         match self {
-            Self::Trace(trace) => trace.target,
+            Self::Trace(trace) => trace.target.clone(),
             Self::Defect(defect) => defect.target(),
-            Self::Violation(target, _) => *target,
+            Self::Violation(target, _) => target.clone(),
         }
     }
 
@@ -45,13 +45,13 @@ impl Example {
             Self::Trace(trace) => Some(trace.clone()),
             Self::Defect(defect) => match defect.query() {
                 Some(condition) => {
-                    let plan = Plan::new(&condition, &[target], Scope::Named)?;
+                    let plan = Plan::new(&condition, std::slice::from_ref(&target), Scope::Named)?;
                     let found = find(&plan, &Limits::default(), false)?.found;
                     found.map(|it| it.trace)
                 }
-                None => counterexample(target, Some(defect.property))?,
+                None => counterexample(&target, Some(defect.property))?,
             },
-            Self::Violation(_, property) => counterexample(target, Some(*property))?,
+            Self::Violation(_, property) => counterexample(&target, Some(*property))?,
         };
         let missing = || format!("{} lacks its known violation", target.title());
         found.ok_or_else(|| Failure::Internal(missing()))
@@ -105,7 +105,7 @@ pub fn trace(path: &Path) -> Result<Trace, Failure> {
     if let Some(example) = example(name)? {
         return example.trace();
     }
-    let scenarios = Vec::from_iter(SCENARIOS.iter().map(|it| it.name));
+    let scenarios = Vec::from_iter(SCENARIOS.iter().map(|it| it.name.as_str()));
     let is_scenario = name.contains(':') || select::is_known(name);
     if !is_scenario && (name.contains(['/', '.']) || closest(name, &scenarios).is_none()) {
         return Trace::read(path);
@@ -133,8 +133,8 @@ fn of_scenario(name: &str) -> Result<Trace, Failure> {
     targets.sort_by_key(|target| target.known_violations().is_empty());
     for target in targets {
         let known = target.known_violations().into_iter();
-        let property = known.min_by_key(|id| Defect::rank(target, *id));
-        if let Some(trace) = counterexample(target, property)? {
+        let property = known.min_by_key(|id| Defect::rank(&target, *id));
+        if let Some(trace) = counterexample(&target, property)? {
             return Ok(trace);
         }
     }
@@ -145,7 +145,7 @@ fn of_scenario(name: &str) -> Result<Trace, Failure> {
 }
 
 /// The shortest counterexample of this property, or else of the first that is violated.
-fn counterexample(target: Target, property: Option<Id>) -> Result<Option<Trace>, Failure> {
+fn counterexample(target: &Target, property: Option<Id>) -> Result<Option<Trace>, Failure> {
     let limits = Limits::default();
     let options = run::options(&target.title(), &limits, limits.thread_count(), false);
     let searched = violations(target, property, options)?;
@@ -205,7 +205,7 @@ fn misspelt(name: &str) -> Option<Failure> {
         )));
     }
     let defects = KNOWN.iter().map(|defect| defect.name);
-    let all = Vec::from_iter(SCENARIOS.iter().map(|it| it.name).chain(defects.clone()));
+    let all = Vec::from_iter(SCENARIOS.iter().map(|it| it.name.as_str()).chain(defects.clone()));
     let nearest = closest(name, &all)?;
     let is_defect = defects.clone().any(|defect| defect == nearest);
     is_defect.then(|| Failure::unlisted("defect", name, defects, "explore"))

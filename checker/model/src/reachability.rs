@@ -10,7 +10,7 @@ use crate::{address, idle, run, warnings};
 use fencepost_runs::{Path, any_model};
 use fencepost_search::{Options, Reason};
 use fencepost_spec::properties::WITH_LASSOS;
-use fencepost_spec::scenario::Seed;
+use fencepost_spec::scenario::{Entry, Seed};
 use fencepost_spec::system::{Action, Budgets, Idle, System};
 use fencepost_spec_models::query::{Condition, QueryModel, key_steps};
 use fencepost_spec_models::trace_file::Expect;
@@ -26,7 +26,7 @@ pub struct Report {
     #[serde(skip)]
     pub heading: String,
     /// The scenario in which the shortest path was found.
-    pub scenario: Option<&'static str>,
+    pub scenario: Option<String>,
     pub rules: Option<&'static str>,
     /// The rule overrides, as KEY=VALUE.
     pub changed_rules: Vec<String>,
@@ -86,7 +86,7 @@ impl Match {
     /// Lower is likelier: the number of faults, whether it needs an unusual initial state, the number of steps.
     fn cost(&self) -> (usize, bool, usize) {
         let steps = &self.replay.execution.steps;
-        let is_seeded = |(entry, rules): Run| entry.scenario(rules).seed != Seed::Fresh;
+        let is_seeded = |(entry, rules): (&Entry, _)| entry.scenario(rules).seed != Seed::Fresh;
         let is_seeded = self.trace.target.entry().is_some_and(is_seeded);
         (
             steps.iter().filter(|it| it.is_fault).count(),
@@ -109,7 +109,7 @@ pub struct Outcome {
 pub fn find(plan: &Plan, limits: &Limits, progress: bool) -> Result<Outcome, Failure> {
     let (report, found) = execute(plan, limits, progress)?;
     let mut warnings = match plan.scope {
-        Scope::Named => warnings::of_scenarios(plan.written.iter().copied()),
+        Scope::Named => warnings::of_scenarios(plan.written.iter().cloned()),
         Scope::Default => Vec::new(),
     };
     warnings.extend(absent_value_hint(&plan.condition).filter(|_| found.is_none()));
@@ -120,12 +120,12 @@ pub fn find(plan: &Plan, limits: &Limits, progress: bool) -> Result<Outcome, Fai
             written, target, ..
         } in &plan.searches
         {
-            if idle::is_possible(*written) && seen.insert((written.scenario.key(), written.title()))
+            if idle::is_possible(written) && seen.insert((written.scenario.key(), written.title()))
             {
                 let options =
                     run::options(&target.title(), limits, limits.thread_count(), progress);
-                let found = idle::search(*target, &options)?.into_iter().flatten();
-                idle.extend(found.map(|it| (*written, it)));
+                let found = idle::search(target, &options)?.into_iter().flatten();
+                idle.extend(found.map(|it| (written.clone(), it)));
             }
         }
     }
@@ -177,14 +177,14 @@ fn execute(
             continue;
         };
         let Match { trace, replay, .. } = &found;
-        report.scenario = Some(trace.target.scenario.name);
+        report.scenario = Some(trace.target.scenario.name.clone());
         report.rules = Some(trace.target.rules_name());
         report.changed_rules = trace.target.changed_rules();
         report.steps = Some(trace.lines.len());
         report.loop_start = found.loop_start;
         report.trace = trace.actions();
         report.url = Some(address::url(&address::end_of(
-            trace.target,
+            &trace.target,
             &replay.choices,
         )));
         return Ok((report, Some(found)));
@@ -206,11 +206,11 @@ fn cheapest(
     let mut best: Option<Match> = None;
     for (pass, bound) in [FIRST_PASS, u64::MAX].into_iter().enumerate() {
         for search in std::mem::take(&mut open) {
-            let target = search.target;
+            let target = &search.target;
             let most = limits.max_states.or(search.limit).unwrap_or(u64::MAX);
             let states = most.min(bound);
-            if let Some(run) = target.entry().filter(|_| states == u64::MAX) {
-                run::warn_if_large(run, limits);
+            if let Some(run) = target.run().filter(|_| states == u64::MAX) {
+                run::warn_if_large(&run, limits);
             }
             let cost = best.as_ref().map(Match::cost);
             // A match with fewer faults may be longer. Only the cheap first pass looks for one.
@@ -223,7 +223,7 @@ fn cheapest(
             options.max_depth = bound.map(|(.., steps)| steps as u32 + 1);
             let (found, distinct, stopped) = match target.entry() {
                 Some((entry, _)) if search.stage == Stage::Cycles => {
-                    nearest_cycle(System::build(entry, target), search, &options)
+                    nearest_cycle(System::build(entry, &target), search, &options)
                 }
                 _ => shortest(search, &options),
             }?;
@@ -291,7 +291,7 @@ fn annotated<M: Model>(
     path: &Path<M::State, M::Action>,
 ) -> Result<Match, Failure> {
     let condition = &search.condition;
-    let mut trace = Trace::new::<M>(search.target, Expect::Holds, &path.actions);
+    let mut trace = Trace::new::<M>(&search.target, Expect::Holds, &path.actions);
     trace.description = Trace::description_for(condition);
     let mut replay = replay(&trace)?;
     if !replay.execution.violated.is_empty() {
@@ -331,14 +331,14 @@ pub fn search(
     limits: &Limits,
     progress: bool,
 ) -> Result<(Report, Option<Found>), Failure> {
-    let targets: Vec<_> = runs.iter().copied().map(Target::from).collect();
+    let targets: Vec<_> = runs.iter().cloned().map(Target::from).collect();
     let (report, matched) = execute(&Plan::of_states(condition, &targets), limits, progress)?;
     let Some(matched) = matched else {
         return Ok((report, None));
     };
-    let target = matched.trace.target;
-    let run = target.entry().expect("a run of the protocol model");
-    let model = System::build(run.0, target);
+    let target = &matched.trace.target;
+    let run = target.run().expect("a run of the protocol model");
+    let model = System::build(&run.0, &target);
     let (mut state, mut actions) = (model.initial(), Vec::new());
     for choice in &matched.replay.choices {
         let (action, next) = model.successors(&state).swap_remove(*choice);

@@ -31,13 +31,13 @@ pub struct Comparison {
 }
 
 /// The rules to which a scenario's known violations apply: its own if it declares them, and otherwise Kafka's.
-pub fn baseline(written: Target) -> Target {
+pub fn baseline(written: &Target) -> Target {
     match written.entry() {
         Some((entry, rules)) if !entry.has_line("breaks") => Target {
             fair: written.fair,
             ..(entry.without_settings(), rules).into()
         },
-        _ => written,
+        _ => written.clone(),
     }
 }
 
@@ -45,8 +45,8 @@ impl Comparison {
     /// Compares a search of `target` with its [`baseline`], and replaces the counterexample of each regression by one that shows it.
     /// Without `options`, it searches nothing, and only replays the counterexamples without the known cause.
     pub fn of(
-        target: Target,
-        baseline: Target,
+        target: &Target,
+        baseline: &Target,
         searched: &mut Searched,
         options: Option<&Options>,
     ) -> Result<Self, Failure> {
@@ -68,8 +68,8 @@ impl Comparison {
     /// Searches again without the cause of the known violations. Whatever is still violated has another one.
     fn by_cause(
         &mut self,
-        target: Target,
-        baseline: Target,
+        target: &Target,
+        baseline: &Target,
         searched: &mut Searched,
         options: &Options,
     ) -> Result<(), Failure> {
@@ -133,12 +133,12 @@ impl Comparison {
     }
 
     /// For a search that is not exhaustive: a counterexample has another cause if it is still one without the known cause.
-    fn by_replay(&mut self, target: Target, searched: &mut Searched) {
+    fn by_replay(&mut self, target: &Target, searched: &mut Searched) {
         let known = target.known_violations();
         for found in &mut searched.counterexamples {
             if known.contains(&found.property)
                 && let Some(trace) =
-                    remedied(found.trace.target).and_then(|target| replayed_on(target, found))
+                    remedied(&found.trace.target).and_then(|target| replayed_on(&target, found))
             {
                 found.trace = trace;
                 self.add_of_another_cause(found.property);
@@ -153,8 +153,8 @@ impl Comparison {
     }
 
     fn by_faults(
-        target: Target,
-        baseline: Target,
+        target: &Target,
+        baseline: &Target,
         searched: &mut Searched,
         options: Option<&Options>,
     ) -> Result<Self, Failure> {
@@ -197,9 +197,9 @@ impl Comparison {
 
     /// The cause of a counterexample, as far as the comparison establishes it.
     pub fn cause(&self, found: &Counterexample, run: &Execution) -> Option<Cause> {
-        let (target, id) = (found.trace.target, found.property);
+        let (target, id) = (&found.trace.target, found.property);
         if run.defect(id).is_some() {
-            return Cause::of(target, id, run);
+            return Cause::of(&target, id, run);
         }
         if self.of_another_cause.contains(&id) {
             let text = "not the scenario's known one, which this trace does not need";
@@ -221,13 +221,13 @@ impl Comparison {
             return Some(Cause::new(&text, &[]));
         }
         if self.regressions.contains(&id) {
-            return Cause::of_modification(target);
+            return Cause::of_modification(&target);
         }
         if !self.masked.contains(&id) || !run.diverges() {
-            return Cause::of(target, id, run);
+            return Cause::of(&target, id, run);
         }
         let change = target.modification()?;
-        let mut cause = Cause::known(target, id)
+        let mut cause = Cause::known(&target, id)
             .unwrap_or_else(|| Cause::new("The scenario's known violation", &[]));
         cause.text = format!("Either {change}, or this known one: {}", cause.text);
         Some(cause)
@@ -251,25 +251,25 @@ impl Comparison {
 }
 
 /// The counterexample as a trace of another target, if it is one there too.
-fn replayed_on(target: Target, found: &Counterexample) -> Option<Trace> {
+fn replayed_on(target: &Target, found: &Counterexample) -> Option<Trace> {
     let fair = found.trace.target.fair;
     let trace = Trace {
-        target: Target { fair, ..target },
+        target: Target { fair, ..target.clone() },
         ..found.trace.clone()
     };
     replay(&trace).ok()?.as_expected.then_some(trace)
 }
 
 /// `None` if the scenario states no cause.
-fn search_remedied(target: Target, options: &Options) -> Result<Option<Searched>, Failure> {
+fn search_remedied(target: &Target, options: &Options) -> Result<Option<Searched>, Failure> {
     match target.entry() {
         None => search_without_known_causes(target, options).map(Some),
-        Some(_) => (remedied(target).map(|remedied| search(remedied, None, options))).transpose(),
+        Some(_) => (remedied(target).map(|remedied| search(&remedied, None, options))).transpose(),
     }
 }
 
 /// A target of the protocol model without the causes of its known violations. A user who declares violations states no cause.
-fn remedied(target: Target) -> Option<Target> {
+fn remedied(target: &Target) -> Option<Target> {
     let (entry, rules) = target
         .entry()
         .filter(|(entry, _)| !entry.has_line("breaks"))?;
@@ -278,8 +278,8 @@ fn remedied(target: Target) -> Option<Target> {
 
 /// A counterexample within these fault budgets, if the baseline has none. Sets `stopped` if a limit prevents a decision.
 fn regression(
-    target: Target,
-    baseline: Target,
+    target: &Target,
+    baseline: &Target,
     (id, faults): (Id, Budgets),
     options: &Options,
     stopped: &mut Option<String>,
@@ -288,7 +288,7 @@ fn regression(
         stop_when: id.bit().into(),
         ..options.clone()
     };
-    let before = search(baseline.with_faults(faults), None, &options)?;
+    let before = search(&baseline.with_faults(faults), None, &options)?;
     if before.trace(id).is_some() {
         return Ok(None);
     }
@@ -296,7 +296,7 @@ fn regression(
         *stopped = before.stats.incomplete;
         return Ok(None);
     }
-    let after = search(target.with_faults(faults), None, &options)?;
+    let after = search(&target.with_faults(faults), None, &options)?;
     if after.trace(id).is_none() {
         *stopped = after.stats.incomplete.or(stopped.take());
     }
@@ -316,8 +316,8 @@ mod tests {
     fn compare_mutant(scenario: &str, rules: &str, mutant: &str) -> (Comparison, Searched) {
         let target = address::target(scenario, rules, mutant).expect("a target");
         let options = Options::default();
-        let mut searched = search(target, None, &options).expect("a search");
-        let comparison = Comparison::of(target, baseline(target), &mut searched, Some(&options));
+        let mut searched = search(&target, None, &options).expect("a search");
+        let comparison = Comparison::of(&target, &baseline(&target), &mut searched, Some(&options));
         (comparison.expect("a comparison"), searched)
     }
 
@@ -343,7 +343,7 @@ mod tests {
         let mut found = searched.counterexamples.iter();
         let found = found.find(|it| it.property == Id::S7).expect("a trace");
         assert!(found.trace.target.changed_rules().is_empty());
-        assert!(remedied(found.trace.target).is_some_and(|it| replayed_on(it, found).is_some()));
+        assert!(remedied(&found.trace.target).is_some_and(|it| replayed_on(&it, found).is_some()));
         assert_eq!(compare("bump-retry", "tv2").0.regressions, []);
     }
 
@@ -384,8 +384,8 @@ mod tests {
     fn without_a_further_search_a_counterexample_is_replayed_without_the_known_cause() {
         let regressions = |scenario: &str| {
             let target = address::target(scenario, "tv2", "none").expect("a target");
-            let mut searched = search(target, None, &Options::default()).expect("a search");
-            let comparison = Comparison::of(target, baseline(target), &mut searched, None);
+            let mut searched = search(&target, None, &Options::default()).expect("a search");
+            let comparison = Comparison::of(&target, &baseline(&target), &mut searched, None);
             comparison.expect("a comparison").regressions
         };
         assert_eq!(regressions("bump-retry"), []);

@@ -21,12 +21,12 @@ impl From<TooManyProperties> for Failure {
 }
 
 /// The world of a run, optionally with a mutant.
-pub fn world((entry, rules): Run, mutant: Option<&Mutant>) -> System {
-    let mut edited = entry.protocol_rules(rules);
+pub fn world((entry, rules): &Run, mutant: Option<&Mutant>) -> System {
+    let mut edited = entry.protocol_rules(*rules);
     if let Some(mutant) = mutant {
         mutant.apply(&mut edited);
     }
-    System::new(entry.scenario(rules), edited)
+    System::new(entry.scenario(*rules), edited)
 }
 
 /// The options of a search, within the limits.
@@ -42,11 +42,11 @@ pub fn options(name: &str, limits: &Limits, threads: usize, show_progress: bool)
 }
 
 /// Warns that a user-defined scenario is large, unless the search has a limit.
-pub fn warn_if_large(run: Run, limits: &Limits) {
+pub fn warn_if_large(run: &Run, limits: &Limits) {
     const LARGE: f64 = 500_000.0;
     const TIMEOUT: Duration = Duration::from_secs(2);
     let is_only_fixed = run.0.rules_name(run.1) != run.1.name()
-        && built_in(run.0.name).is_some_and(|it| {
+        && built_in(&run.0.name).is_some_and(|it| {
             [
                 it.fixed().word(),
                 it.on_trunk().word(),
@@ -58,7 +58,7 @@ pub fn warn_if_large(run: Run, limits: &Limits) {
         return;
     }
     let (estimate, finished) =
-        fencepost_runs::protocol::estimate_within(&System::of(run.0, run.1), TIMEOUT);
+        fencepost_runs::protocol::estimate_within(&System::of(&run.0, run.1), TIMEOUT);
     if estimate.distinct > LARGE {
         let about = if finished { "about" } else { "more than" };
         let states = count(estimate.distinct as u64);
@@ -67,7 +67,7 @@ pub fn warn_if_large(run: Run, limits: &Limits) {
 }
 
 /// The name of a run in progress and reports.
-pub fn name((entry, rules): Run, mutant: Option<&Mutant>) -> String {
+pub fn name((entry, rules): &Run, mutant: Option<&Mutant>) -> String {
     let name = match mutant {
         None => format!("{} {}", entry.name, rules.name()),
         Some(mutant) => format!("{} {} {}", mutant.id, entry.name, rules.name()),

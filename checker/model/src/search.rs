@@ -67,21 +67,21 @@ impl Searched {
 
 /// Searches the states of a target, or its fair cycles. Without a method: breadth first and in memory.
 pub fn search(
-    target: Target,
+    target: &Target,
     method: Option<&Method>,
     options: &Options,
 ) -> Result<Searched, Failure> {
-    let Some(run) = target.entry() else {
+    let Some(run) = target.run() else {
         let method = method.unwrap_or(&Method::IN_MEMORY);
         let (outcome, observed) = of_other_model(target, method, options)?;
         return searched::<AnyModel>(target, outcome, observed);
     };
-    let model = System::build(run.0, target);
+    let model = System::build(&run.0, target);
     if target.fair {
         return fair_cycles(&model, target, options);
     }
     let (outcome, observed) = match method {
-        Some(method) => modes::search(method, run, &target.title(), model, options)?,
+        Some(method) => modes::search(method, &run, &target.title(), model, options)?,
         None => (protocol::search(&model, options), Observed::default()),
     };
     searched::<System>(target, outcome, observed)
@@ -89,7 +89,7 @@ pub fn search(
 
 /// The other models share one compiled search, which records no coverage and has no symmetry reduction.
 fn of_other_model(
-    target: Target,
+    target: &Target,
     method: &Method,
     options: &Options,
 ) -> Result<(any_model::Found, Observed), Failure> {
@@ -130,7 +130,7 @@ fn of_other_model(
 
 /// Searches the states that no [known cause](Model::is_known_cause) precedes.
 pub(crate) fn search_without_known_causes(
-    target: Target,
+    target: &Target,
     options: &Options,
 ) -> Result<Searched, Failure> {
     // A run may end before a fault, but not before another step that was left out.
@@ -157,7 +157,7 @@ pub(crate) fn search_without_known_causes(
 }
 
 fn searched<M: Model>(
-    target: Target,
+    target: &Target,
     outcome: Outcome<M::State, M::Action>,
     observed: Observed,
 ) -> Result<Searched, Failure> {
@@ -165,10 +165,10 @@ fn searched<M: Model>(
     for (at, hit) in outcome.violations.iter().enumerate() {
         let property = select::property(&hit.name)?;
         let budgets = observed.sampled_faults.get(at);
-        let target = budgets.map_or(target, |it| target.with_faults(*it));
+        let target = budgets.map_or_else(|| target.clone(), |it| target.with_faults(*it));
         let convert = |hit: &Hit<M::State, M::Action>| Counterexample {
             property,
-            trace: Trace::new::<M>(target, Expect::Violates(vec![property]), &hit.trace.actions),
+            trace: Trace::new::<M>(&target, Expect::Violates(vec![property]), &hit.trace.actions),
             terminal: hit.place == HitPlace::Terminal,
             last_action: hit.trace.actions.last().and_then(M::action_name),
             sampled_faults: budgets
@@ -203,7 +203,7 @@ fn searched<M: Model>(
 }
 
 /// Each lasso is checked again from the text of its steps, by code that shares nothing with the search.
-fn fair_cycles(world: &System, target: Target, options: &Options) -> Result<Searched, Failure> {
+fn fair_cycles(world: &System, target: &Target, options: &Options) -> Result<Searched, Failure> {
     let outcome = protocol::cycles(world, options);
     if outcome.incomplete == Some(Reason::NotReproducible) {
         return Err(Failure::Internal("a lasso does not replay".to_owned()));

@@ -15,10 +15,10 @@ use fencepost_spec_models::{
 use std::path::Path;
 
 /// One run: a scenario under rules.
-pub type Run = (&'static Entry, RuleSet);
+pub type Run = (Entry, RuleSet);
 
 /// The scenario with this name or inline definition, such as `like: late;faults: timer 2`.
-pub fn scenario(name: &str) -> Result<&'static Entry, Failure> {
+pub fn scenario(name: &str) -> Result<Entry, Failure> {
     if is_address(name) {
         return Err(Failure::Usage(format!(
             "`{name}` is an address, not a scenario. To test that broker, run:\n  fencepost conform --bootstrap {name}"
@@ -44,7 +44,7 @@ pub fn scenario(name: &str) -> Result<&'static Entry, Failure> {
         )));
     }
     scenarios::built_in(name)
-        .ok_or_else(|| no_scenario(name, scenario::CATALOGUE.iter().map(|e| e.name)))
+        .ok_or_else(|| no_scenario(name, scenario::CATALOGUE.iter().map(|e| e.name.as_str())))
 }
 
 /// Whether it is `HOST:PORT`, unlike the scenario line `partitions:2`.
@@ -103,10 +103,10 @@ pub fn runs(names: &[String], rules: RulesArg) -> Result<Vec<Run>, Failure> {
             None => pairs::named(name),
         };
         if combinations.is_empty() {
-            runs.extend(some_runs_of(scenario(name)?, rules)?);
+            runs.extend(some_runs_of(&scenario(name)?, rules)?);
         }
         for entry in combinations {
-            runs.extend(some_runs_of(entry, rules)?);
+            runs.extend(some_runs_of(&entry, rules)?);
         }
     }
     Ok(runs)
@@ -120,11 +120,11 @@ pub fn is_known(name: &str) -> bool {
 }
 
 /// The runs of one scenario under the selected rule sets. Fails if there are none.
-pub fn some_runs_of(entry: &'static Entry, rules: RulesArg) -> Result<Vec<Run>, Failure> {
-    let runs: Vec<_> = runs_of(entry, rules).collect();
+pub fn some_runs_of(entry: &Entry, rules: RulesArg) -> Result<Vec<Run>, Failure> {
+    let runs = runs_of(entry, rules);
     if runs.is_empty() {
         return Err(not_under_these(
-            entry.name,
+            &entry.name,
             entry.runs.iter().map(|(set, _)| *set),
         ));
     }
@@ -132,21 +132,22 @@ pub fn some_runs_of(entry: &'static Entry, rules: RulesArg) -> Result<Vec<Run>, 
 }
 
 /// The runs of one scenario under the selected rule sets.
-pub fn runs_of(entry: &'static Entry, rules: RulesArg) -> impl Iterator<Item = Run> {
+pub fn runs_of(entry: &Entry, rules: RulesArg) -> Vec<Run> {
     let sets = rules.sets();
     entry
         .runs
         .iter()
         .filter(move |(set, _)| sets.contains(set))
         .map(move |(set, _)| (rules.applied_to(entry), *set))
+.collect()
 }
 
 /// The properties that a run is expected to violate under unmodified rules.
-pub fn known_violations((entry, rules): Run) -> &'static [properties::Id] {
+pub fn known_violations((entry, rules): &Run) -> &[properties::Id] {
     entry
         .runs
         .iter()
-        .find(|(set, _)| *set == rules)
+        .find(|(set, _)| set == rules)
         .map_or(&[], |(_, broken)| broken)
 }
 
@@ -158,9 +159,9 @@ mod tests {
     fn a_scenario_name_takes_precedence_over_a_fault_name() {
         for entry in scenario::CATALOGUE.iter() {
             let runs = runs(&[entry.name.to_owned()], RulesArg::All).expect("it runs");
-            let names = runs.iter().map(|(run, _)| run.name);
+            let names = runs.iter().map(|(run, _)| &run.name);
             assert!(
-                names.into_iter().all(|name| name == entry.name),
+                names.into_iter().all(|name| *name == entry.name),
                 "{}",
                 entry.name
             );

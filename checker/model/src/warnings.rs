@@ -12,10 +12,13 @@ pub fn of_scenarios(targets: impl IntoIterator<Item = Target>) -> Vec<String> {
     let mut warnings = Vec::new();
     let mut untested = BTreeSet::new();
     let mut has_reader = false;
-    for (entry, rules) in targets.into_iter().filter_map(Target::entry) {
+    for target in targets {
+        let Some((entry, rules)) = target.entry() else {
+            continue;
+        };
         let contradictions = entry.contradictions().into_iter();
         warnings.extend(contradictions.map(|it| format!("in {}, {it}", entry.name)));
-        let changed = Target::from((entry, rules)).changed_rules().into_iter();
+        let changed = target.changed_rules().into_iter();
         let exemptions = changed.clone().filter(|rule| rule.starts_with(S7_RULE));
         warnings.extend(exemptions.map(|rule| {
             format!(

@@ -171,7 +171,7 @@ pub fn rules(version: Version, mutant: Option<&Mutant>) -> ProtocolRules {
 }
 
 /// A scenario under those rules. Only Fencepost orders TV1's requests, so under TV1 it has Fencepost's other rules too.
-pub fn world(entry: &'static Entry, version: Version, mutant: Option<&Mutant>) -> System {
+pub fn world(entry: &Entry, version: Version, mutant: Option<&Mutant>) -> System {
     let rules = match version {
         Version::Tv1 => entry.on_fencepost().protocol_rules(RuleSet::Tv1),
         Version::Tv2 => entry.protocol_rules(RuleSet::Tv2),
@@ -191,7 +191,7 @@ pub fn scenarios(version: Version) -> impl Iterator<Item = &'static Entry> {
         .filter(move |it| it.scenario(set).ids > 0)
         .filter(move |it| it.protocol_rules(set).client.end_waits_for_registration)
         .filter(move |it| it.protocol_rules(set).verification || set == RuleSet::Tv2)
-        .filter(move |it| !LARGE_UNDER_TV1.contains(&it.name) || set == RuleSet::Tv2)
+        .filter(move |it| !LARGE_UNDER_TV1.contains(&it.name.as_str()) || set == RuleSet::Tv2)
 }
 
 /// Whether the theorems assume that `action` never happens in `state`. The abstract protocol itself decides [`ordering`] and [`timing`].

@@ -18,7 +18,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::thread;
 
-type Run = (&'static Entry, FaultCombination, RuleSet);
+type Run<'a> = (&'a Entry, FaultCombination, RuleSet);
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut words = std::env::args().skip(1);
@@ -33,8 +33,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             .filter(|word| word.parse::<u64>().is_err())
             .all(has)
     };
-    let of_entry = |entry: &'static Entry| FaultCombination::of(entry).map(|pair| (entry, pair));
-    let pairs = pairs::scenarios()
+    let entries = Vec::from_iter(pairs::scenarios());
+    let of_entry = |entry| FaultCombination::of(entry).map(|pair| (entry, pair));
+    let pairs = entries.iter()
         .filter_map(of_entry)
         .filter(|(_, pair)| wanted(*pair));
     let runs: Vec<Run> = pairs

@@ -269,7 +269,7 @@ mod tests {
     /// The scenario with this name or inline definition.
     fn watched(scenario: &str, rules: RuleSet) -> Instrumented {
         let entry = named(scenario).expect("a scenario");
-        Instrumented::new(System::of(entry, rules))
+        Instrumented::new(System::of(&entry, rules))
     }
 
     fn walks(walks: u64) -> Simulation {

@@ -19,7 +19,7 @@ use fencepost_model::parallel::in_order;
 use fencepost_model::reports::{self, Destination};
 use fencepost_model::{interrupt, select, warnings};
 use fencepost_refinement::equivalence::Summary;
-use fencepost_spec::scenario::overflow;
+use fencepost_spec::scenario::{Entry, overflow};
 use fencepost_spec_models::scenarios::pairs;
 use fencepost_spec_models::scenarios::pairs::FaultCombination;
 use serde::Serialize;
@@ -192,7 +192,7 @@ fn compare_all(
     json: bool,
 ) -> Result<Vec<Finished<Compared>>, Failure> {
     let work = |at: usize| {
-        let finished = compare(comparisons[at]);
+        let finished = compare(&comparisons[at]);
         let case = match &finished {
             Finished::Lockstep(compared) => compared.case(must_be_whole(args)),
             Finished::Replayed(replay) => conform_journal::case(replay),
@@ -225,7 +225,7 @@ fn compare_all(
     Ok(all.into_iter().map(|(finished, _)| finished).collect())
 }
 
-fn compare(comparison: Comparison) -> Finished<Compared> {
+fn compare(comparison: &Comparison) -> Finished<Compared> {
     match comparison.run_counted() {
         Finished::Replayed(replay) => Finished::Replayed(replay),
         Finished::Lockstep((run, reachable_states, deviations)) => {
@@ -273,7 +273,7 @@ fn walks(args: &Conform) -> Option<Walks> {
         return None;
     }
     let (times, seed) = WALKS;
-    let runs = |entry| select::runs_of(entry, args.rules);
+    let runs = |entry: &Entry| select::runs_of(entry, args.rules);
     let result = match args.profile {
         ConformProfile::Default => lockstep::sample(runs, lockstep::SAMPLED_STEPS),
         ConformProfile::Nightly => lockstep::sample(runs, 4 * lockstep::SAMPLED_STEPS),
@@ -282,7 +282,7 @@ fn walks(args: &Conform) -> Option<Walks> {
             let unsearched = pairs::scenarios().filter(|it| {
                 it.has_internal_faults() || !FaultCombination::of(it).is_some_and(of_one_producer)
             });
-            lockstep::sample_runs(unsearched.flat_map(runs), lockstep::SAMPLED_STEPS)
+            lockstep::sample_runs(unsearched.flat_map(|it| runs(&it)), lockstep::SAMPLED_STEPS)
         }
     };
     let (steps, divergence) = match result {

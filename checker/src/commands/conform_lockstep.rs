@@ -303,12 +303,12 @@ mod tests {
             ),
         ] {
             let entry = select::scenario(scenario).expect("a scenario");
-            let reachable_states = lockstep::reachable_states(entry, RuleSet::Tv2);
+            let reachable_states = lockstep::reachable_states(&entry, RuleSet::Tv2);
             let options = Options {
                 max_pairs,
                 ..Options::default()
             };
-            let run = lockstep::run_case(entry, RuleSet::Tv2, options);
+            let run = lockstep::run_case(&entry, RuleSet::Tv2, options);
             let claim = share(&[Compared::new(run, reachable_states, Vec::new())]);
             assert!(claim.contains(expected), "{claim}");
             assert_eq!(

@@ -37,7 +37,7 @@ const SMALL_SHARDS: [&str; 4] = [
 ];
 
 /// A scenario under one rule set.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Comparison {
     /// The scenario.
     pub scenario: Scenario,
@@ -57,9 +57,9 @@ pub(crate) enum Outcome<L = Run> {
 
 impl Comparison {
     /// Compares the model with production.
-    pub(crate) fn run(self) -> Outcome {
+    pub(crate) fn run(&self) -> Outcome {
         let (rules, options) = (self.rules, Options::default());
-        match self.scenario.source {
+        match &self.scenario.source {
             Source::Protocol(entry) => Outcome::Lockstep(lockstep::run_case(entry, rules, options)),
             Source::Replicas(entry) => {
                 Outcome::Lockstep(lockstep::run_replicas_case(entry, rules, options))
@@ -76,7 +76,7 @@ impl Comparison {
     }
 
     /// The same. A run in lockstep comes with the number of reachable states under Fencepost's rules, and those rules.
-    pub(super) fn run_counted(self) -> Outcome<(Run, u64, Vec<Deviation>)> {
+    pub(super) fn run_counted(&self) -> Outcome<(Run, u64, Vec<Deviation>)> {
         let rules = self.rules;
         if let Some(entry) = self.scenario.entry() {
             let (run, reachable) = lockstep::run_case_counted(entry, rules, Options::default());
@@ -99,24 +99,24 @@ impl Comparison {
         Outcome::Lockstep((run, reachable, deviations))
     }
 
-    fn group_case(self) -> GroupCase {
-        GroupCase::find(self.scenario.name).expect("lockstep has every scenario of these models")
+    fn group_case(&self) -> GroupCase {
+        GroupCase::find(&self.scenario.name).expect("lockstep has every scenario of these models")
     }
 
     fn of_protocol((entry, rules): select::Run) -> Self {
         Self {
-            scenario: Source::Protocol(entry).into(),
+            scenario: entry.into(),
             rules,
             max_paths: EXHAUSTIVE,
         }
     }
 
     /// The runs of a scenario of another model.
-    fn of(scenario: Scenario, selected: RulesArg, max_paths: u64) -> impl Iterator<Item = Self> {
+    fn of(scenario: &Scenario, selected: RulesArg, max_paths: u64) -> impl Iterator<Item = Self> {
         let sets = scenario.rule_sets();
         let sets = sets.filter(move |rules| selected.sets().contains(rules));
         sets.map(move |rules| Self {
-            scenario,
+            scenario: scenario.clone(),
             rules,
             max_paths,
         })
@@ -135,8 +135,8 @@ pub(super) fn selected(args: &Conform) -> Result<Vec<Comparison>, Failure> {
             all.extend(runs.into_iter().map(Comparison::of_protocol));
             continue;
         };
-        require_replay(scenario)?;
-        let runs = Vec::from_iter(Comparison::of(scenario, args.rules, EXHAUSTIVE));
+        require_replay(&scenario)?;
+        let runs = Vec::from_iter(Comparison::of(&scenario, args.rules, EXHAUSTIVE));
         if runs.is_empty() {
             return Err(select::not_under_these(name, scenario.rule_sets()));
         }
@@ -150,7 +150,7 @@ pub(super) fn selected(args: &Conform) -> Result<Vec<Comparison>, Failure> {
 }
 
 /// The replay plays Raft's part itself, so it has no directory that a shard could be started on or recovered from.
-pub(super) fn require_replay(scenario: Scenario) -> Result<(), Failure> {
+pub(super) fn require_replay(scenario: &Scenario) -> Result<(), Failure> {
     match scenario.source {
         Source::Shards(entry) if entry.has_procedures() => Err(Failure::Usage(format!(
             "`{}` has an operator's procedures, which are not replayed on the broker. `fencepost simulate --shards 2` runs them on it",
@@ -166,21 +166,21 @@ fn of_profile(profile: ConformProfile, rules: RulesArg) -> Result<Vec<Comparison
         cases
             .map(|case| {
                 Ok((
-                    rules.applied_to(select::scenario(case.scenario)?),
+                    rules.applied_to(&select::scenario(case.scenario)?),
                     case.rules,
                 ))
             })
             .collect::<Result<Vec<_>, Failure>>()
     };
-    let runs_of = |entry| select::runs_of(entry, rules);
+    let runs_of = |entry: &Entry| select::runs_of(entry, rules);
     let of_protocol = match profile {
         ConformProfile::Mutation => named(lockstep::MUTATION)?,
         ConformProfile::Default | ConformProfile::Nightly => {
             let defaults = SCENARIOS.iter().filter(|it| it.profile == Profile::Default);
             let entries = defaults.filter_map(|scenario| scenario.entry());
-            let retrying = entries.clone().filter_map(with_retriable_errors);
+            let retrying = Vec::from_iter(entries.clone().filter_map(with_retriable_errors));
             entries
-                .chain(retrying)
+                .chain(&retrying)
                 .chain(overflow::variants())
                 .flat_map(runs_of)
                 .collect()
@@ -189,14 +189,14 @@ fn of_profile(profile: ConformProfile, rules: RulesArg) -> Result<Vec<Comparison
             let pairs = pairs::scenarios().filter(|it| !it.has_internal_faults());
             let entries =
                 pairs.filter(|entry| FaultCombination::of(entry).is_some_and(of_one_producer));
-            entries.flat_map(runs_of).collect()
+            entries.flat_map(|it| runs_of(&it)).collect()
         }
     };
     let others = SCENARIOS.iter().filter_map(|scenario| {
         Some(Comparison::of(
-            *scenario,
+            scenario,
             rules,
-            max_paths(*scenario, profile)?,
+            max_paths(scenario, profile)?,
         ))
     });
     let of_protocol = of_protocol.into_iter().map(Comparison::of_protocol);
@@ -204,8 +204,8 @@ fn of_profile(profile: ConformProfile, rules: RulesArg) -> Result<Vec<Comparison
 }
 
 /// The variant of a scenario in which `check` searches for fair cycles, if that has other states.
-fn with_retriable_errors(entry: &'static Entry) -> Option<&'static Entry> {
-    let has_variant = FAIR_SCENARIOS.contains(&entry.name) && entry.scenario(RuleSet::Tv2).blocking;
+fn with_retriable_errors(entry: &Entry) -> Option<Entry> {
+    let has_variant = FAIR_SCENARIOS.contains(&entry.name.as_str()) && entry.scenario(RuleSet::Tv2).blocking;
     has_variant.then(|| {
         entry.with_line(&format!(
             "retriable: sent;scenario: {}-retriable",
@@ -215,12 +215,12 @@ fn with_retriable_errors(entry: &'static Entry) -> Option<&'static Entry> {
 }
 
 /// The most paths that a profile compares, if it has this scenario of a model other than the protocol's.
-fn max_paths(scenario: Scenario, profile: ConformProfile) -> Option<u64> {
+fn max_paths(scenario: &Scenario, profile: ConformProfile) -> Option<u64> {
     let is_replayed = matches!(scenario.kind, Kind::Journal | Kind::Cluster | Kind::Shards);
-    let is_quick = scenario.profile == Profile::Default || SMALL_SHARDS.contains(&scenario.name);
+    let is_quick = scenario.profile == Profile::Default || SMALL_SHARDS.contains(&scenario.name.as_str());
     match (profile, is_quick) {
-        _ if scenario.kind == Kind::Protocol || require_replay(scenario).is_err() => None,
-        (ConformProfile::Default, true) if is_replayed && !SMALL.contains(&scenario.name) => {
+        _ if scenario.kind == Kind::Protocol || require_replay(&scenario).is_err() => None,
+        (ConformProfile::Default, true) if is_replayed && !SMALL.contains(&scenario.name.as_str()) => {
             Some(100)
         }
         (ConformProfile::Default | ConformProfile::Nightly, true) => Some(EXHAUSTIVE),
@@ -266,11 +266,11 @@ mod tests {
             for rules in scenario.rule_sets() {
                 let find = |name: &str| {
                     runs.iter()
-                        .find(|run| (run.scenario.name, run.rules) == (name, rules))
+                        .find(|run| (run.scenario.name.as_str(), run.rules) == (name, rules))
                 };
-                let run = find(scenario.name).expect(scenario.name);
+                let run = find(&scenario.name).expect(&scenario.name);
                 assert!(scenario.kind != Kind::Protocol || run.max_paths == EXHAUSTIVE);
-                if FAIR_SCENARIOS.contains(&scenario.name) {
+                if FAIR_SCENARIOS.contains(&scenario.name.as_str()) {
                     let fair = find(&format!("{}-retriable", scenario.name)).unwrap_or(run);
                     let entry = fair.scenario.entry().expect("a protocol scenario");
                     assert!(!entry.scenario(rules).blocking, "{}", scenario.name);
@@ -283,9 +283,9 @@ mod tests {
     fn the_nightly_profile_is_exhaustive_on_every_default_run_of_check() {
         let nightly = of_profile(ConformProfile::Nightly, RulesArg::All).expect("runs");
         let exhaustive = nightly.iter().filter(|run| run.max_paths == EXHAUSTIVE);
-        let exhaustive = Vec::from_iter(exhaustive.map(|run| (run.scenario.name, run.rules)));
+        let exhaustive = Vec::from_iter(exhaustive.map(|run| (run.scenario.name.as_str(), run.rules)));
         for scenario in SCENARIOS.iter().filter(|it| it.profile == Profile::Default) {
-            for run in scenario.rule_sets().map(|rules| (scenario.name, rules)) {
+            for run in scenario.rule_sets().map(|rules| (scenario.name.as_str(), rules)) {
                 assert!(exhaustive.contains(&run), "{run:?}");
             }
         }

@@ -26,28 +26,28 @@ pub(super) fn resolve(args: &Conform) -> Result<(Conform, Vec<String>), Failure>
     files.extend(args.files.iter().cloned());
     let changes = Vec::new();
     entries.extend(UserInputs { files, changes }.entries()?);
-    let targets = entries.iter().map(|it| Target::from((*it, RuleSet::Tv2)));
+    let targets = entries.iter().map(|it| Target::from((it.clone(), RuleSet::Tv2)));
     let mut warnings = warnings::of_scenarios(targets);
     if args.profile != ConformProfile::Default && !(names.is_empty() && entries.is_empty()) {
         warnings.push("--profile has no effect on named scenarios".to_owned());
     }
-    warnings.extend(entries.iter().filter_map(|it| rule_change_warning(it)));
+    warnings.extend(entries.iter().filter_map(rule_change_warning));
     for run in entries
         .iter()
         .flat_map(|entry| select::runs_of(entry, args.rules))
     {
-        let options = run::options(run.0.name, &Limits::default(), 1, false);
-        let idle = idle::search(run.into(), &options)?.into_iter().flatten();
-        let (name, rules) = (run.0.name, run.0.rules_name(run.1));
+        let options = run::options(&run.0.name, &Limits::default(), 1, false);
+        let idle = idle::search(&run.clone().into(), &options)?.into_iter().flatten();
+        let (name, rules) = (&run.0.name, run.0.rules_name(run.1));
         warnings.extend(idle.map(|it| format!("in {name} ({rules}), {}", it.description)));
     }
     // A report identifies a run by its scenario's name.
     let mut taken = names.clone();
     for mut entry in entries {
-        if taken.iter().any(|it| it.eq_ignore_ascii_case(entry.name)) {
+        if taken.iter().any(|it| it.eq_ignore_ascii_case(&entry.name)) {
             entry = entry.with_line(&format!("scenario: {}-{}", entry.name, taken.len() + 1));
         }
-        taken.push(entry.name.to_owned());
+        taken.push(entry.name.clone());
         names.push(entry.word().to_owned());
     }
     let resolved = Conform {

@@ -31,7 +31,7 @@ pub(super) fn run(args: &Replay, json: bool) -> Result<Exit, Failure> {
             "warning: the trace's `expect` line is false on the model; this replay compares only its steps"
         );
     }
-    match (&args.bootstrap, trace.target.scenario.source) {
+    match (&args.bootstrap, &trace.target.scenario.source) {
         (Some(bootstrap), _) => {
             let error = "only a trace of the protocol model can be replayed on a broker";
             let file = replay_impl::trace_file(&trace).ok_or(Failure::Usage(error.to_owned()))?;

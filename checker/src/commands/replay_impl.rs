@@ -18,7 +18,7 @@ struct Report {
     trace: String,
     on: &'static str,
     story: String,
-    scenario: &'static str,
+    scenario: String,
     rules: &'static str,
     mutant: Option<&'static str>,
     steps: usize,
@@ -69,7 +69,7 @@ pub(super) fn trace_file(trace: &Trace) -> Option<TraceFile> {
     };
     Some(TraceFile {
         story: trace.description.clone(),
-        scenario,
+        scenario: scenario.clone(),
         rules,
         mutant: trace.target.mutant_id().and_then(mutants::find),
         expect: trace.expect.clone(),
@@ -113,13 +113,13 @@ pub(super) fn outcome(trace: &str, is_expected: bool, happened: &str) -> Outcome
 
 /// The ending for the replicas model or a group's model.
 fn of_another_model(trace: &Trace) -> Result<Ending, Failure> {
-    let (scenario, rules) = (trace.target.scenario, trace.target.rules);
+    let (scenario, rules) = (&trace.target.scenario, trace.target.rules);
     let run = traces::replay(trace)
         .map_err(|error| Failure::Usage(format!("the model rejects the trace: {error}")))?;
     // Lockstep takes from these models much of what their mutants change, so agreement would mean nothing.
     let result = match (
-        scenario.source,
-        GroupCase::find(scenario.name),
+        &scenario.source,
+        GroupCase::find(&scenario.name),
         trace.target.mutant,
     ) {
         (Source::Replicas(entry), _, None) => lockstep::replay_replicas(entry, rules, &run.choices),
@@ -211,7 +211,7 @@ fn report(trace: &Path, file: &Trace, happened: &Ending) -> Report {
         trace: trace.display().to_string(),
         on: "impl",
         story: file.description.clone(),
-        scenario: file.target.scenario.name,
+        scenario: file.target.scenario.name.clone(),
         rules: file.target.rules.name(),
         mutant: file.target.mutant.map(|mutant| mutant.id),
         steps: file.lines.len(),

@@ -33,9 +33,9 @@ pub(super) fn run(
     entry: &'static Entry,
     json: bool,
 ) -> Result<Exit, Failure> {
-    require_replay(trace.target.scenario)?;
+    require_replay(&trace.target.scenario)?;
     let (model, mutant, steps) = (
-        Shards::build(entry, trace.target),
+        Shards::build(entry, &trace.target),
         trace.target.mutant_id(),
         trace.lines.len(),
     );

@@ -16,7 +16,7 @@ pub(crate) struct Explainer {
 }
 
 impl Explainer {
-    pub(crate) fn new(entry: &'static Entry) -> Self {
+    pub(crate) fn new(entry: &Entry) -> Self {
         let current = entry.protocol_rules(RuleSet::Tv2);
         // `end_txn.cell` can describe any response, so it explains none.
         let rules = Rule::all();
@@ -24,7 +24,7 @@ impl Explainer {
         let others = rules
             .flat_map(|rule| current.mutations(rule))
             .map(|setting| {
-                let model = Model::new(entry.with_settings(std::slice::from_ref(&setting)));
+                let model = Model::new(&entry.with_settings(std::slice::from_ref(&setting)));
                 (setting, model)
             });
         Self {

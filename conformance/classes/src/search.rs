@@ -66,17 +66,17 @@ struct Comparison<'a> {
 pub fn compare(
     classpath: &str,
     sets: &[RuleSet],
-    variant: impl Fn(&'static Entry) -> &'static Entry,
+    variant: impl Fn(&Entry) -> Entry,
     settings: &[Setting],
     progress: impl Fn(&str),
     on_search: impl Fn(&Search),
 ) -> io::Result<Report> {
-    let entry = variant(scenarios::named(SCENARIO).expect("a valid scenario"));
+    let entry = variant(&scenarios::named(SCENARIO).expect("a valid scenario"));
     let without = |setting| {
         let others = settings.iter().filter(|other| *other != setting).cloned();
         (
             setting,
-            Model::new(entry.with_settings(&others.collect_vec())),
+            Model::new(&entry.with_settings(&others.collect_vec())),
             0,
         )
     };
@@ -88,7 +88,7 @@ pub fn compare(
         kafka,
         errors: &errors,
         sets,
-        model: Model::new(entry.with_settings(settings)),
+        model: Model::new(&entry.with_settings(settings)),
         settings: settings.iter().map(without).collect(),
         differences: BTreeMap::new(),
         skipped: BTreeMap::new(),
@@ -119,7 +119,7 @@ pub fn compare(
     report
         .inconclusive
         .extend(comparison.is_cut.then_some(reason));
-    let explainer = LazyCell::new(|| Explainer::new(entry.with_settings(settings)));
+    let explainer = LazyCell::new(|| Explainer::new(&entry.with_settings(settings)));
     for (mut difference, path) in comparison.differences.into_values() {
         difference.explained_by = explainer.explain(&path.start, &path.inputs, &difference);
         report.differences.push(difference);

@@ -49,7 +49,7 @@ fn main() {
     }
     if words.first().is_some_and(|word| word == "catalogue") {
         for entry in fencepost_spec::scenario::CATALOGUE.iter() {
-            for (rules, _) in entry.runs {
+            for (rules, _) in &entry.runs {
                 print(&run_case(entry, *rules, options(1)));
             }
         }
@@ -68,7 +68,7 @@ fn main() {
         );
         return;
     };
-    print_details(&run_case(entry, rules, options(2)));
+    print_details(&run_case(&entry, rules, options(2)));
 }
 
 /// The verdict of `cargo verify-rule`: every state of small scenarios, then the decision tables and short walks through all scenarios.
@@ -107,7 +107,7 @@ fn print_details(run: &Run) {
 
 fn sample(steps: usize) -> bool {
     fencepost_lockstep::sample(
-        |entry| entry.runs.iter().map(move |it| (entry, it.0)),
+        |entry| entry.runs.iter().map(|it| (entry.clone(), it.0)).collect(),
         steps,
     )
     .inspect(|steps| println!("random walks: {steps} steps agree"))

@@ -165,7 +165,7 @@ mod tests {
     fn every_case_is_a_run_of_the_catalogue() {
         for case in DEFAULT.iter().chain(MUTATION).chain(ONE_STATE) {
             let entry = find(case.scenario);
-            let runs = entry.map_or(&[][..], |entry| entry.runs);
+            let runs = entry.map_or(&[][..], |entry| &entry.runs);
             let known = runs.iter().any(|(rules, _)| *rules == case.rules);
             assert!(known, "{case:?}");
         }

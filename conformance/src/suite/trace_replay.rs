@@ -331,7 +331,7 @@ pub fn observe_replay(
     file: &TraceFile,
     commands: Vec<Command>,
     options: &Options,
-    progress: impl FnMut(&CaseResult),
+    mut progress: impl FnMut(&CaseResult),
 ) -> Result<(Report, Option<Observation>), SuiteError> {
     let world = file.system();
     let tv2 = world.rules.transaction_version == TransactionVersion::Tv2;
@@ -357,7 +357,7 @@ pub fn observe_replay(
     }));
     let case = Case {
         id: "trace/01",
-        name: file.scenario.name,
+        name: "trace",
         requirement: Requirement::Should,
         level,
         needs: if tv2 { NEEDS_TV2 } else { NEEDS },
@@ -365,7 +365,11 @@ pub fn observe_replay(
         title: Box::leak(file.story.clone().into_boxed_str()),
         body: Body::Scripted(observed),
     };
-    let report = runner::run_cases(bootstrap.clone(), vec![case], options, None, 1, progress)?;
+    // A case's name is static, so its results get the scenario's.
+    let named = |result: &CaseResult| CaseResult { name: file.scenario.name.clone(), ..result.clone() };
+    let progress = |result: &CaseResult| progress(&named(result));
+    let mut report = runner::run_cases(bootstrap.clone(), vec![case], options, None, 1, progress)?;
+    report.cases = report.cases.iter().map(named).collect();
     Ok((report, observed.observation.get().cloned()))
 }
 

@@ -83,8 +83,8 @@ impl Scenario {
             .iter()
             .any(|w| w.items.contains(&Item::CommitOffset));
         Self {
-            name: "",
-            description: "",
+            name: String::new(),
+            description: String::new(),
             workloads,
             ids,
             brokers: 1,
@@ -150,11 +150,6 @@ impl Scenario {
             },
             ..self
         }
-    }
-
-    /// The same from another initial state.
-    pub fn from(self, seed: Seed) -> Self {
-        Self { seed, ..self }
     }
 
     /// The same with a replica that may be out of sync.

@@ -1,6 +1,6 @@
 //! The built-in scenarios: the files in `spec/scenarios`, each with the profile that searches it.
 
-use super::entry::{Build, Definition, Entry, Profile};
+use super::entry::{Entry, Profile};
 use super::file_format::read_self_contained;
 use std::sync::LazyLock;
 
@@ -107,24 +107,24 @@ const FILES: &[(Profile, &str, &str)] = files![
 pub static CATALOGUE: LazyLock<Vec<Entry>> = LazyLock::new(|| {
     let entry = |&(profile, name, text): &(Profile, &str, &str)| {
         let read = read_self_contained(text);
-        let definition = read.unwrap_or_else(|error| panic!("{name}.scenario: {error}"));
-        without_settings(definition).into_entry(profile, Build::BuiltIn)
+        let entry = read.unwrap_or_else(|error| panic!("{name}.scenario: {error}"));
+        without_settings(entry).into_built_in(profile)
     };
     FILES.iter().map(entry).collect()
 });
 
 /// The `rule:` lines of a built-in scenario describe its clients and configuration. Unlike a user's, they are no changes to Kafka,
 /// so they hold under every broker's rules, and a verdict does not list them.
-fn without_settings(mut definition: Definition) -> Definition {
-    for setting in std::mem::take(&mut definition.settings) {
+fn without_settings(mut entry: Entry) -> Entry {
+    for setting in std::mem::take(&mut entry.settings) {
         match setting.to_string().as_str() {
-            "verification=off" => definition.scenario.verification = false,
-            "client.end_waits_for_registration=off" => definition.producers.sender_pauses = true,
-            "assume.no_late_write=on" => definition.producers.has_no_late_writes = true,
-            other => panic!("{}.scenario cannot have the rule {other}", definition.name),
+            "verification=off" => entry.scenario.verification = false,
+            "client.end_waits_for_registration=off" => entry.producers.sender_pauses = true,
+            "assume.no_late_write=on" => entry.producers.has_no_late_writes = true,
+            other => panic!("{}.scenario cannot have the rule {other}", entry.name),
         }
     }
-    definition
+    entry
 }
 
 #[cfg(test)]

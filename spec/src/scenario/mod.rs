@@ -7,7 +7,6 @@ mod build;
 mod catalogue;
 mod entry;
 mod file_format;
-mod interning;
 mod lookup;
 #[doc(hidden)]
 pub mod overflow;
@@ -17,7 +16,7 @@ mod text;
 mod variant;
 
 pub use catalogue::CATALOGUE;
-pub use entry::{Definition, Entry, Profile, RuleSet};
+pub use entry::{Entry, Profile, RuleSet};
 pub use file_format::{KEYS, Purpose, SEPARATOR};
 pub use lookup::find;
 #[cfg(test)]
@@ -49,9 +48,9 @@ pub enum Granularity {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Scenario {
     /// Its name on the command line.
-    pub name: &'static str,
+    pub name: String,
     /// A one-sentence description.
-    pub description: &'static str,
+    pub description: String,
     /// The producers' workloads.
     pub workloads: Vec<Workload>,
     /// How many transactional ids.

@@ -4,7 +4,7 @@
 //! *variant*, such as `zombie-overflow`, that starts at the last epoch. Without a transactional ID, it starts at the last sequence.
 
 use super::catalogue::CATALOGUE;
-use super::entry::{Build, Entry, Profile, RuleSet};
+use super::entry::{Entry, Profile, RuleSet};
 use super::seed::Seed;
 use crate::protocol::property_id::Id::{self, *};
 use std::sync::LazyLock;
@@ -33,7 +33,7 @@ const LARGE: [&str; 14] = [
 pub fn variants() -> &'static [Entry] {
     static VARIANTS: LazyLock<Vec<Entry>> = LazyLock::new(|| {
         let has_variant = |entry: &&Entry| {
-            entry.profile == Profile::Default && !is_seeded(entry) && !LARGE.contains(&entry.name)
+            entry.profile == Profile::Default && !is_seeded(entry) && !LARGE.contains(&entry.name.as_str())
         };
         CATALOGUE.iter().filter(has_variant).map(variant).collect()
     });
@@ -61,29 +61,25 @@ pub fn original(name: &str) -> &str {
 }
 
 fn is_seeded(entry: &Entry) -> bool {
-    entry.scenario(RuleSet::Tv2).seed != Seed::Fresh
+    entry.scenario.seed != Seed::Fresh
 }
 
-/// The fields of an `Entry` are `&'static`, and each variant is built once.
-fn variant(original: &'static Entry) -> Entry {
-    let (seed, counter) = if original.scenario(RuleSet::Tv2).ids == 0 {
+fn variant(original: &Entry) -> Entry {
+    let (seed, counter) = if original.scenario.ids == 0 {
         (Seed::LAST_SEQUENCE, "sequence")
     } else {
         (Seed::LAST_EPOCH, "epoch")
     };
-    let runs = original.runs.iter().map(|&(rules, known)| {
-        (
-            rules,
-            changed_violations(original.name, rules).unwrap_or(known),
-        )
-    });
-    Entry {
-        name: format!("{}{SUFFIX}", original.name).leak(),
-        description: format!("{} It starts at the last {counter}.", original.description).leak(),
-        profile: Profile::Default,
-        runs: Vec::from_iter(runs).leak(),
-        build: Build::Seeded(original, seed),
+    let mut variant = original.clone();
+    variant.name += SUFFIX;
+    variant.description += &format!(" It starts at the last {counter}.");
+    variant.scenario.seed = seed;
+    for (rules, known) in &mut variant.runs {
+        if let Some(changed) = changed_violations(&original.name, *rules) {
+            *known = changed.to_vec();
+        }
     }
+    variant.into_built_in(Profile::Default)
 }
 
 /// A variant's known violations, where they differ from the original's.

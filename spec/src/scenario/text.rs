@@ -1,7 +1,7 @@
 //! A scenario that a user writes, or derives from another with `like:` or `--rule`. Its text, in one line, is its key.
 
 use super::catalogue::CATALOGUE;
-use super::entry::{Definition, Entry};
+use super::entry::Entry;
 use super::file_format::{Purpose, SEPARATOR, fields, reject_contradictory_rules};
 use crate::rules::Setting;
 use crate::spelling;
@@ -18,9 +18,9 @@ impl Entry {
     pub fn parse(
         text: &str,
         purpose: Purpose,
-        find: fn(&str) -> Option<&'static Self>,
-        select: fn(&mut Definition, &str) -> bool,
-    ) -> Result<&'static Self, Unreadable> {
+        find: fn(&str) -> Option<Self>,
+        select: fn(&mut Self, &str) -> bool,
+    ) -> Result<Self, Unreadable> {
         // A shell's `$(cat FILE)` keeps the byte order mark.
         let text = text.trim_start_matches('\u{feff}');
         if let Some(entry) = find(text.trim()) {
@@ -43,14 +43,14 @@ impl Entry {
         if is_file {
             reject_contradictory_rules(&text)?;
         }
-        let draft = Definition::read(&text, purpose, like(&text, find)?, select)?;
-        Ok(Definition { key, ..draft }.intern())
+        let draft = Self::read(&text, purpose, like(&text, find)?, select)?;
+        Ok(draft.defined_by(key))
     }
 
     /// This scenario with the settings applied.
-    pub fn with_settings(&'static self, settings: &[Setting]) -> &'static Self {
+    pub fn with_settings(&self, settings: &[Setting]) -> Self {
         if settings.is_empty() {
-            return self;
+            return self.clone();
         }
         let base = self.text_without(&[]);
         let changes: String = settings
@@ -58,9 +58,9 @@ impl Entry {
             .map(|it| format!("{SEPARATOR}rule: {it}"))
             .collect();
         let key = base + &changes;
-        let mut draft = Definition::of(self);
+        let mut draft = self.clone();
         settings.iter().for_each(|it| draft.set(it.clone()));
-        Definition { key, ..draft }.intern()
+        draft.defined_by(key)
     }
 
     /// Whether a user's text defines it and has a line with this key.
@@ -84,12 +84,12 @@ impl Entry {
 /// The built-in scenario that the text extends.
 fn like(
     text: &str,
-    find: fn(&str) -> Option<&'static Entry>,
-) -> Result<Option<&'static Entry>, Unreadable> {
+    find: fn(&str) -> Option<Entry>,
+) -> Result<Option<Entry>, Unreadable> {
     let Some(like) = fields(text)?.into_iter().rfind(|it| it.key == "like") else {
         return Ok(None);
     };
-    let names = CATALOGUE.iter().map(|entry| entry.name);
+    let names = CATALOGUE.iter().map(|entry| entry.name.as_str());
     let entry = find(like.value).ok_or_else(|| Unreadable {
         line: like.line,
         what: format!(
@@ -103,6 +103,6 @@ fn like(
 
 /// Parses a scenario that needs only the catalogue and Kafka's rules.
 #[cfg(test)]
-pub(crate) fn named(text: &str) -> Result<&'static Entry, Unreadable> {
-    Entry::parse(text, Purpose::Search, super::lookup::find, |_, _| false)
+pub(crate) fn named(text: &str) -> Result<Entry, Unreadable> {
+    Entry::parse(text, Purpose::Search, |name| super::lookup::find(name).cloned(), |_, _| false)
 }

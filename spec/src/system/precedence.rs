@@ -166,7 +166,7 @@ mod tests {
         broken: fn(&System, &State) -> bool,
     ) -> bool {
         let entry = named(name).expect("a scenario");
-        let mut system = System::of(entry, rules);
+        let mut system = System::of(&entry, rules);
         system.rules.precedence = order;
         let broken = move |system: &System, state: &State| u64::from(broken(system, state));
         let checks = Checks::new(["broken"], broken, |_, _| 0).expect("one property");

@@ -30,7 +30,7 @@ fn first_actions(world: &System) -> HashSet<Action> {
 fn every_action_round_trips_through_text() {
     let mut verbs = BTreeSet::new();
     for entry in CATALOGUE.iter() {
-        for (rules, _) in entry.runs {
+        for (rules, _) in &entry.runs {
             let world = System::of(entry, *rules);
             for line in first_actions(&world).iter().map(Line::from) {
                 let parsed = Line::read(&line.to_string(), 1, &world.scenario);
@@ -48,7 +48,7 @@ fn every_action_round_trips_through_text() {
 #[test]
 fn actions_of_one_state_have_different_texts() {
     for entry in CATALOGUE.iter() {
-        for (rules, _) in entry.runs {
+        for (rules, _) in &entry.runs {
             let world = System::of(entry, *rules);
             let mut state = world.initial();
             // Always take the last action, because faults are listed after deliveries.

@@ -116,7 +116,7 @@ fn with_reductions_stateright_completes_every_default_run() {
     let entries = fencepost_spec::scenario::CATALOGUE.iter();
     let mut total = 0;
     for entry in entries.filter(|entry| entry.profile == Profile::Default) {
-        for (rules, _) in entry.runs {
+        for (rules, _) in &entry.runs {
             let name = format!("{} {}", entry.name, rules.name());
             // Without an extended fault it has the states of `System`, and it also checks terminal states.
             let model = System::of(entry, *rules);

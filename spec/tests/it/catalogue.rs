@@ -9,7 +9,7 @@ use std::fmt::Write;
 
 #[test]
 fn scenarios_have_unique_names_and_descriptions() {
-    let names: BTreeSet<_> = CATALOGUE.iter().map(|e| e.name).collect();
+    let names: BTreeSet<_> = CATALOGUE.iter().map(|e| &e.name).collect();
     assert_eq!(names.len(), CATALOGUE.len());
     assert!(CATALOGUE.iter().all(|e| e.description.ends_with('.')));
 }
@@ -19,15 +19,15 @@ fn counts_and_verdicts_are_pinned() {
     let mut table = String::new();
     let mut unexpected = Vec::new();
     for entry in CATALOGUE.iter() {
-        if entry.profile != Profile::Default || large::DEFAULT.contains(&entry.name) {
+        if entry.profile != Profile::Default || large::DEFAULT.contains(&entry.name.as_str()) {
             continue;
         }
-        for (set, expected) in entry.runs {
+        for (set, expected) in &entry.runs {
             let world = System::of(entry, *set);
             let outcome = search(&world);
             let expected: Vec<_> = expected.iter().map(|id| id.name()).collect();
             if broken(&outcome) != expected {
-                unexpected.push((entry.name, set.name(), broken(&outcome)));
+                unexpected.push((&entry.name, set.name(), broken(&outcome)));
             }
             assert!(outcome.incomplete.is_none());
             writeln!(

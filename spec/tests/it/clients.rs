@@ -77,7 +77,7 @@ fn the_java_client_has_the_sender_race() {
 #[test]
 fn our_rules_change_no_client() {
     for entry in fencepost_spec::scenario::CATALOGUE.iter() {
-        for (set, _) in entry.runs {
+        for (set, _) in &entry.runs {
             let kafka = entry.protocol_rules(*set);
             let ours = entry.on_fencepost().protocol_rules(*set);
             assert_eq!(ours.clients, kafka.clients, "{}", entry.name);
@@ -96,7 +96,7 @@ fn our_broker_repairs_the_reused_sequence_and_the_late_write() {
         ("java-abort", &["S7"]),
     ] {
         let entry = named(name).unwrap().on_fencepost();
-        let found = broken(&search(&System::of(entry, RuleSet::Tv1)));
+        let found = broken(&search(&System::of(&entry, RuleSet::Tv1)));
         assert_eq!(found, remaining, "{name}");
     }
 }
@@ -106,7 +106,7 @@ fn our_broker_lets_a_pipelining_librdkafka_abort_after_two_late_writes() {
     let scenario = "P: client librdkafka, 2 transactions, send p0, send p0, 2 in flight;faults: given-up-produce 2;\
                     rule: repair.abort_waits_for_registration=on";
     let entry = named(scenario).unwrap().on_fencepost();
-    assert_eq!(broken(&search(&System::of(entry, RuleSet::Tv1))), [""; 0]);
+    assert_eq!(broken(&search(&System::of(&entry, RuleSet::Tv1))), [""; 0]);
 }
 
 #[test]

@@ -24,7 +24,7 @@ fn digests_are_pinned_for_any_number_of_threads() {
     let mut table = String::new();
     for name in PINNED {
         let entry = find(name).expect("a scenario of the catalogue");
-        for (set, _) in entry.runs {
+        for (set, _) in &entry.runs {
             let world = System::of(entry, *set);
             let on = |threads| {
                 let options = Options {

@@ -38,11 +38,11 @@ fn a_scenario_read_from_its_file_has_the_same_states() {
         if entry.name.starts_with("crowd") {
             continue;
         }
-        for (set, _) in entry.runs {
+        for (set, _) in &entry.runs {
             let built_in = counted(&world(entry, *set));
             if built_in.is_some() {
                 assert_eq!(
-                    counted(&world(file, *set)),
+                    counted(&world(&file, *set)),
                     built_in,
                     "{} {}",
                     entry.name,
@@ -71,13 +71,13 @@ fn a_mutant_written_as_rules_has_the_same_states() {
         let mutated = System::new(entry.scenario(set), edited);
         let counts = counted(&mutated);
         assert!(counts.is_some(), "{id} is not quick");
-        assert_eq!(counted(&world(by_hand, set)), counts, "{id}");
+        assert_eq!(counted(&world(&by_hand, set)), counts, "{id}");
     }
 }
 
 #[test]
 fn a_byte_order_mark_is_ignored() {
-    let word = |text| named(text).expect(text).word();
+    let word = |text| named(text).expect(text).word().to_owned();
     assert_eq!(word("\u{feff}P: send p0\r\n"), word("P: send p0"));
 }
 

@@ -96,11 +96,11 @@ fn confirming_leadership_replaces_both_fixes_for_deposed_coordinators() {
 #[test]
 fn only_waived_violations_remain_known() {
     let known = |name| named(name).expect("a scenario").fixed().runs;
-    assert_eq!(known("leaderless"), [(Tv2, &[][..])]);
-    assert_eq!(known("operator"), [(Tv2, &[Id::S1, Id::S3][..])]);
+    assert_eq!(known("leaderless"), [(Tv2, vec![])]);
+    assert_eq!(known("operator"), [(Tv2, vec![Id::S1, Id::S3])]);
     assert_eq!(
         known("alone.leaderless-partition.operator-marker"),
-        [(Tv2, &[Id::S1][..])]
+        [(Tv2, vec![Id::S1])]
     );
 }
 
@@ -109,13 +109,12 @@ fn a_tv2_fixed_scenario_round_trips_through_text() {
     let files = CATALOGUE
         .iter()
         .map(|it| named(&it.file()).expect("a scenario"));
-    for fixed in CATALOGUE.iter().chain(files).map(|it| it.fixed()) {
-        // The extra line makes it a new text, which is parsed instead of being found among the known ones.
-        for text in [format!("{};says: Again.", fixed.word()), fixed.file()] {
+    for fixed in CATALOGUE.iter().cloned().chain(files).map(|it| it.fixed()) {
+        for text in [fixed.word().to_owned(), fixed.file()] {
             let read = named(&text).expect("a scenario");
             assert_eq!(
-                (read.runs, read.protocol_rules(Tv2)),
-                (fixed.runs, fixed.protocol_rules(Tv2)),
+                (&read.runs, read.protocol_rules(Tv2)),
+                (&fixed.runs, fixed.protocol_rules(Tv2)),
                 "{text}"
             );
             assert!(

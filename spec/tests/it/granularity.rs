@@ -61,7 +61,7 @@ fn run(
 fn eager_delivery_keeps_verdicts_and_terminal_states() {
     for name in SMALL {
         let entry = fencepost_spec::scenario::find(name).expect("a scenario of the catalogue");
-        for (set, _) in entry.runs {
+        for (set, _) in &entry.runs {
             let at = |granularity| {
                 let scenario = Scenario {
                     granularity,
@@ -81,7 +81,7 @@ fn eager_delivery_keeps_verdicts_and_terminal_states() {
 fn eager_delivery_keeps_the_verdicts_of_mutants_across_a_failover() {
     let entry = fencepost_spec::scenario::find("offsets-election").expect("a scenario");
     for mutant in MUTANTS {
-        for (set, _) in entry.runs {
+        for (set, _) in &entry.runs {
             let [e0, e2] = [Granularity::E0, Granularity::E2].map(|granularity| {
                 let (mut scenario, mut rules) = (entry.scenario(*set), entry.protocol_rules(*set));
                 scenario.granularity = granularity;
@@ -108,7 +108,7 @@ fn eager_delivery_keeps_the_verdicts_of_a_late_callback() {
 fn pruning_unawaited_messages_keeps_verdicts() {
     for name in SMALL {
         let entry = fencepost_spec::scenario::find(name).expect("a scenario of the catalogue");
-        for (set, _) in entry.runs {
+        for (set, _) in &entry.runs {
             let with = |prune| {
                 let scenario = Scenario {
                     prune,
@@ -127,8 +127,8 @@ fn pruning_unawaited_messages_keeps_verdicts() {
 
 #[test]
 fn renumbering_ghost_state_changes_no_count_or_verdict() {
-    for entry in CATALOGUE.iter().filter(|e| SMALL.contains(&e.name)) {
-        for (set, _) in entry.runs {
+    for entry in CATALOGUE.iter().filter(|e| SMALL.contains(&e.name.as_str())) {
+        for (set, _) in &entry.runs {
             let with_key = |ghost_key| {
                 let scenario = Scenario {
                     ghost_key,

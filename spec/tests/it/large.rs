@@ -24,7 +24,7 @@ pub(crate) const DEFAULT: [&str; 9] = [
 fn table(entries: impl Iterator<Item = &'static Entry>) -> String {
     let mut table = String::new();
     for entry in entries {
-        for (set, expected) in entry.runs {
+        for (set, expected) in &entry.runs {
             let world = System::of(entry, *set);
             let outcome = search(&world);
             assert!(outcome.incomplete.is_none());
@@ -49,7 +49,7 @@ fn table(entries: impl Iterator<Item = &'static Entry>) -> String {
 #[test]
 #[ignore = "minutes"]
 fn default_runs_are_pinned() {
-    let large = CATALOGUE.iter().filter(|e| DEFAULT.contains(&e.name));
+    let large = CATALOGUE.iter().filter(|e| DEFAULT.contains(&e.name.as_str()));
     insta::assert_snapshot!(table(large));
 }
 

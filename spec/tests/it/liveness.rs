@@ -56,7 +56,7 @@ pub(crate) fn check_world(world: &System) -> LivenessOutcome<State, Action> {
 #[test]
 fn unmutated_rules_have_only_known_liveness_violations() {
     for name in FAIR_SCENARIOS {
-        for (set, known) in find(name).expect("a scenario of the catalogue").runs {
+        for (set, known) in &find(name).expect("a scenario of the catalogue").runs {
             let outcome = check_world(&world(name, *set, None));
             let broken: Vec<_> = outcome.violations.iter().map(|l| &l.property).collect();
             let known = known.iter().filter(|id| ON_CYCLES.contains(id));

@@ -63,7 +63,7 @@ fn violations(shape: Shape, numbering: Numbering) -> Vec<String> {
         "P: id {id}, send p{p};Q: id {id}, send p{q};start: {start};faults: {fault};answers: at once"
     );
     let entry = named(&text).unwrap_or_else(|error| panic!("{text}: {error}"));
-    let outcome = search(&System::of(entry, shape.rules));
+    let outcome = search(&System::of(&entry, shape.rules));
     assert_eq!(outcome.incomplete, None);
     broken(&outcome)
 }
@@ -140,7 +140,7 @@ fn a_deposed_coordinator_stays_within_its_block_of_producer_ids() {
     let text = "P: id 0, 2 transactions, send p0;brokers: 2;start: id 0 at 42/32764, next producer id 73;\
                 faults: election 2;answers: at once";
     let entry = named(text).expect("a valid scenario");
-    let world = System::of(entry, RuleSet::Tv2);
+    let world = System::of(&entry, RuleSet::Tv2);
     let mut waiting = vec![world.initial()];
     let mut seen = HashSet::new();
     let mut most = 0;

@@ -28,7 +28,7 @@ pub(crate) fn search(system: &System) -> Outcome<State, Action> {
 
 /// The system of a scenario's name or text.
 pub(crate) fn world(scenario: &str, rules: RuleSet) -> System {
-    System::of(named(scenario).expect("a scenario"), rules)
+    System::of(&named(scenario).expect("a scenario"), rules)
 }
 
 /// The names of the properties that a run violated.

@@ -156,10 +156,10 @@ const LARGE: [&str; 2] = ["election", "mix"];
 fn every_default_scenario_has_the_same_verdict_with_symmetry() {
     let mut reduced = 0;
     for entry in CATALOGUE.iter().filter(|e| e.profile == Profile::Default) {
-        if LARGE.contains(&entry.name) {
+        if LARGE.contains(&entry.name.as_str()) {
             continue;
         }
-        for (set, _) in entry.runs {
+        for (set, _) in &entry.runs {
             let world = world(entry, *set);
             if world.symmetries().is_empty() {
                 continue;

@@ -110,13 +110,13 @@ fn assert_linked(explorer: &Explorer, defect: &Defect, trace: &str) {
 }
 
 /// The sentence of the table, or else of the scenario.
-fn cause(defect: &Defect) -> &'static str {
+fn cause(defect: &Defect) -> String {
     let of_scenario = || {
         let entry = named(defect.scenario).ok()?;
         let rules = RuleSet::parse(defect.rules)?;
         let of_pair =
-            || reasons::cause(FaultCombination::of(entry)?, rules, defect.property).map(|it| it.0);
-        known_violations::cause(entry, rules)
+            || reasons::cause(FaultCombination::of(&entry)?, rules, defect.property).map(|it| it.0);
+        known_violations::cause(&entry, rules)
             .map(|it| it.description)
             .or_else(of_pair)
     };
@@ -128,6 +128,7 @@ fn cause(defect: &Defect) -> &'static str {
     let cause = defect
         .explanation
         .or_else(of_scenario)
+.map(str::to_owned)
         .or_else(of_other_model);
     cause.expect(defect.scenario)
 }
@@ -172,7 +173,7 @@ fn every_defect_goes_through_the_model_the_explorer_and_the_implementation() {
         Command::new("node")
             .arg("first_screen.js")
             .args(explorers.iter().zip(causes).flat_map(|(explorer, cause)| {
-                [explorer.opened["url"].as_str().expect("a URL"), cause]
+                [explorer.opened["url"].as_str().expect("a URL").to_owned(), cause]
             }))
             .env("CHROMIUM", chromium)
             .current_dir(root().join("tests/browser"))

@@ -29,7 +29,7 @@ fn every_result_of_the_catalogue_is_recognized_explained_and_marked() {
     for result in CATALOGUE.iter() {
         let trace = Example::Defect(result).trace().expect("a trace");
         let run = replay(&trace).expect("it replays").execution;
-        let cause = Cause::of(trace.target, result.property, &run);
+        let cause = Cause::of(&trace.target, result.property, &run);
         let cause = cause.unwrap_or_else(|| panic!("no cause of {result:?}"));
         let number = cause.defect.map(|defect| defect.number);
         assert_eq!(number, Some(result.number), "{result:?}");
@@ -257,7 +257,7 @@ fn a_profile_opens_with_a_table_that_claims_only_what_its_runs_show() {
 #[test]
 fn a_property_that_a_fault_pair_violates_is_violated_in_the_catalogue_or_by_default() {
     for entry in pairs::scenarios() {
-        for (rules, _) in entry.runs {
+        for (rules, _) in &entry.runs {
             let is_waived = |id: Id| waiver(&entry.scenario(*rules), id).is_some();
             for id in entry.known_violations(*rules) {
                 let by_default = SCENARIOS.iter().any(|it| {

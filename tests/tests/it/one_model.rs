@@ -90,7 +90,7 @@ fn default_walks_find_a_violation_in_most_runs_that_have_one() {
         let violating = SCENARIOS.iter().filter(|scenario| {
             scenario.profile == Profile::Default && !scenario.known_violations(rules).is_empty()
         });
-        let mut arguments = Vec::from_iter(violating.map(|scenario| scenario.name));
+        let mut arguments = Vec::from_iter(violating.map(|scenario| scenario.name.as_str()));
         arguments.extend(["--rules", rules.name(), "--mode", "simulate"]);
         let (exit, runs) = check(&arguments);
         assert_eq!(exit, 0);

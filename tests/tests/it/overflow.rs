@@ -40,14 +40,14 @@ fn kafkas_field_names_find_rules_mutants_and_conditions() {
 #[test]
 fn a_default_scenario_lacks_a_variant_only_if_it_is_large() {
     let _cores = cpu::reserve(1);
-    let covered = Vec::from_iter(overflow::all().map(|entry| overflow::original(entry.name)));
+    let covered = Vec::from_iter(overflow::all().map(|entry| overflow::original(&entry.name)));
     for entry in scenario::CATALOGUE
         .iter()
-        .filter(|entry| entry.profile == Profile::Default && !covered.contains(&entry.name))
+        .filter(|entry| entry.profile == Profile::Default && !covered.contains(&entry.name.as_str()))
     {
         let report = json(&fencepost(&[
             "coverage",
-            entry.name,
+            &entry.name,
             "--max-states=30000",
             "--threads=1",
             "--json",
@@ -102,7 +102,7 @@ const COMPLETION_FIX: &str = "log.refused_completion_clears_pending=off";
 
 /// Runs a scenario with an arbitrary client in lockstep, and returns the rows that were compared at the overflow.
 fn rows_compared_at_overflow(
-    entry: &'static Entry,
+    entry: &Entry,
     rules: RuleSet,
     follow: Follow,
 ) -> BTreeSet<Cell> {
@@ -111,7 +111,7 @@ fn rows_compared_at_overflow(
         .filter(|deviation| deviation.rule != COMPLETION_FIX)
         .map(|deviation| Setting::read(deviation.rule).expect("a rule"));
     let entry = entry.with_settings(&Vec::from_iter(settings.chain(walk_settings())));
-    let lockstep = Comparison::new(System::of(entry, rules));
+    let lockstep = Comparison::new(System::of(&entry, rules));
     let mut counters = Counters::default();
     let mut unexpanded = vec![lockstep.start(&mut counters).expect("equal initial states")];
     let (mut seen, mut probed, mut rows) = (HashSet::new(), HashSet::new(), BTreeSet::new());
@@ -191,8 +191,8 @@ fn every_decision_table_row_is_compared_at_the_overflow() {
     ] {
         let text = format!("like: {text};faults: stranger 1;retriable: sent;answers: at once");
         let entry = scenarios::named(&text).expect(&text);
-        for (rules, _) in entry.runs {
-            let compared = rows_compared_at_overflow(entry, *rules, follow);
+        for (rules, _) in &entry.runs {
+            let compared = rows_compared_at_overflow(&entry, *rules, follow);
             missing.retain(|row| !compared.contains(row));
         }
     }

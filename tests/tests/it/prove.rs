@@ -71,7 +71,7 @@ fn the_theorems_are_proved_and_every_default_scenario_refines_the_protocol() {
         let names = Vec::from_iter(runs.iter().map(|it| &it["scenario"]));
         assert_eq!(
             names,
-            Vec::from_iter(assumptions::scenarios(version).map(|it| it.name))
+            Vec::from_iter(assumptions::scenarios(version).map(|it| it.name.as_str()))
         );
         for run in runs {
             assert!(run["transitions"].as_u64() > Some(0), "{run}");

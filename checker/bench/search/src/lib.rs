@@ -101,7 +101,7 @@ fn system(name: &str, rules: RuleSet) -> Result<System, Failure> {
             "the benchmark scenario {name} is not in the catalogue"
         ))
     };
-    Ok(run::world((entry.ok_or_else(gone)?, rules), None))
+    Ok(run::world(&(entry.ok_or_else(gone)?.clone(), rules), None))
 }
 
 /// This engine against stateright's search of the actor model: the same step functions, and the same properties.

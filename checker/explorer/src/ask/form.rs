@@ -80,14 +80,14 @@ impl Form {
         if targets.iter().any(|it| it.rules_name() == self.rules) {
             targets.retain(|it| it.rules_name() == self.rules);
         }
-        let [target] = targets[..] else {
-            let names = Vec::from_iter(targets.iter().map(|it| it.scenario.name));
+        let [target] = &targets[..] else {
+            let names = Vec::from_iter(targets.iter().map(|it| it.scenario.name.as_str()));
             return Err(Failure::Usage(format!(
                 "this name selects several scenarios; expected one of {}",
                 names.join(", ")
             )));
         };
-        Ok(target)
+        Ok(target.clone())
     }
 
     pub(super) fn target(&self) -> Result<Target, Failure> {
@@ -108,7 +108,7 @@ impl Form {
         let text = self.scenario.trim_end();
         let mut built_in = SCENARIOS.iter().filter_map(|it| it.entry());
         let unedited = built_in.find(|it| it.file().trim_end().lines().eq(text.lines()));
-        unedited.map_or(text, |it| it.name).to_owned()
+        unedited.map_or(text, |it| &it.name).to_owned()
     }
 
     pub(super) fn condition(&self) -> Result<Option<Condition>, Failure> {
@@ -149,11 +149,11 @@ mod tests {
     fn the_form_of_a_target_selects_that_target() {
         let built_in = SCENARIOS
             .iter()
-            .flat_map(|it| Target::all(*it, RulesArg::All));
+            .flat_map(|it| Target::all(it, RulesArg::All));
         let modified = address::target("like: late;rule: log.timer_bumps_epoch=off", "tv1", "M02");
         for target in built_in.chain([modified.expect("a target")]) {
-            let selected = Form::from(target).target().expect("a valid form");
-            assert_eq!(segments(selected), segments(target));
+            let selected = Form::from(target.clone()).target().expect("a valid form");
+            assert_eq!(segments(&selected), segments(&target));
         }
     }
 }

@@ -18,11 +18,11 @@ pub(super) fn error(failure: &Failure) -> Markup {
     html! { pre.error role="alert" { (abbreviated(&failure.to_string())) } }
 }
 
-pub(super) fn of_check(target: Target, results: &[Checked]) -> Result<Markup, Failure> {
+pub(super) fn of_check(target: &Target, results: &[Checked]) -> Result<Markup, Failure> {
     let stats = || results.iter().map(|result| &result.searched.stats);
     let states = count(stats().map(|it| it.distinct).sum());
     let incomplete = stats().find_map(|it| it.incomplete.as_ref());
-    let (mut warnings, mut found) = (warnings::of_scenarios([target]), BTreeMap::new());
+    let (mut warnings, mut found) = (warnings::of_scenarios([target.clone()]), BTreeMap::new());
     for Checked {
         searched,
         comparison,
@@ -77,12 +77,12 @@ fn list(warnings: &[String]) -> Markup {
 }
 
 fn counterexample(found: &Counterexample, comparison: &Comparison) -> Result<Markup, Failure> {
-    let (id, target, replay) = (found.property, found.trace.target, replay(&found.trace)?);
+    let (id, target, replay) = (found.property, &found.trace.target, replay(&found.trace)?);
     let fragment = address::fragment(&replay.choices, None);
     Ok(html! {
         h3 { (property_names([id.name()])) }
         @if let Some(cause) = comparison.cause(found, &replay.execution) { p { "Cause: " (cause) "." } }
-        p { a.open href={ (address::page(target)) "?at=" (id.name()) (fragment) } {
+        p { a.open href={ (address::page(&target)) "?at=" (id.name()) (fragment) } {
             "Open the counterexample (" (replay.choices.len()) " steps)"
         } }
         pre { (text::brief(&replay.execution, Some(id))) }
@@ -91,7 +91,7 @@ fn counterexample(found: &Counterexample, comparison: &Comparison) -> Result<Mar
     })
 }
 
-pub(super) fn of_find(target: Target, outcome: &Outcome) -> Markup {
+pub(super) fn of_find(target: &Target, outcome: &Outcome) -> Markup {
     let (report, states) = (&outcome.report, count(outcome.report.distinct));
     let idle = outcome.idle.iter().map(|(_, it)| it.description.clone());
     let warnings = list(&Vec::from_iter(
@@ -102,7 +102,7 @@ pub(super) fn of_find(target: Target, outcome: &Outcome) -> Markup {
             h2 { "Found" }
             p { code { (report.heading) } }
             (warnings)
-            p { a.open href=(address::end_of(trace.target, &replay.choices)) {
+            p { a.open href=(address::end_of(&trace.target, &replay.choices)) {
                 "Open the trace (" (replay.choices.len()) " steps)"
             } }
             pre { (text::brief(&replay.execution, None)) }
@@ -126,6 +126,6 @@ pub(super) fn of_find(target: Target, outcome: &Outcome) -> Markup {
     }
 }
 
-fn initial_state(target: Target) -> Markup {
+fn initial_state(target: &Target) -> Markup {
     html! { p { a href=(address::page(target)) { "Step through this model from its initial state" } } }
 }

@@ -30,10 +30,10 @@ fn evaluate(form: &Form) -> Result<Markup, Failure> {
     let (target, limits) = (form.target()?, form.limits()?);
     let Some(condition) = form.condition()? else {
         let options = run::options(&target.title(), &limits, limits.thread_count(), true);
-        return verdict::of_check(target, &check(form.written()?, target, &options)?);
+        return verdict::of_check(&target, &check(&form.written()?, &target, &options)?);
     };
-    let plan = Plan::new(&condition, &[target], Scope::Named)?;
-    Ok(verdict::of_find(target, &find(&plan, &limits, true)?))
+    let plan = Plan::new(&condition, std::slice::from_ref(&target), Scope::Named)?;
+    Ok(verdict::of_find(&target, &find(&plan, &limits, true)?))
 }
 
 #[cfg(test)]

@@ -42,7 +42,7 @@ fn page(title: &str, scripts: &[&str], body: &Markup) -> String {
 }
 
 /// The address of another page about a model.
-fn path_under(prefix: &str, model: Target) -> String {
+fn path_under(prefix: &str, model: &Target) -> String {
     let page = address::page(model);
     page.trim_end_matches('/').replacen("/explore", prefix, 1)
 }
@@ -61,9 +61,9 @@ fn label(id: Id) -> String {
 }
 
 /// A violated property, with a link to its shortest counterexample if a search can find one.
-fn property(model: Target, id: Id) -> Markup {
+fn property(model: &Target, id: Id) -> Markup {
     html! {
-        @if CROWDS.contains(&model.scenario.name) {
+        @if CROWDS.contains(&model.scenario.name.as_str()) {
             span.broken title="Too large to search for a counterexample" { (label(id)) }
         } @else {
             a.broken href=(address::counterexample(model, id)) title=(id.row().description) { (label(id)) }

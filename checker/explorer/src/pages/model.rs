@@ -14,7 +14,7 @@ const SCRIPTS: [&str; 2] = ["/assets/page.js", "/assets/model.js"];
 
 /// The page, with the property whose counterexample or the trace that it was opened for.
 pub(crate) fn model(
-    model: Target,
+    model: &Target,
     property: Option<Id>,
     trace: Option<(Option<&str>, Trace)>,
 ) -> String {
@@ -23,7 +23,7 @@ pub(crate) fn model(
 }
 
 /// The page for a defect that is reproduced on Kafka.
-pub(crate) fn defect(model: Target, defect: &Defect) -> String {
+pub(crate) fn defect(model: &Target, defect: &Defect) -> String {
     let summary = defect.summary();
     // The symptom is that of the defect's first result.
     let is_first = Defect::numbered(defect.number).is_some_and(|first| std::ptr::eq(first, defect));
@@ -39,11 +39,11 @@ pub(crate) fn defect(model: Target, defect: &Defect) -> String {
 }
 
 /// The page for a stop of the tour.
-pub(crate) fn stop(model: Target, number: usize) -> String {
+pub(crate) fn stop(model: &Target, number: usize) -> String {
     page_of(model, None, &guide(number))
 }
 
-fn page_of(model: Target, violated: Option<Id>, about: &Markup) -> String {
+fn page_of(model: &Target, violated: Option<Id>, about: &Markup) -> String {
     let body = html! {
         body.model {
             (head(model, violated, about))
@@ -74,8 +74,8 @@ fn help() -> Markup {
     }
 }
 
-fn head(model: Target, violated: Option<Id>, about: &Markup) -> Markup {
-    let (entry, set) = (model.scenario, model.rules);
+fn head(model: &Target, violated: Option<Id>, about: &Markup) -> Markup {
+    let (entry, set) = (&model.scenario, model.rules);
     html! {
         header {
             a.home href="/" { "Fencepost" }
@@ -94,7 +94,7 @@ fn head(model: Target, violated: Option<Id>, about: &Markup) -> Markup {
 }
 
 /// Links to the run as a file, and to the same model in the search form and in stateright's own Explorer.
-fn tools(model: Target, violated: Option<Id>) -> Markup {
+fn tools(model: &Target, violated: Option<Id>) -> Markup {
     let stateright = path_under("/stateright", model);
     html! {
         p.tools {
@@ -114,7 +114,7 @@ fn tools(model: Target, violated: Option<Id>) -> Markup {
 }
 
 /// Describes the property or trace that the page was opened for.
-fn about(model: Target, property: Option<Id>, trace: Option<(Option<&str>, Trace)>) -> Markup {
+fn about(model: &Target, property: Option<Id>, trace: Option<(Option<&str>, Trace)>) -> Markup {
     html! {
         p.about {
             @if let Some((name, trace)) = trace {

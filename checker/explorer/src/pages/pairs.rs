@@ -63,7 +63,7 @@ fn square(squares: &[Square], faults: Faults) -> Markup {
     html! {
         td {
             @match run.and_then(|run| model(faults, run)) {
-                Some(model) => a href=(address::page(model)) title=(faults.to_string()) { (square.sign()) },
+                Some(model) => a href=(address::page(&model)) title=(faults.to_string()) { (square.sign()) },
                 None => span title={ (faults.to_string()) ": " (square.apart().map_or("", |it| it.why)) } { "–" },
             }
         }
@@ -104,7 +104,7 @@ fn news_row(faults: Faults, news: &News) -> Markup {
             th scope="row" { (news.combination(faults).to_string()) }
             td { (rules(news.rules)) }
             td.links { @if let Some(model) = model(faults, (news.cast, news.rules)) {
-                @for id in &news.breaks { (property(model, *id)) }
+                @for id in &news.breaks { (property(&model, *id)) }
             } }
             td { (why.map_or("", |(cause, _)| cause)) }
         }

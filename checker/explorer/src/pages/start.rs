@@ -6,7 +6,7 @@ use crate::tour::STOPS;
 use fencepost_model::address::{self, encode};
 use fencepost_model::defects::{DEFECTS, HARMS, SUMMARIES, Summary};
 use fencepost_model::model::{
-    Expected, MUTANTS, Mutant, MutantPlan, SCENARIOS, Scenario, Source, Target,
+    Expected, MUTANTS, Mutant, MutantPlan, SCENARIOS, Scenario, Target,
 };
 use fencepost_model::program;
 use fencepost_model::traces::Cause;
@@ -110,7 +110,7 @@ fn causes(entry: &Scenario) -> BTreeMap<String, Vec<&'static str>> {
     let mut causes: BTreeMap<String, Vec<_>> = BTreeMap::new();
     for set in entry.rule_sets() {
         let mut known = entry.known_violations(set).into_iter();
-        if let Some(cause) = known.find_map(|id| Cause::known(Target::new(*entry, set), id)) {
+        if let Some(cause) = known.find_map(|id| Cause::known(&Target::new(entry.clone(), set), id)) {
             causes
                 .entry(cause.to_string())
                 .or_default()
@@ -140,7 +140,7 @@ fn scenarios() -> Markup {
                 thead { tr { th { "Scenario" } th { "Description" } th { "Rules" } th { "Profile" } } }
                 tbody {
                     @for entry in SCENARIOS.iter() { (scenario_row(entry, &stops)) }
-                    @for entry in overflow::variants() { (scenario_row(&Source::Protocol(entry).into(), &stops)) }
+                    @for entry in overflow::variants() { (scenario_row(&entry.clone().into(), &stops)) }
                 }
             }
         }
@@ -148,10 +148,10 @@ fn scenarios() -> Markup {
 }
 
 /// A scenario's row can also be found by the titles of its tour stops.
-fn scenario_row(entry: &Scenario, stops: &[(Option<&str>, &str)]) -> Markup {
+fn scenario_row(entry: &Scenario, stops: &[(Option<String>, &str)]) -> Markup {
     let here = stops
         .iter()
-        .filter(|(scenario, _)| *scenario == Some(entry.name));
+        .filter(|(scenario, _)| scenario.as_ref() == Some(&entry.name));
     let called: Vec<_> = here.map(|(_, title)| *title).collect();
     let profile = match entry.profile {
         Profile::Default => "default",
@@ -165,11 +165,11 @@ fn scenario_row(entry: &Scenario, stops: &[(Option<&str>, &str)]) -> Markup {
                 @for (cause, sets) in causes(entry) { div.dim { "Violation under " (sets.join(", ")) ": " (cause) "." } }
             }
             td.links {
-                @for (set, _) in entry.runs {
-                    @let model = Target::new(*entry, *set);
+                @for (set, _) in &entry.runs {
+                    @let model = Target::new(entry.clone(), *set);
                     div {
-                        a.open href=(address::page(model)) { (rules(*set)) }
-                        @for id in entry.known_violations(*set) { (property(model, id)) }
+                        a.open href=(address::page(&model)) { (rules(*set)) }
+                        @for id in entry.known_violations(*set) { (property(&model, id)) }
                     }
                 }
             }
@@ -206,14 +206,14 @@ fn property_row(row: &Row) -> Markup {
     });
     // A crowd is too large to search for a counterexample.
     let broken =
-        runs.filter(|(entry, _, broken)| broken.contains(&row.id) && !CROWDS.contains(&entry.name));
+        runs.filter(|(entry, _, broken)| broken.contains(&row.id) && !CROWDS.contains(&entry.name.as_str()));
     html! {
         tr {
             th scope="row" { (label(row.id)) }
             td { (row.description) }
             td { @for (entry, set, _) in broken {
-                @let model = Target::new(*entry, set);
-                a.run href=(address::counterexample(model, row.id)) { (entry.name) " " (rules(set)) } " "
+                @let model = Target::new(entry.clone(), set);
+                a.run href=(address::counterexample(&model, row.id)) { (entry.name) " " (rules(set)) } " "
             } }
         }
     }
@@ -250,11 +250,11 @@ fn plan_row(mutant: &'static Mutant, plan: &MutantPlan) -> Markup {
     };
     html! {
         div {
-            a.open href=(address::page(model)) { (plan.scenario) " " (rules(plan.rules)) @if plan.fair { ", liveness" } }
+            a.open href=(address::page(&model)) { (plan.scenario) " " (rules(plan.rules)) @if plan.fair { ", liveness" } }
             @match &plan.expected {
-                Expected::Killed(id) => (property(model, *id)),
+                Expected::Killed(id) => (property(&model, *id)),
                 Expected::KnownLimit(breaks, why) => {
-                    (property(model, *breaks))
+                    (property(&model, *breaks))
                     span.dim title=(why) { "known limit" }
                 }
                 Expected::Equivalent(_, masked_by) => {

@@ -90,12 +90,12 @@ pub enum RulesArg {
 
 impl RulesArg {
     /// The scenario under a variant of Kafka's rules, if one is selected.
-    pub fn applied_to(self, entry: &'static Entry) -> &'static Entry {
+    pub fn applied_to(self, entry: &Entry) -> Entry {
         match self {
             Self::Tv2Fixed => entry.fixed(),
             Self::Trunk => entry.on_trunk(),
             Self::Fencepost | Self::FencepostTv1 | Self::FencepostUpgrade => entry.on_fencepost(),
-            Self::Tv1 | Self::Tv2 | Self::Upgrade | Self::All => entry,
+            Self::Tv1 | Self::Tv2 | Self::Upgrade | Self::All => entry.clone(),
         }
     }
 

@@ -43,15 +43,15 @@ impl UserInputs {
     ///
     /// # Errors
     /// If a file cannot be read, or is not a valid scenario; the error then includes the line.
-    pub fn entries(&self) -> Result<Vec<&'static Entry>, Failure> {
+    pub fn entries(&self) -> Result<Vec<Entry>, Failure> {
         self.files.iter().map(|path| entry(path)).collect()
     }
 
     /// The same run with the rule overrides applied.
     pub fn changed(
-        (entry, rules): (&'static Entry, RuleSet),
+        (entry, rules): (Entry, RuleSet),
         settings: &[Setting],
-    ) -> (&'static Entry, RuleSet) {
+    ) -> (Entry, RuleSet) {
         (entry.with_settings(settings), rules)
     }
 
@@ -66,7 +66,7 @@ pub fn agree(settings: &[Setting]) -> Result<(), Failure> {
     Setting::agree(settings).map_err(|error| Failure::Usage(error.to_string()))
 }
 
-fn entry(path: &Path) -> Result<&'static Entry, Failure> {
+fn entry(path: &Path) -> Result<Entry, Failure> {
     let text = input::small_text(path)?;
     // The appended newline makes even a one-line file parse as a file.
     scenarios::named(&format!("{text}\n")).map_err(|source| Failure::Trace {
@@ -108,9 +108,9 @@ mod tests {
         let rule = Setting::read("log.timer_bumps_epoch=off").expect("a rule");
         let changed = late.with_settings(std::slice::from_ref(&rule));
         assert_eq!(argument(late), "late");
-        assert_eq!(argument(changed), "late --rule log.timer_bumps_epoch=off");
-        assert!(std::ptr::eq(changed, late.with_settings(&[rule])));
+        assert_eq!(argument(&changed), "late --rule log.timer_bumps_epoch=off");
+        assert_eq!(changed.word(), late.with_settings(&[rule]).word());
         let own = scenarios::named("P: id 0, send p0;faults: timer 1").expect("a scenario");
-        assert_eq!(argument(own), "'P: id 0, send p0;faults: timer 1'");
+        assert_eq!(argument(&own), "'P: id 0, send p0;faults: timer 1'");
     }
 }

@@ -30,7 +30,7 @@ struct Pairs {
 
 #[derive(Serialize)]
 struct Searched {
-    scenario: &'static str,
+    scenario: String,
     rules: &'static str,
     distinct: u64,
     incomplete: Option<String>,
@@ -63,9 +63,9 @@ pub(super) fn run(args: &Coverage, json: bool, progress: bool) -> Result<Exit, F
     let mut runs = Vec::new();
     progress::begin(selected.len());
     for run in selected {
-        let name = run::name(run, None);
+        let name = run::name(&run, None);
         let options = run::options(&name, &args.limits, args.limits.thread_count(), progress);
-        let model = System::of(run.0, run.1);
+        let model = System::of(&run.0, run.1);
         let (found, seen) = fencepost_runs::protocol::cells(&model, &options);
         let reached = format!("{} cells reached", seen.len());
         interrupt::finished([match &found.incomplete {
@@ -101,15 +101,15 @@ pub(super) fn run(args: &Coverage, json: bool, progress: bool) -> Result<Exit, F
 fn selected(args: &Coverage) -> Result<Vec<Run>, Failure> {
     let mut runs = select::runs(&args.scenarios, RulesArg::All)?;
     for entry in args.inputs.entries()? {
-        runs.extend(select::runs_of(entry, RulesArg::All));
+        runs.extend(select::runs_of(&entry, RulesArg::All));
     }
-    warnings::print(runs.iter().copied().map(Target::from));
+    warnings::print(runs.iter().cloned().map(Target::from));
     if runs.is_empty() {
         let entries = scenario::CATALOGUE
             .iter()
             .filter(|entry| entry.profile != Profile::Nightly)
             // Crowds are too large to search.
-            .filter(|entry| !CROWDS.contains(&entry.name));
+            .filter(|entry| !CROWDS.contains(&entry.name.as_str()));
         runs.extend(entries.flat_map(|entry| select::runs_of(entry, RulesArg::All)));
     }
     let settings = args.inputs.settings()?;

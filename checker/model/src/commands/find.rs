@@ -59,7 +59,7 @@ pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
         let mut out = describe(&report, found.as_ref(), args.verbose);
         if found.is_none() {
             out += &scope(&plan.assumed, &plan.not_searched);
-            out += &idle::warnings(idle.iter().map(|(target, it)| (*target, it)));
+            out += &idle::warnings(idle.iter().map(|(target, it)| (target, it)));
         }
         out += &warnings::text(&warnings);
         out.extend(saved.map(|path| format!("Saved:      {path}\n")));
@@ -97,14 +97,14 @@ fn plan(args: &Find, condition: &Condition) -> Result<Plan, Failure> {
     let named = model::named_targets(&args.scenarios, &args.inputs.entries()?, args.rules)?;
     let settings = args.inputs.settings()?;
     let mutant = args.mutant.as_deref().map(model::mutant).transpose()?;
-    let modify = |target: Target| target.with_settings(&settings)?.with_mutant(mutant);
+    let modify = |target: &Target| target.with_settings(&settings)?.with_mutant(mutant);
     if !named.is_empty() {
-        let targets: Vec<_> = named.into_iter().map(modify).collect::<Result<_, _>>()?;
+        let targets: Vec<_> = named.iter().map(modify).collect::<Result<_, _>>()?;
         return Plan::new(condition, &targets, Scope::Named);
     }
     let scenarios = SCENARIOS.iter().filter(|it| it.profile == Profile::Default);
-    let targets = scenarios.flat_map(|it| Target::all(*it, args.rules));
-    let targets = Vec::from_iter(targets.filter_map(|target| modify(target).ok()));
+    let targets = scenarios.flat_map(|it| Target::all(it, args.rules));
+    let targets = Vec::from_iter(targets.filter_map(|target| modify(&target).ok()));
     if targets.is_empty() {
         let error = "no default scenario runs under these rules";
         return Err(Failure::Usage(error.to_owned()));
@@ -143,7 +143,7 @@ pub fn runs(scenarios: &[String], rules: RulesArg, own: &UserInputs) -> Result<V
     for entry in &files {
         runs.extend(select::some_runs_of(entry, rules)?);
     }
-    warnings::print(runs.iter().copied().map(Target::from));
+    warnings::print(runs.iter().cloned().map(Target::from));
     if scenarios.is_empty() && files.is_empty() {
         let entries = scenario::CATALOGUE
             .iter()
@@ -202,7 +202,7 @@ fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
         text.extend(report.assumptions.iter().map(|it| format!("    {it}\n")));
         return text;
     };
-    let (target, run) = (trace.target, &replay.execution);
+    let (target, run) = (&trace.target, &replay.execution);
     let _ = writeln!(
         text,
         "  {} steps in {} under {}: {}\n",
@@ -213,7 +213,7 @@ fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
     );
     // A defect's own condition need not name a property.
     let property = run.sought.or(Defect::found_in(trace).map(|it| it.property));
-    if let Some(cause) = property.and_then(|id| Cause::of(target, id, run)) {
+    if let Some(cause) = property.and_then(|id| Cause::of(&target, id, run)) {
         text += &text::cause(&cause);
     }
     text += &match verbose {
@@ -246,7 +246,7 @@ struct Example {
     condition: &'static str,
     #[serde(rename = "says")]
     description: &'static str,
-    scenario: &'static str,
+    scenario: String,
     found: bool,
 }
 
@@ -256,7 +256,7 @@ fn list(json: bool) -> Result<Exit, Failure> {
         let to_example = |it: &fencepost_spec_models::query::Example| Example {
             condition: it.asks,
             description: it.description,
-            scenario: it.scenario,
+            scenario: it.scenario.to_owned(),
             found: it.found,
         };
         let examples = EXAMPLES.iter().map(to_example).collect();

@@ -125,12 +125,12 @@ fn reached(witness: &Witness, save: Option<&Path>) -> Result<Reached, Failure> {
         ..Options::default()
     };
     let run = (select::scenario(witness.scenario)?, witness.rules);
-    let found = protocol::search_with(&run::world(run, None), checks, &options);
+    let found = protocol::search_with(&run::world(&run, None), checks, &options);
     let hit = found.violation(witness.id.name());
     let saved = match hit {
         Some(hit) => {
             let claim = Expect::Witness(witness.id);
-            let mut trace = Trace::new::<System>(run.into(), claim, &hit.trace.actions);
+            let mut trace = Trace::new::<System>(&run.into(), claim, &hit.trace.actions);
             witness.description.clone_into(&mut trace.description);
             trace.save(save)?
         }
@@ -151,7 +151,7 @@ fn violated_by_kafka(id: Id, save: Option<&Path>) -> Result<Option<Reached>, Fai
         return Ok(None);
     };
     let target = Target::from((select::scenario(witness.scenario)?, witness.rules));
-    let found = violations(target, Some(id), Options::default())?;
+    let found = violations(&target, Some(id), Options::default())?;
     let trace = found.trace(id);
     Ok(Some(Reached {
         scenario: witness.scenario,

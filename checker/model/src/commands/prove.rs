@@ -348,7 +348,7 @@ fn refinement_lines(report: &Proof, mutant: Option<&str>) -> Vec<String> {
         lines.extend(shown.map(|(number, line)| format!("  {number:>3} {line}")));
         lines.push(mismatch_text(&failure.mismatch, "the model"));
         lines.extend(mutant.map(|mutant| {
-            let (program, scenario) = (program::name(), last.scenario);
+            let (program, scenario) = (program::name(), &last.scenario);
             let rules = report.version.rule_set().name();
             format!("See the model's violations:  {program} check {scenario} --rules {rules} --mutant {mutant}")
         }));

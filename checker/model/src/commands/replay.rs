@@ -16,7 +16,7 @@ struct Report<'a> {
     trace: String,
     on: &'static str,
     story: &'a str,
-    scenario: &'static str,
+    scenario: String,
     rules: &'static str,
     mutant: Option<&'static str>,
     expected: String,
@@ -50,14 +50,14 @@ pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
         trace: path.display().to_string(),
         on: "spec",
         story: &trace.description,
-        scenario: trace.target.scenario.name,
+        scenario: trace.target.scenario.name.clone(),
         rules: trace.target.rules_name(),
         mutant: trace.target.mutant_id(),
         expected: trace.expect.to_string(),
         steps: trace.lines.len(),
         violations: violated.map(|id| id.name()).collect(),
         not_enabled: replayed.as_ref().err(),
-        skipped: Vec::from_iter(omitted(trace.target, None)),
+        skipped: Vec::from_iter(omitted(&trace.target, None)),
     };
     let expected = expectation(&trace.expect);
     let (verdict, reason) = match &replayed {
@@ -108,11 +108,11 @@ fn conclusion(trace: &Trace, replay: &Replay) -> String {
     let mut text = text::ending(trace, false).map_or_else(String::new, |it| format!("  {it}\n"));
     text += &wrap::after("  Violated at the end: ", &format!("{violated}."));
     text += &format!("  Expected: {}: {verdict}.\n", expectation(&trace.expect));
-    if let Some(omitted) = omitted(trace.target, None) {
+    if let Some(omitted) = omitted(&trace.target, None) {
         text += &wrap::after("  Not checked: ", &format!("{omitted}."));
     }
     if let Some(id) = replay.violation(trace) {
-        if let Some(cause) = Cause::of(trace.target, id, run) {
+        if let Some(cause) = Cause::of(&trace.target, id, run) {
             text += &text::cause(&cause);
         }
         text += &text::harm(run, id);

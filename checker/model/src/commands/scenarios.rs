@@ -3,7 +3,7 @@
 use crate::args::Scenarios;
 use crate::bounds::Bounds;
 use crate::exit::{Exit, Failure};
-use crate::model::{self, Model, SCENARIOS, Source, Target};
+use crate::model::{self, Model, SCENARIOS, Target};
 use crate::output::{bold, print_json, print_report, print_text, print_verbatim};
 use crate::wrap;
 use fencepost_spec::scenario::{Profile, overflow};
@@ -18,9 +18,9 @@ struct Report {
 
 #[derive(Serialize)]
 struct Scenario {
-    name: &'static str,
+    name: String,
     #[serde(rename = "says")]
-    description: &'static str,
+    description: String,
     profile: &'static str,
     runs: Vec<Run>,
 }
@@ -39,9 +39,9 @@ pub(super) fn run(args: &Scenarios, json: bool) -> Result<Exit, Failure> {
         return faults(json);
     }
     let scenarios = match args.names.as_slice() {
-        [] => SCENARIOS.iter().copied().map(listed).collect(),
+        [] => SCENARIOS.iter().map(listed).collect(),
         [name] if overflow::is_selected_by(name) => overflow::all()
-            .map(|entry| listed(Source::Protocol(entry).into()))
+            .map(|entry| listed(&entry.clone().into()))
             .collect(),
         names => return files(names, json),
     };
@@ -86,7 +86,7 @@ fn faults(json: bool) -> Result<Exit, Failure> {
 #[serde(untagged)]
 enum Named {
     /// As a file.
-    File { name: &'static str, file: String },
+    File { name: String, file: String },
     /// A scenario of a node with a disk or of group offsets, neither of which has a file format.
     Listed(Scenario),
 }
@@ -117,14 +117,14 @@ fn named(name: &str) -> Result<Named, Failure> {
     let scenario = model::scenario(name)?;
     Ok(match scenario.entry() {
         Some(entry) => Named::File {
-            name: entry.name,
+            name: entry.name.clone(),
             file: entry.file(),
         },
-        None => Named::Listed(listed(scenario)),
+        None => Named::Listed(listed(&scenario)),
     })
 }
 
-fn listed(scenario: model::Scenario) -> Scenario {
+fn listed(scenario: &model::Scenario) -> Scenario {
     let runs = scenario.runs.iter().map(|(rules, _)| Run {
         rules: rules.name(),
         expected_violations: scenario
@@ -132,12 +132,12 @@ fn listed(scenario: model::Scenario) -> Scenario {
             .iter()
             .map(|id| id.name())
             .collect(),
-        assumptions: Target::new(scenario, *rules).model().assumptions(),
-        bounds: Target::new(scenario, *rules).model().bounds(),
+        assumptions: Target::new(scenario.clone(), *rules).model().assumptions(),
+        bounds: Target::new(scenario.clone(), *rules).model().bounds(),
     });
     Scenario {
-        name: scenario.name,
-        description: scenario.description,
+        name: scenario.name.clone(),
+        description: scenario.description.clone(),
         profile: word(scenario.profile),
         runs: runs.collect(),
     }
@@ -154,7 +154,7 @@ fn word(profile: Profile) -> &'static str {
 fn text(scenario: &Scenario) -> String {
     let mut text = format!(
         "{} ({})\n  {}\n",
-        bold(scenario.name),
+        bold(&scenario.name),
         scenario.profile,
         scenario.description
     );

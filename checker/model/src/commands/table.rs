@@ -77,7 +77,7 @@ pub(super) fn run(args: &Table, json: bool) -> Result<Exit, Failure> {
     if args.rules.variant().is_some() && args.rules != RulesArg::Tv2Fixed {
         let variant = args
             .rules
-            .applied_to(crate::select::scenario("smoke")?)
+            .applied_to(&crate::select::scenario("smoke")?)
             .protocol_rules(RuleSet::Tv2);
         settings.splice(
             ..0,

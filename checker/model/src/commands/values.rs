@@ -51,7 +51,7 @@ pub(super) fn run(args: &Mutants, json: bool) -> Result<Exit, Failure> {
 fn line(tried: &Trial) -> String {
     let verdict = match (&tried.killed, tried.why) {
         (Some(it), None) => {
-            let (scenario, rules, steps) = (it.scenario, it.rules, it.steps);
+            let (scenario, rules, steps) = (&it.scenario, it.rules, it.steps);
             format!(
                 "violates {} in {steps} steps of {scenario} {rules}",
                 crate::output::property_names([it.property])

@@ -24,7 +24,7 @@ struct Explanation {
 fn explanation(trace: &Trace, replay: &Replay) -> Option<Explanation> {
     let run = &replay.execution;
     let id = replay.violation(trace)?;
-    let cause = Cause::of(trace.target, id, run);
+    let cause = Cause::of(&trace.target, id, run);
     let summary = html! {
         h3 { (crate::output::violation_title(id)) }
         @if let Some(cause) = &cause {

@@ -131,34 +131,34 @@ fn own_states<M: Model + Variant>(states: &[AnyState]) -> Vec<M::State> {
 
 impl Target {
     /// Builds the model to search.
-    pub fn model(self) -> AnyModel {
-        dispatch!(Source, self.scenario.source, |entry, M| {
+    pub fn model(&self) -> AnyModel {
+        dispatch!(Source, &self.scenario.source, |entry, M| {
             M::build(entry, self).into_any()
         })
     }
 
     /// The same model without the mutant and the rule changes.
-    pub(crate) fn unmodified_model(self) -> AnyModel {
-        dispatch!(Source, self.scenario.source, |entry, M| {
+    pub(crate) fn unmodified_model(&self) -> AnyModel {
+        dispatch!(Source, &self.scenario.source, |entry, M| {
             M::unmodified(entry, self).into_any()
         })
     }
 
     /// The same model with each of the rules that repair the known violations.
-    pub(crate) fn repaired_models(self) -> Vec<AnyModel> {
-        dispatch!(Source, self.scenario.source, |_, M| {
+    pub(crate) fn repaired_models(&self) -> Vec<AnyModel> {
+        dispatch!(Source, &self.scenario.source, |_, M| {
             M::repaired(self).into_iter().map(M::into_any).collect()
         })
     }
 
     /// The names of the model's properties, in the order of their bits.
-    pub(crate) fn property_names(self) -> &'static [&'static str] {
-        dispatch!(Source, self.scenario.source, |_, M| M::PROPERTIES)
+    pub(crate) fn property_names(&self) -> &'static [&'static str] {
+        dispatch!(Source, &self.scenario.source, |_, M| M::PROPERTIES)
     }
 
     /// How the model's states spill to disk, if they can.
-    pub(crate) fn codec(self) -> Option<Codec<AnyState>> {
-        dispatch!(Source, self.scenario.source, |_, M| codec::<M>())
+    pub(crate) fn codec(&self) -> Option<Codec<AnyState>> {
+        dispatch!(Source, &self.scenario.source, |_, M| codec::<M>())
     }
 }
 

@@ -6,6 +6,7 @@ use fencepost_spec::scenario::{Entry, Profile, RuleSet};
 use fencepost_spec_models::{
     cluster, connections, consumer_group, journal, offsets, replicas, shards,
 };
+use std::sync::Arc;
 
 /// The models, in the order in which reports list them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,9 +37,9 @@ impl Kind {
 }
 
 /// A scenario's entry in the catalogue of its model.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub enum Source {
-    Protocol(&'static Entry),
+    Protocol(Arc<Entry>),
     Journal(&'static journal::catalogue::Entry),
     Offsets(&'static offsets::catalogue::Entry),
     Cluster(&'static cluster::Entry),
@@ -49,13 +50,13 @@ pub enum Source {
 }
 
 /// A bounded configuration of a model.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Scenario {
-    pub name: &'static str,
-    pub description: &'static str,
+    pub name: String,
+    pub description: String,
     pub profile: Profile,
     /// The rule sets that it runs under, each with its known violations.
-    pub runs: &'static [(RuleSet, &'static [properties::Id])],
+    pub runs: Vec<(RuleSet, Vec<Id>)>,
     pub kind: Kind,
     pub source: Source,
 }
@@ -68,7 +69,16 @@ const HOLDS: &[(RuleSet, &[properties::Id])] = &[(RuleSet::Tv1, &[]), (RuleSet::
 impl From<Source> for Scenario {
     fn from(source: Source) -> Self {
         let (kind, name, description, profile, runs) = match source {
-            Source::Protocol(it) => (Kind::Protocol, it.name, it.description, it.profile, it.runs),
+            Source::Protocol(it) => {
+                return Self {
+                    name: it.name.clone(),
+                    description: it.description.clone(),
+                    profile: it.profile,
+                    runs: it.runs.clone(),
+                    kind: Kind::Protocol,
+                    source: Source::Protocol(it),
+                };
+            }
             Source::Journal(it) => (Kind::Journal, it.name, it.description, it.profile, it.runs),
             Source::Offsets(it) => (
                 Kind::Offsets,
@@ -106,29 +116,32 @@ impl From<Source> for Scenario {
             ),
         };
         Self {
-            name,
-            description,
+            name: name.to_owned(),
+            description: description.to_owned(),
             profile,
-            runs,
+            runs: Vec::from_iter(runs.iter().map(|(rules, known)| (*rules, known.to_vec()))),
             kind,
             source,
         }
     }
 }
 
+impl From<Entry> for Scenario {
+    fn from(entry: Entry) -> Self {
+        Source::Protocol(Arc::new(entry)).into()
+    }
+}
+
 impl Scenario {
     /// The properties that the unmodified rules are known to violate.
-    pub fn known_violations(self, rules: RuleSet) -> Vec<Id> {
-        if let Some(entry) = self.entry() {
-            return entry.known_violations(rules);
-        }
+    pub fn known_violations(&self, rules: RuleSet) -> Vec<Id> {
         let run = self.runs.iter().filter(|(set, _)| *set == rules);
-        run.flat_map(|(_, ids)| *ids).copied().collect()
+        run.flat_map(|(_, ids)| ids).copied().collect()
     }
 
     /// Its entry if it belongs to the protocol model, the only one with scenario files and rule changes.
-    pub fn entry(self) -> Option<&'static Entry> {
-        match self.source {
+    pub fn entry(&self) -> Option<&Entry> {
+        match &self.source {
             Source::Protocol(entry) => Some(entry),
             Source::Journal(_)
             | Source::Offsets(_)
@@ -141,11 +154,11 @@ impl Scenario {
     }
 
     /// Its identifier in a trace or URL: its name, or the whole text of a user-defined scenario.
-    pub fn key(self) -> &'static str {
-        self.entry().map_or(self.name, Entry::word)
+    pub fn key(&self) -> &str {
+        self.entry().map_or(&self.name, Entry::word)
     }
 
-    pub fn rule_sets(self) -> impl Iterator<Item = RuleSet> {
+    pub fn rule_sets(&self) -> impl Iterator<Item = RuleSet> {
         self.runs.iter().map(|(rules, _)| *rules)
     }
 }

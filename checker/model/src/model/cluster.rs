@@ -39,7 +39,7 @@ impl Catalogued for Cluster {
         MUTANTS.iter().map(describe).collect()
     }
 
-    fn build(entry: &Entry, target: Target) -> Self {
+    fn build(entry: &Entry, target: &Target) -> Self {
         let mutant = MUTANTS.iter().find(|it| Some(it.id) == target.mutant_id());
         let mut model = Self::new(entry, target.rules, mutant);
         target.apply_our_rules(&mut model.leader.system.rules);

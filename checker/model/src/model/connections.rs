@@ -32,7 +32,7 @@ impl Catalogued for Connections {
         MUTANTS.iter().map(describe).collect()
     }
 
-    fn build(entry: &Entry, target: Target) -> Self {
+    fn build(entry: &Entry, target: &Target) -> Self {
         let mutant = MUTANTS.iter().find(|it| Some(it.id) == target.mutant_id());
         Self::new(entry, mutant)
     }

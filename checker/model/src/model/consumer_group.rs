@@ -29,7 +29,7 @@ impl Catalogued for ConsumerGroup {
         MUTANTS.iter().map(describe).collect()
     }
 
-    fn build(entry: &Entry, target: Target) -> Self {
+    fn build(entry: &Entry, target: &Target) -> Self {
         let mutant = MUTANTS.iter().find(|it| Some(it.id) == target.mutant_id());
         Self::new(entry, target.rules, mutant)
     }

@@ -30,21 +30,21 @@ pub trait Catalogued: Model {
 
     fn mutants() -> Vec<Mutant>;
 
-    fn build(entry: &'static Self::Entry, target: Target) -> Self;
+    fn build(entry: &Self::Entry, target: &Target) -> Self;
 
     /// The same model without the target's mutant and rule changes.
-    fn unmodified(entry: &'static Self::Entry, target: Target) -> Self {
+    fn unmodified(entry: &Self::Entry, target: &Target) -> Self {
         Self::build(
             entry,
-            Target {
+            &Target {
                 mutant: None,
-                ..target
+                ..target.clone()
             },
         )
     }
 
     /// The same model with each of the rules that repair the target's known violations.
-    fn repaired(_: Target) -> Vec<Self> {
+    fn repaired(_: &Target) -> Vec<Self> {
         Vec::new()
     }
 }

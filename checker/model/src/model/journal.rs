@@ -53,7 +53,7 @@ impl Catalogued for Node {
         MUTANTS.iter().map(describe).collect()
     }
 
-    fn build(entry: &Entry, target: Target) -> Self {
+    fn build(entry: &Entry, target: &Target) -> Self {
         let mutant = target.mutant_id().and_then(mutants::find);
         let mut node = entry.model(target.rules, mutant);
         for plan in mutant.iter().flat_map(|it| it.plans) {

@@ -30,7 +30,7 @@ impl Catalogued for Group {
         MUTANTS.iter().map(describe).collect()
     }
 
-    fn build(entry: &Entry, target: Target) -> Self {
+    fn build(entry: &Entry, target: &Target) -> Self {
         entry.group(target.rules, target.mutant_id().and_then(mutants::find))
     }
 }

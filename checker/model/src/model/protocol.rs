@@ -19,6 +19,7 @@ use fencepost_spec_models::query::Condition;
 use fencepost_spec_models::scenarios::Edit;
 use fencepost_spec_models::scenarios::known_violations;
 use fencepost_spec_models::trace_file::Expect;
+use std::sync::Arc;
 
 impl Catalogued for System {
     type Entry = Entry;
@@ -26,7 +27,8 @@ impl Catalogued for System {
     const PROPERTIES: &[&str] = NAMES;
 
     fn scenarios() -> Vec<Source> {
-        scenario::CATALOGUE.iter().map(Source::Protocol).collect()
+        let entries = scenario::CATALOGUE.iter().cloned().map(Arc::new);
+        entries.map(Source::Protocol).collect()
     }
 
     fn mutants() -> Vec<Mutant> {
@@ -41,7 +43,7 @@ impl Catalogued for System {
         MUTANTS.iter().map(describe).collect()
     }
 
-    fn build(entry: &'static Entry, target: Target) -> Self {
+    fn build(entry: &Entry, target: &Target) -> Self {
         let mutant = target.mutant_id().and_then(mutants::find);
         let mut model = Self::of(entry, target.rules);
         if let Some(mutant) = mutant {
@@ -64,17 +66,17 @@ impl Catalogued for System {
         model
     }
 
-    fn unmodified(entry: &'static Entry, target: Target) -> Self {
+    fn unmodified(entry: &Entry, target: &Target) -> Self {
         Self::build(
-            entry.without_settings(),
-            Target {
+            &entry.without_settings(),
+            &Target {
                 mutant: None,
-                ..target
+                ..target.clone()
             },
         )
     }
 
-    fn repaired(target: Target) -> Vec<Self> {
+    fn repaired(target: &Target) -> Vec<Self> {
         let Some((entry, rules)) = target.entry() else {
             return Vec::new();
         };
@@ -85,7 +87,7 @@ impl Catalogued for System {
             _ => line.starts_with("rule:").then_some(line),
         });
         changes
-            .map(|line| Self::build(entry.with_line(line), target))
+            .map(|line| Self::build(&entry.with_line(line), target))
             .collect()
     }
 }

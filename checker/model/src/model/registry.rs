@@ -52,8 +52,8 @@ pub static MUTANTS: LazyLock<Vec<Mutant>> =
 pub fn built_in(name: &str) -> Option<Scenario> {
     SCENARIOS
         .iter()
-        .copied()
         .find(|it| it.name.eq_ignore_ascii_case(name))
+        .cloned()
 }
 
 /// A built-in scenario, a fault combination, or a scenario defined inline.
@@ -61,11 +61,11 @@ pub fn scenario(name: &str) -> Result<Scenario, Failure> {
     match built_in(name) {
         Some(scenario) => Ok(scenario),
         None if name.contains(':') || select::is_known(name) => {
-            Ok(Source::Protocol(select::scenario(name)?).into())
+            Ok(select::scenario(name)?.into())
         }
         None => Err(select::no_scenario(
             name,
-            SCENARIOS.iter().map(|it| it.name),
+            SCENARIOS.iter().map(|it| it.name.as_str()),
         )),
     }
 }
@@ -79,7 +79,7 @@ pub fn mutant(id: &str) -> Result<&'static Mutant, Failure> {
 /// The targets of named scenarios and of scenario files. Each must run under one of the selected rule sets.
 pub fn named_targets(
     names: &[String],
-    files: &[&'static Entry],
+    files: &[Entry],
     rules: RulesArg,
 ) -> Result<Vec<Target>, Failure> {
     let mut targets = Vec::new();
@@ -90,20 +90,20 @@ pub fn named_targets(
             targets.extend(runs.into_iter().map(Target::from));
             continue;
         }
-        targets.extend(some_targets(scenario(name)?, rules)?);
+        targets.extend(some_targets(&scenario(name)?, rules)?);
     }
     for entry in files {
-        targets.extend(some_targets(Source::Protocol(entry).into(), rules)?);
+        targets.extend(some_targets(&entry.clone().into(), rules)?);
     }
     targets.sort_by_key(|target| target.scenario.kind);
     Ok(targets)
 }
 
 /// The targets of one scenario. Fails if there are none.
-fn some_targets(scenario: Scenario, rules: RulesArg) -> Result<Vec<Target>, Failure> {
+fn some_targets(scenario: &Scenario, rules: RulesArg) -> Result<Vec<Target>, Failure> {
     let targets = Vec::from_iter(Target::all(scenario, rules));
     match targets.is_empty() {
-        true => Err(select::not_under_these(scenario.name, scenario.rule_sets())),
+        true => Err(select::not_under_these(&scenario.name, scenario.rule_sets())),
         false => Ok(targets),
     }
 }

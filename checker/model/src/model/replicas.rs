@@ -33,7 +33,7 @@ impl Catalogued for Replicas {
         MUTANTS.iter().map(describe).collect()
     }
 
-    fn build(entry: &Entry, target: Target) -> Self {
+    fn build(entry: &Entry, target: &Target) -> Self {
         let mutant = MUTANTS.iter().find(|it| Some(it.id) == target.mutant_id());
         let mut model = Self::new(entry, target.rules, mutant);
         target.apply_our_rules(&mut model.system.rules);

@@ -16,7 +16,7 @@ pub fn is_scenario_file(name: &str) -> bool {
 }
 
 /// The arguments that select a target in another command. They name its file if it has one, instead of quoting its text.
-pub(crate) fn arguments(inputs: &UserInputs, target: Target) -> String {
+pub(crate) fn arguments(inputs: &UserInputs, target: &Target) -> String {
     let settings = inputs.settings().unwrap_or_default();
     let is_source = |path: &&PathBuf| {
         // A pipe cannot be read again, and /dev/stdin means something else to the next command.

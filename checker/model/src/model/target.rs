@@ -13,7 +13,7 @@ use fencepost_spec_models::scenarios::Edit;
 use fencepost_spec_models::scenarios::fencepost;
 
 /// A scenario under a rule set, optionally with a mutant.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Target {
     pub scenario: Scenario,
     pub rules: RuleSet,
@@ -28,7 +28,7 @@ pub struct Target {
 
 impl From<Run> for Target {
     fn from((entry, rules): Run) -> Self {
-        Self::new(Source::Protocol(entry).into(), rules)
+        Self::new(entry.into(), rules)
     }
 }
 
@@ -45,19 +45,19 @@ impl Target {
     }
 
     /// The inverse of [`Self::rules_word`]; `None` if the scenario does not run under these rules.
-    pub fn under(scenario: Scenario, word: &str) -> Option<Self> {
+    pub fn under(scenario: &Scenario, word: &str) -> Option<Self> {
         let mut sets = scenario.rule_sets();
         if let Some(rules) = RuleSet::parse(word) {
             return sets
                 .find(|it| *it == rules)
-                .map(|it| Self::new(scenario, it));
+                .map(|it| Self::new(scenario.clone(), it));
         }
         let mut ours = Self::all(scenario, RulesArg::Fencepost);
         ours.find(|target| target.rules_word() == word)
     }
 
     /// Its rules in a trace or URL, beside the scenario's key.
-    pub fn rules_word(self) -> &'static str {
+    pub fn rules_word(&self) -> &'static str {
         match self.has_our_rules {
             true => Variant::Fencepost.name(self.rules),
             false => self.rules.name(),
@@ -65,35 +65,35 @@ impl Target {
     }
 
     /// A scenario under each of the selected rule sets that it supports.
-    pub fn all(scenario: Scenario, selected: RulesArg) -> impl Iterator<Item = Self> {
+    pub fn all(scenario: &Scenario, selected: RulesArg) -> impl Iterator<Item = Self> + use<> {
         let is_repaired = selected.variant().is_some() && selected != RulesArg::Trunk;
         let scenario = match scenario.source {
             Source::Replicas(entry) if is_repaired => Source::Replicas(entry.fixed()).into(),
             Source::ConsumerGroup(entry) if is_repaired => {
                 Source::ConsumerGroup(entry.fixed()).into()
             }
-            _ => scenario,
+            _ => scenario.clone(),
         };
         // The other models have no rules of trunk, and must not appear to be checked under them.
         let applies = selected != RulesArg::Trunk || scenario.entry().is_some();
         let sets = scenario
             .rule_sets()
             .filter(move |rules| applies && selected.sets().contains(rules));
-        sets.map(move |rules| Self {
+        Vec::from_iter(sets).into_iter().map(move |rules| Self {
             has_our_rules: selected.is_fencepost() && scenario.entry().is_none(),
-            ..Self::new(scenario, rules).edited(|it| selected.applied_to(it))
+            ..Self::new(scenario.clone(), rules).edited(|it| selected.applied_to(it))
         })
     }
 
     /// Changes the rules of the actors in a model other than the protocol model, if this target has our broker's.
-    pub(super) fn apply_our_rules(self, rules: &mut ProtocolRules) {
+    pub(super) fn apply_our_rules(&self, rules: &mut ProtocolRules) {
         if self.has_our_rules {
             fencepost::apply_to_actors(rules);
         }
     }
 
     /// Fails if the mutant belongs to another model.
-    pub fn with_mutant(self, mutant: Option<&'static Mutant>) -> Result<Self, Failure> {
+    pub fn with_mutant(&self, mutant: Option<&'static Mutant>) -> Result<Self, Failure> {
         match mutant {
             Some(mutant) if mutant.kind != self.scenario.kind => Err(Failure::Usage(format!(
                 "mutant {} belongs to the {} model, but scenario `{}` to the {} model",
@@ -102,12 +102,12 @@ impl Target {
                 self.scenario.name,
                 self.scenario.kind.name()
             ))),
-            _ => Ok(Self { mutant, ..self }),
+            _ => Ok(Self { mutant, ..self.clone() }),
         }
     }
 
     /// Fails if the model's rules cannot be changed.
-    pub fn with_settings(self, settings: &[Setting]) -> Result<Self, Failure> {
+    pub fn with_settings(&self, settings: &[Setting]) -> Result<Self, Failure> {
         if self.entry().is_none() && !settings.is_empty() {
             return Err(Failure::Usage(format!(
                 "--rule applies to the protocol model, but scenario `{}` belongs to the {} model",
@@ -118,66 +118,72 @@ impl Target {
         Ok(self.edited(|entry| entry.with_settings(settings)))
     }
 
-    pub fn with_faults(self, budgets: Budgets) -> Self {
+    pub fn with_faults(&self, budgets: Budgets) -> Self {
         self.edited(|entry| entry.with_budgets(budgets))
     }
 
     /// The same scenario with `retriable: sent`.
-    pub fn with_retriable_errors(self) -> Self {
+    pub fn with_retriable_errors(&self) -> Self {
         self.edited(|entry| match entry.scenario(self.rules).blocking {
             true => entry.with_line("retriable: sent"),
-            false => entry,
+            false => entry.clone(),
         })
     }
 
     /// The same scenario with `answers: in steps`.
-    pub fn with_every_delivery_a_step(self) -> Self {
+    pub fn with_every_delivery_a_step(&self) -> Self {
         self.edited(|entry| match entry.scenario(self.rules).granularity {
-            Granularity::E0 => entry,
+            Granularity::E0 => entry.clone(),
             Granularity::E2 => entry.with_line("answers: in steps"),
         })
     }
 
-    fn edited(mut self, edit: impl FnOnce(&'static Entry) -> &'static Entry) -> Self {
-        if let Some(entry) = self.scenario.entry() {
-            self.scenario = Source::Protocol(edit(entry)).into();
-        }
-        self
+    fn edited(&self, edit: impl FnOnce(&Entry) -> Entry) -> Self {
+        let scenario = match self.scenario.entry() {
+            Some(entry) => edit(entry).into(),
+            None => self.scenario.clone(),
+        };
+        Self { scenario, ..*self }
     }
 
     /// Whether it disables the guard that a mutant's plan for this scenario and rule set names.
-    pub fn disables(self, guard: &str, scenario: &str, rules: RuleSet) -> bool {
+    pub fn disables(&self, guard: &str, scenario: &str, rules: RuleSet) -> bool {
         self.disabled_guard == Some(guard) && self.scenario.name == scenario && self.rules == rules
     }
 
     /// The same with further lines of a scenario file.
-    pub fn with_lines(self, lines: &str) -> Self {
+    pub fn with_lines(&self, lines: &str) -> Self {
         self.edited(|entry| entry.with_line(lines))
     }
 
-    /// Its run if it belongs to the protocol model.
-    pub fn entry(self) -> Option<Run> {
+    /// A copy of its run if it belongs to the protocol model.
+    pub fn run(&self) -> Option<Run> {
+        Some((self.scenario.entry()?.clone(), self.rules))
+    }
+
+    /// Its scenario and rule set if it belongs to the protocol model.
+    pub fn entry(&self) -> Option<(&Entry, RuleSet)> {
         Some((self.scenario.entry()?, self.rules))
     }
 
     /// The value of `--rules` that selects it.
-    pub fn rules_name(self) -> &'static str {
+    pub fn rules_name(&self) -> &'static str {
         let entry = self.scenario.entry();
         entry.map_or(self.rules_word(), |it| it.rules_name(self.rules))
     }
 
-    pub fn mutant_id(self) -> Option<&'static str> {
+    pub fn mutant_id(&self) -> Option<&'static str> {
         self.mutant.map(|mutant| mutant.id)
     }
 
     /// The changed rules, as `KEY=VALUE`.
-    pub fn changed_rules(self) -> Vec<String> {
+    pub fn changed_rules(&self) -> Vec<String> {
         let settings = self.scenario.entry().into_iter().flat_map(Entry::settings);
         settings.map(ToString::to_string).collect()
     }
 
     /// The mutant's id and the changed rules; `None` under the unmodified rules.
-    pub fn modification(self) -> Option<String> {
+    pub fn modification(&self) -> Option<String> {
         let changes = self.scenario.entry().and_then(run::changes);
         let parts = self
             .mutant_id()
@@ -187,34 +193,34 @@ impl Target {
         parts.reduce(|mutant, changes| format!("{mutant} with {changes}"))
     }
 
-    pub fn description(self) -> &'static str {
+    pub fn description(&self) -> &str {
         self.mutant
-            .map_or(self.scenario.description, |it| it.description)
+            .map_or(&self.scenario.description, |it| it.description)
     }
 
     /// Its name in titles and progress lines.
-    pub fn title(self) -> String {
+    pub fn title(&self) -> String {
         let changed = self.changed_rules();
         let words = self
             .mutant_id()
             .into_iter()
-            .chain([self.scenario.name, self.rules_name()]);
+            .chain([self.scenario.name.as_str(), self.rules_name()]);
         let mut words: Vec<&str> = words.collect();
         words.extend(changed.iter().map(String::as_str));
         words.join(" ")
     }
 
     /// The command-line arguments that select it.
-    pub fn arguments(self) -> String {
+    pub fn arguments(&self) -> String {
         let scenario = self
             .scenario
             .entry()
-            .map_or_else(|| self.scenario.name.to_owned(), user_inputs::argument);
+            .map_or_else(|| self.scenario.name.clone(), user_inputs::argument);
         format!("{scenario} {}", self.options())
     }
 
     /// The arguments after the scenario.
-    pub(crate) fn options(self) -> String {
+    pub(crate) fn options(&self) -> String {
         let mutant = self.mutant_id().map(|id| format!(" --mutant {id}"));
         format!(
             "--rules {}{}",
@@ -224,8 +230,8 @@ impl Target {
     }
 
     /// The properties that the unmodified rules are known to violate.
-    pub fn known_violations(self) -> Vec<Id> {
-        if self.has_our_rules && fencepost::cause(self.scenario.name).is_none() {
+    pub fn known_violations(&self) -> Vec<Id> {
+        if self.has_our_rules && fencepost::cause(&self.scenario.name).is_none() {
             return Vec::new();
         }
         let ids = self.scenario.known_violations(self.rules).into_iter();
@@ -234,11 +240,11 @@ impl Target {
     }
 
     /// The properties that the mutant is expected to violate here; without one, the known violations.
-    pub fn expected_violations(self) -> Vec<Id> {
+    pub fn expected_violations(&self) -> Vec<Id> {
         let Some(mutant) = self.mutant else {
             return self.known_violations();
         };
-        let here = (self.scenario.name, self.rules, self.fair);
+        let here = (self.scenario.name.as_str(), self.rules, self.fair);
         let plans = mutant
             .plans
             .iter()

@@ -54,7 +54,7 @@ pub struct Observed {
 /// [`Failure`] for a checkpoint that cannot be used.
 pub(crate) fn search(
     method: &Method,
-    run: Run,
+    run: &Run,
     name: &str,
     model: System,
     options: &Options,
@@ -116,7 +116,7 @@ pub(crate) fn search(
             };
             found.map_err(|source| kept.failed(source))?
         }
-        (How::Bfs(_), None) => match FaultCombination::of(run.0).filter(|_| !method.symmetry) {
+        (How::Bfs(_), None) => match FaultCombination::of(&run.0).filter(|_| !method.symmetry) {
             Some(pair) => {
                 let (found, coverage) = search.interaction(pair.faults, method.reports_details)?;
                 met = Some(coverage);
@@ -125,7 +125,7 @@ pub(crate) fn search(
             None => search.breadth_first(),
         },
         (How::Dfs, _) => search.depth_first(),
-        (How::Simulate(walks), _) => match FaultCombination::of(run.0) {
+        (How::Simulate(walks), _) => match FaultCombination::of(&run.0) {
             Some(combination) => {
                 let (found, coverage) = search.walks_injecting(*walks, combination.faults)?;
                 met = Some(coverage);
@@ -166,7 +166,7 @@ fn mask(ids: &[Id]) -> u32 {
 }
 
 /// Identifies a checkpoint's run. For a user-defined scenario it includes the whole definition, which the user may edit.
-fn label(method: &Method, run: Run, name: &str) -> String {
+fn label(method: &Method, run: &Run, name: &str) -> String {
     let symmetry = if method.symmetry {
         " with symmetry"
     } else {

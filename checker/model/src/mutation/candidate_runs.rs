@@ -56,18 +56,18 @@ impl CandidateRuns {
         // No mutant of a handler needs a fault inside a broker or a named client.
         let default =
             default.filter(|it| !it.has_internal_faults() && it.clients() == Clients::DEFAULT);
-        let more = MORE.into_iter().filter_map(built_in);
-        let mut runs: Vec<Run> = default.chain(more).flat_map(runs_of).collect();
+        let more = Vec::from_iter(MORE.into_iter().filter_map(built_in));
+        let mut runs: Vec<Run> = default.chain(&more).flat_map(runs_of).collect();
         let searched = runs.len();
         runs.extend(of_mutants());
         let orders: Vec<_> = values.iter().filter_map(Value::order).collect();
         let has_rules = orders.len() < values.len();
         let candidate = |at: usize| -> Result<_, Failure> {
-            let run = runs[at];
+            let run = &runs[at];
             let options = run::options(&run::name(run, None), limits, 1, false);
             let world = run::world(run, None);
             let mut candidate = CandidateRun {
-                run,
+                run: run.clone(),
                 digest: None,
                 complete: true,
                 cells: BTreeSet::new(),
@@ -118,16 +118,16 @@ impl CandidateRuns {
         let near = near(setting);
         let matters = |candidate: &&CandidateRun| match candidate.digest {
             Some(_) => decides(&candidate.cells),
-            None => near.contains(candidate.run.0.name),
+            None => near.contains(candidate.run.0.name.as_str()),
         };
         let mut runs: Vec<_> = self.runs.iter().filter(matters).collect();
-        runs.sort_by_key(|candidate| !near.contains(&candidate.run.0.name));
+        runs.sort_by_key(|candidate| !near.contains(candidate.run.0.name.as_str()));
         runs
     }
 }
 
-fn runs_of(entry: &'static Entry) -> impl Iterator<Item = Run> {
-    entry.runs.iter().map(move |(rules, _)| (entry, *rules))
+fn runs_of(entry: &Entry) -> impl Iterator<Item = Run> {
+    entry.runs.iter().map(move |(rules, _)| (entry.clone(), *rules))
 }
 
 /// The runs that only catalogued mutants use.
@@ -136,7 +136,7 @@ fn of_mutants() -> impl Iterator<Item = Run> {
     let names: BTreeSet<_> = plans.map(|plan| plan.scenario).collect();
     let entries = CATALOGUE.iter().filter(move |entry| {
         let named = matches!(entry.profile, Profile::Named);
-        named && names.contains(entry.name)
+        named && names.contains(entry.name.as_str())
     });
     entries.flat_map(runs_of)
 }

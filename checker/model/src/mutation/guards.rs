@@ -81,7 +81,7 @@ pub(crate) fn show(
         ..Target::new(model::scenario(cannot.scenario)?, cannot.rules)
     };
     let found = search(
-        target,
+        &target,
         None,
         &run::options(&target.title(), limits, 1, progress),
     )?;

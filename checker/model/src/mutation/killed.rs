@@ -32,7 +32,7 @@ fn rows() -> impl Iterator<Item = (&'static str, Run)> {
 pub(crate) fn again(value: &Value, limits: &Limits) -> Result<Option<Trial>, Failure> {
     let text = value.to_string();
     match rows().find(|(known, _)| *known == text) {
-        Some((_, run)) => values::try_at(run, value, limits),
+        Some((_, run)) => values::try_at(&run, value, limits),
         None => Ok(None),
     }
 }

@@ -146,7 +146,7 @@ pub(crate) fn check(
     progress: bool,
 ) -> Result<Row, Failure> {
     let target = plan.target(mutant)?;
-    let search_until = |target: Target, wanted: Option<Id>| {
+    let search_until = |target: &Target, wanted: Option<Id>| {
         violations(
             target,
             wanted,
@@ -177,7 +177,7 @@ pub(crate) fn check(
     let (survived, found) = match plan.expected {
         Expected::Pending(_) => return Ok(row),
         Expected::Killed(id) | Expected::KnownLimit(id, _) => {
-            let found = search_until(target, Some(id))?;
+            let found = search_until(&target, Some(id))?;
             if let Some(trace) = found.trace(id) {
                 row.property = Some(id.name());
                 (row.steps, row.loop_start) = (Some(trace.lines.len()), trace.loop_start());
@@ -191,14 +191,14 @@ pub(crate) fn check(
                     crate::output::property_names([id.name()])
                 )
             });
-            (vacuous.or_else(|| not_violated(target, &found, id)), found)
+            (vacuous.or_else(|| not_violated(&target, &found, id)), found)
         }
         Expected::Equivalent(id, guard) => {
-            let found = search_until(target, None)?;
+            let found = search_until(&target, None)?;
             let paired = search_until(
-                Target {
+                &Target {
                     disabled_guard: Some(guard),
-                    ..target
+                    ..target.clone()
                 },
                 Some(id),
             )?;
@@ -212,8 +212,8 @@ pub(crate) fn check(
                 seconds: paired.stats.seconds,
             });
             let unmasked =
-                not_violated(target, &paired, id).map(|it| format!("with {guard} off too, {it}"));
-            (not_equivalent(target, &found).or(unmasked), found)
+                not_violated(&target, &paired, id).map(|it| format!("with {guard} off too, {it}"));
+            (not_equivalent(&target, &found).or(unmasked), found)
         }
     };
     (row.distinct, row.seconds) = (found.stats.distinct, found.stats.seconds);
@@ -225,7 +225,7 @@ pub(crate) fn check(
 }
 
 /// What a search found instead of a violation of `id`.
-fn not_violated(target: Target, found: &Searched, id: Id) -> Option<String> {
+fn not_violated(target: &Target, found: &Searched, id: Id) -> Option<String> {
     let instead = not_equivalent(target, found).unwrap_or("no other new violation".to_owned());
     found.trace(id).is_none().then(|| {
         format!(
@@ -236,7 +236,7 @@ fn not_violated(target: Target, found: &Searched, id: Id) -> Option<String> {
 }
 
 /// Why a search does not show that the mutant is harmless.
-fn not_equivalent(target: Target, found: &Searched) -> Option<String> {
+fn not_equivalent(target: &Target, found: &Searched) -> Option<String> {
     let known = target.known_violations();
     let new = found
         .violated()

@@ -41,10 +41,10 @@ pub(crate) struct Trial {
 }
 
 /// The violation that kills a value.
-#[derive(Clone, Copy, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 pub(crate) struct Killed {
     /// The scenario.
-    pub scenario: &'static str,
+    pub scenario: String,
     /// The rule set.
     pub rules: &'static str,
     /// The property.
@@ -127,16 +127,16 @@ pub(crate) fn try_value(
     for most in [Some(FIRST), limits.max_states] {
         let runs = std::mem::take(&mut left);
         for candidate in runs {
-            let name = format!("{value} {}", run::name(candidate.run, None));
+            let name = format!("{value} {}", run::name(&candidate.run, None));
             let options = Options {
                 max_states: most,
                 ..run::options(&name, limits, 1, false)
             };
-            let found = search(candidate.run, value, &options)?;
+            let found = search(&candidate.run, value, &options)?;
             tried.runs += 1;
             tried.distinct += found.distinct;
             let complete = found.incomplete.is_none();
-            if let Some(killed) = killed(candidate.run, &found) {
+            if let Some(killed) = killed(&candidate.run, &found) {
                 let (killed, changes) = (Some(killed), true);
                 return Ok(Trial {
                     killed,
@@ -161,7 +161,7 @@ pub(crate) fn try_value(
 }
 
 /// Tests a value in one run. Returns `None` if it causes no violation there.
-pub(crate) fn try_at(at: Run, value: &Value, limits: &Limits) -> Result<Option<Trial>, Failure> {
+pub(crate) fn try_at(at: &Run, value: &Value, limits: &Limits) -> Result<Option<Trial>, Failure> {
     let name = format!("{value} {}", run::name(at, None));
     let found = search(at, value, &run::options(&name, limits, 1, false))?;
     Ok(killed(at, &found).map(|killed| Trial {
@@ -174,7 +174,7 @@ pub(crate) fn try_at(at: Run, value: &Value, limits: &Limits) -> Result<Option<T
 }
 
 /// Searches for violations other than the run's known ones.
-fn search(at: Run, value: &Value, options: &Options) -> Result<Found, Failure> {
+fn search(at: &Run, value: &Value, options: &Options) -> Result<Found, Failure> {
     let mut system = run::world(at, None);
     match value {
         Value::Rule(setting) => system.rules.set(setting),
@@ -192,10 +192,10 @@ fn search(at: Run, value: &Value, options: &Options) -> Result<Found, Failure> {
     ))
 }
 
-fn killed((entry, rules): Run, found: &Found) -> Option<Killed> {
+fn killed((entry, rules): &Run, found: &Found) -> Option<Killed> {
     let hit = found.violations.iter().min_by_key(|hit| hit.trace.len())?;
     Some(Killed {
-        scenario: entry.name,
+        scenario: entry.name.clone(),
         rules: rules.name(),
         property: Id::parse(&hit.name)?.name(),
         steps: hit.trace.len(),

@@ -66,7 +66,7 @@ impl Plan {
         let mut plan = Self::empty(condition, targets, scope);
         let alternatives = condition.alternatives();
         let mut nowhere = Vec::from_iter(&alternatives);
-        nowhere.retain(|alternative| !targets.iter().any(|it| applies(alternative, *it)));
+        nowhere.retain(|alternative| !targets.iter().any(|it| applies(alternative, it)));
         if nowhere.len() == alternatives.len() {
             return Err(inapplicable(nowhere[0], targets));
         }
@@ -75,14 +75,14 @@ impl Plan {
         plan.skipped.extend(reasons.map(|it| it.to_string()));
         for target in targets {
             let (applicable, others): (Vec<_>, Vec<_>) =
-                alternatives.iter().partition(|it| applies(it, *target));
-            applicable.iter().for_each(|it| plan.add(it, *target));
+                alternatives.iter().partition(|it| applies(it, target));
+            applicable.iter().for_each(|it| plan.add(it, target));
             plan.not_searched
-                .extend(applicable.is_empty().then_some(target));
+                .extend(applicable.is_empty().then(|| target.clone()));
             // The protocol model rejects only the name of an actor that it lacks. The others cannot observe all that they do.
             if scope == Scope::Named && target.entry().is_none() {
                 for other in others {
-                    plan.skip(*target, &format!("its model cannot evaluate `{other}`"));
+                    plan.skip(target, &format!("its model cannot evaluate `{other}`"));
                 }
             }
         }
@@ -92,11 +92,11 @@ impl Plan {
     /// Only the states of the targets, with their reductions: for a caller that needs a finite trace of exactly these scenarios.
     pub(crate) fn of_states(condition: &Condition, targets: &[Target]) -> Self {
         let mut plan = Self::empty(condition, targets, Scope::Named);
-        for target in targets.iter().copied().filter(|it| applies(condition, *it)) {
-            plan.push(condition, (target, target), Stage::States);
-            plan.assumed.push(target);
-            if condition.names_liveness_property() && may_retry_for_ever(target) {
-                plan.skip(target, "endless retries were not searched");
+        for target in targets.iter().filter(|it| applies(condition, it)) {
+            plan.push(condition, target, target, Stage::States);
+            plan.assumed.push(target.clone());
+            if condition.names_liveness_property() && may_retry_for_ever(&target) {
+                plan.skip(&target, "endless retries were not searched");
             }
         }
         plan
@@ -121,7 +121,7 @@ impl Plan {
             // One rare error reaches almost any failure in a few steps, which would hide the instructive matches. So the
             // faults inside a broker come last, unless the condition is about them.
             Scope::Default => {
-                let scenario = search.target.scenario;
+                let scenario = &search.target.scenario;
                 (
                     scenario
                         .entry()
@@ -139,9 +139,9 @@ impl Plan {
     }
 
     /// Plans one alternative in one target.
-    fn add(&mut self, condition: &Condition, written: Target) {
-        let mut target = written;
-        if condition.names_retriable_error() && !may_retry_for_ever(target) {
+    fn add(&mut self, condition: &Condition, written: &Target) {
+        let mut target = written.clone();
+        if condition.names_retriable_error() && !may_retry_for_ever(&target) {
             match target
                 .entry()
                 .is_some_and(|(entry, _)| entry.has_line("retriable"))
@@ -153,29 +153,29 @@ impl Plan {
         if condition.names_immediate_step() {
             target = target.with_every_delivery_a_step();
         }
-        self.push(condition, (written, target), Stage::States);
-        if condition.names_liveness_property() && has_cycle_search(target)
-            || condition.names_end_of_run() && may_retry_for_ever(target)
+        self.push(condition, written, &target, Stage::States);
+        if condition.names_liveness_property() && has_cycle_search(&target)
+            || condition.names_end_of_run() && may_retry_for_ever(&target)
         {
             let retrying = target.with_retriable_errors();
-            self.push(condition, (written, retrying), Stage::Cycles);
+            self.push(condition, written, &retrying, Stage::Cycles);
         }
         let stepwise = target.with_every_delivery_a_step();
-        if condition.may_need_response_in_flight() && !is_same(stepwise, target) {
+        if condition.may_need_response_in_flight() && !is_same(&stepwise, &target) {
             target = stepwise;
-            self.push(condition, (written, target), Stage::Confirmation);
+            self.push(condition, written, &target, Stage::Confirmation);
         }
-        self.assumed.push(target);
+        self.assumed.push(target.clone());
         if let Some(reason) = target.model().blind_spot(condition) {
             self.skip(written, reason);
         }
     }
 
-    fn push(&mut self, condition: &Condition, (written, target): (Target, Target), stage: Stage) {
+    fn push(&mut self, condition: &Condition, written: &Target, target: &Target, stage: Stage) {
         // Alternatives share a search of states, but on a cycle one of them must hold throughout.
         let mut shared = self.searches.iter_mut().filter(|_| stage != Stage::Cycles);
         let shared = shared.find(|it| {
-            it.stage == stage && is_same(it.written, written) && is_same(it.target, target)
+            it.stage == stage && is_same(&it.written, written) && is_same(&it.target, target)
         });
         if let Some(search) = shared.filter(|it| applies(&it.condition.or(condition), target)) {
             search.condition = search.condition.or(condition);
@@ -187,15 +187,15 @@ impl Plan {
             _ => (stage == Stage::Confirmation).then_some(CONFIRMATION_LIMIT),
         };
         self.searches.push(Search {
-            written,
-            target,
+            written: written.clone(),
+            target: target.clone(),
             condition: condition.clone(),
             stage,
             limit,
         });
     }
 
-    fn skip(&mut self, target: Target, reason: &str) {
+    fn skip(&mut self, target: &Target, reason: &str) {
         let line = format!("{}: {reason}", target.title());
         if !self.skipped.contains(&line) {
             self.skipped.push(line);
@@ -207,7 +207,7 @@ impl Search {
     /// Its name in progress lines and reports.
     pub(crate) fn title(&self) -> String {
         let part = match self.stage {
-            Stage::States if is_same(self.written, self.target) => "",
+            Stage::States if is_same(&self.written, &self.target) => "",
             Stage::States => ", without a reduction",
             Stage::Cycles => ", on fair cycles",
             Stage::Confirmation => ", with `answers: in steps`",
@@ -216,12 +216,12 @@ impl Search {
     }
 }
 
-fn is_same(one: Target, other: Target) -> bool {
+fn is_same(one: &Target, other: &Target) -> bool {
     (one.scenario.key(), one.rules) == (other.scenario.key(), other.rules)
 }
 
 /// Whether a target has everything that the condition refers to.
-fn applies(condition: &Condition, target: Target) -> bool {
+fn applies(condition: &Condition, target: &Target) -> bool {
     QueryModel::new(target.model(), condition).is_some()
 }
 
@@ -237,10 +237,10 @@ fn inapplicable(condition: &Condition, targets: &[Target]) -> Failure {
     }
     let mut reasons: Vec<(String, &str)> = Vec::new();
     for target in targets {
-        let actors = target.scenario.entry().map(|it| System::build(it, *target));
+        let actors = target.scenario.entry().map(|it| System::build(it, target));
         let reason = condition.obstacle(&target.model(), actors.as_ref());
         if let Some(reason) = reason.filter(|it| reasons.iter().all(|(known, _)| known != it)) {
-            reasons.push((reason, target.scenario.name));
+            reasons.push((reason, &target.scenario.name));
         }
     }
     let shown = reasons.iter().take(SHOWN);
@@ -259,7 +259,7 @@ mod tests {
 
     fn other_models() -> impl Iterator<Item = Target> {
         let scenarios = SCENARIOS.iter().filter(|it| it.entry().is_none());
-        scenarios.flat_map(|it| Target::all(*it, RulesArg::Tv2))
+        scenarios.flat_map(|it| Target::all(it, RulesArg::Tv2))
     }
 
     #[test]
@@ -272,7 +272,7 @@ mod tests {
         ] {
             let condition: Condition = text.parse().expect(text);
             for target in other_models() {
-                assert!(!applies(&condition, target), "{text}: {}", target.title());
+                assert!(!applies(&condition, &target), "{text}: {}", target.title());
                 let plan = Plan::new(&condition, &[target], Scope::Named);
                 assert!(
                     plan.is_err_and(|it| it.to_string().contains("protocol model")),
@@ -284,7 +284,7 @@ mod tests {
 
     #[test]
     fn a_group_model_rejects_a_property_that_it_does_not_check() {
-        let name = |it: &Target| it.scenario.name;
+        let name = |it: &Target| it.scenario.name.clone();
         let is_group = |it: &Target| {
             ["group-", "consumer-"]
                 .iter()
@@ -295,7 +295,7 @@ mod tests {
         for (text, is_checked) in [("S6 is violated", true), ("S2 is violated", false)] {
             let condition: Condition = text.parse().expect(text);
             for target in &targets {
-                assert_eq!(applies(&condition, *target), is_checked, "{}", name(target));
+                assert_eq!(applies(&condition, target), is_checked, "{}", name(target));
             }
         }
     }

@@ -33,7 +33,7 @@ pub struct Checked {
 }
 
 /// The searches of `target`, which is the scenario as `written` with a mutant or rule changes.
-pub(crate) fn searches(written: Target, target: Target, method: &Method) -> Vec<Search> {
+pub(crate) fn searches(written: &Target, target: &Target, method: &Method) -> Vec<Search> {
     let mut cycles = on_cycles(target);
     let (mut skipped, mut required) = (Vec::new(), target.known_violations());
     if method.engine == Engine::Stateright {
@@ -50,7 +50,7 @@ pub(crate) fn searches(written: Target, target: Target, method: &Method) -> Vec<
     }
     skipped.extend(omitted(target, None));
     let states = Search {
-        target,
+        target: target.clone(),
         baseline: baseline(written),
         skipped,
         required,
@@ -61,7 +61,7 @@ pub(crate) fn searches(written: Target, target: Target, method: &Method) -> Vec<
         required.retain(|id| ON_CYCLES.contains(id));
         Search {
             target,
-            baseline: states.baseline,
+            baseline: states.baseline.clone(),
             skipped: Vec::new(),
             required,
         }
@@ -70,15 +70,15 @@ pub(crate) fn searches(written: Target, target: Target, method: &Method) -> Vec<
 }
 
 /// The target for the search of fair cycles, if that is a separate one.
-fn on_cycles(target: Target) -> Option<Target> {
+fn on_cycles(target: &Target) -> Option<Target> {
     (!target.fair && has_cycle_search(target)).then_some(Target {
         fair: true,
-        ..target
+        ..target.clone()
     })
 }
 
 /// Runs all searches of a target, breadth first and in memory.
-pub fn check(written: Target, target: Target, options: &Options) -> Result<Vec<Checked>, Failure> {
+pub fn check(written: &Target, target: &Target, options: &Options) -> Result<Vec<Checked>, Failure> {
     let method = Method::IN_MEMORY;
     let searches = searches(written, target, &method);
     searches.iter().map(|it| it.run(&method, options)).collect()
@@ -87,7 +87,7 @@ pub fn check(written: Target, target: Target, options: &Options) -> Result<Vec<C
 /// The violations that [`check`] finds, without its comparison and coverage. It stops once the `wanted` property is decided. The
 /// statistics are those of the first search.
 pub fn violations(
-    target: Target,
+    target: &Target,
     wanted: Option<Id>,
     options: Options,
 ) -> Result<Searched, Failure> {
@@ -98,7 +98,7 @@ pub fn violations(
     let mut all = search(target, None, &options)?;
     let is_open = wanted.is_none_or(|id| WITH_LASSOS.contains(&id) && all.trace(id).is_none());
     if let Some(target) = on_cycles(target).filter(|_| is_open && all.stats.incomplete.is_none()) {
-        let mut cycles = search(target, None, &options)?;
+        let mut cycles = search(&target, None, &options)?;
         cycles
             .counterexamples
             .retain(|lasso| all.trace(lasso.property).is_none());
@@ -113,7 +113,7 @@ pub fn violations(
 }
 
 /// The properties that the model leaves unchecked in some states, if the `wanted` one is among them.
-pub fn omitted(target: Target, wanted: Option<Id>) -> Option<&'static str> {
+pub fn omitted(target: &Target, wanted: Option<Id>) -> Option<&'static str> {
     let (mask, omitted) = target.model().omitted_properties()?;
     wanted
         .is_none_or(|id| mask & id.bit() != 0)
@@ -122,28 +122,28 @@ pub fn omitted(target: Target, wanted: Option<Id>) -> Option<&'static str> {
 
 impl Search {
     pub(crate) fn run(&self, method: &Method, options: &Options) -> Result<Checked, Failure> {
-        let (target, mut searched) = (self.target, self.execute(method, options)?);
+        let (target, mut searched) = (&self.target, self.execute(method, options)?);
         // Further searches are exhaustive, so they would exceed a limit that this one has reached.
         let is_complete = searched.stats.incomplete.is_none();
         let more = is_complete.then_some(options);
-        let comparison = Comparison::of(target, self.baseline, &mut searched, more)?;
+        let comparison = Comparison::of(&target, &self.baseline, &mut searched, more)?;
         if method.reports_details && method.engine == Engine::Stateright {
             // With its reductions, our engine covers at least as much in as many states.
             let mut options = options.clone();
             options.max_states = Some(searched.stats.generated + 1);
-            searched.observed.idle = idle::search(target, &options)?;
-        } else if searched.observed.idle.is_none() && !target.fair && idle::is_possible(target) {
+            searched.observed.idle = idle::search(&target, &options)?;
+        } else if searched.observed.idle.is_none() && !target.fair && idle::is_possible(&target) {
             // A resumed search does not record who acts.
             let mut options = options.clone();
             if !is_complete {
                 options.max_states = Some(idle::FIRST_PASS);
             }
-            searched.observed.idle = idle::search(target, &options)?;
+            searched.observed.idle = idle::search(&target, &options)?;
         }
         let mut missing = self.required.clone();
         missing.retain(|id| searched.trace(*id).is_none());
         Ok(Checked {
-            target,
+            target: target.clone(),
             searched,
             comparison,
             skipped: self.skipped.clone(),
@@ -153,9 +153,9 @@ impl Search {
 
     fn execute(&self, method: &Method, options: &Options) -> Result<Searched, Failure> {
         if method.engine == Engine::Stateright {
-            return actor_model::search(self.target, options);
+            return actor_model::search(&self.target, options);
         }
-        match search(self.target, Some(method), options) {
+        match search(&self.target, Some(method), options) {
             Err(Failure::Checkpoint {
                 source: StorageError::OtherModel { .. },
                 ..
@@ -164,7 +164,7 @@ impl Search {
                     "warning: the model has changed since the checkpoint of {}, so the search starts again",
                     self.target.title()
                 );
-                search(self.target, Some(&method.restarted()), options)
+                search(&self.target, Some(&method.restarted()), options)
             }
             searched => searched,
         }

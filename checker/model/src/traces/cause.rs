@@ -25,7 +25,7 @@ pub struct Cause {
 
 impl Cause {
     /// The known defect that explains the run, or the mutant or rule change if it affected the run, or the scenario's known cause.
-    pub fn of(target: Target, property: Id, run: &Execution) -> Option<Self> {
+    pub fn of(target: &Target, property: Id, run: &Execution) -> Option<Self> {
         if let Some(defect) = run.defect(property) {
             return Some(Self::of_defect(defect, target, property));
         }
@@ -46,7 +46,7 @@ impl Cause {
     }
 
     /// A defect in the words of the target's scenario if that is about it, and otherwise in those of the catalogue.
-    pub fn of_defect(defect: &'static Defect, target: Target, property: Id) -> Self {
+    pub fn of_defect(defect: &'static Defect, target: &Target, property: Id) -> Self {
         let remedy = target
             .entry()
             .map(|(entry, rules)| known_violations::remedy(entry, rules));
@@ -60,7 +60,7 @@ impl Cause {
         let of_catalogue = || {
             let mut cause = match defect.explanation {
                 Some(text) => Self::new(text, &[]),
-                None => Self::known(defect.target(), defect.property)
+                None => Self::known(&defect.target(), defect.property)
                     .expect("a result has an explanation or a known cause"),
             };
             // The text of a result may describe that result's own steps.
@@ -74,7 +74,7 @@ impl Cause {
     }
 
     /// The target's mutant or rule change. With both, either may be the cause.
-    pub fn of_modification(target: Target) -> Option<Self> {
+    pub fn of_modification(target: &Target) -> Option<Self> {
         let change = target.modification()?;
         Some(match target.mutant {
             Some(mutant) if change == mutant.id => mutant.into(),
@@ -87,7 +87,7 @@ impl Cause {
     }
 
     /// Why the unmodified rules violate the property, if they are known to.
-    pub fn known(target: Target, property: Id) -> Option<Self> {
+    pub fn known(target: &Target, property: Id) -> Option<Self> {
         if !target.known_violations().contains(&property) {
             return None;
         }
@@ -103,7 +103,7 @@ impl Cause {
             let ours = fencepost::cause(name).filter(|_| target.has_our_rules);
             return Some(Self {
                 mechanism,
-                ..Self::new(ours.unwrap_or(target.scenario.description), &[])
+                ..Self::new(ours.unwrap_or(&target.scenario.description), &[])
             });
         };
         let (text, reference) = match FaultCombination::of(entry) {

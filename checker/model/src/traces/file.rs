@@ -22,11 +22,11 @@ pub struct Trace {
 }
 
 impl Trace {
-    pub fn new<M: Model>(target: Target, expect: Expect, actions: &[M::Action]) -> Self {
+    pub fn new<M: Model>(target: &Target, expect: Expect, actions: &[M::Action]) -> Self {
         let lines = actions.iter().map(|action| M::line(action).to_string());
         Self {
             description: target.description().to_owned(),
-            target,
+            target: target.clone(),
             expect,
             lines: (1..).zip(lines).collect(),
         }
@@ -53,7 +53,7 @@ impl Trace {
         let other_model = model::built_in(name).filter(|scenario| scenario.entry().is_none());
         let (mut target, lines) = match other_model {
             Some(scenario) => {
-                let find = |word: &str| Target::under(scenario, word);
+                let find = |word: &str| Target::under(&scenario, word);
                 let target = parts.named("rules", find, scenario.rule_sets().map(RuleSet::name))?;
                 let lines = parts.actions.iter().map(|(at, it)| (*at, it.to_string()));
                 (target, lines.collect())

@@ -20,7 +20,7 @@ impl Defect {
     pub fn found_in(trace: &Trace) -> Option<&'static Self> {
         DEFECTS
             .iter()
-            .filter(|defect| defect.is_in(trace.target))
+            .filter(|defect| defect.is_in(&trace.target))
             .find(|defect| {
                 let condition = defect.query();
                 condition.is_some_and(|it| Trace::description_for(&it) == trace.description)
@@ -44,19 +44,19 @@ pub(super) fn known_defects(
     if violated.is_empty() {
         return Vec::new();
     }
-    let Some(kafka) = without_changes(trace.target) else {
-        let explain = |id: &Id| Some((*id, of_other_model(trace.target, *id, path)?));
+    let Some(kafka) = without_changes(&trace.target) else {
+        let explain = |id: &Id| Some((*id, of_other_model(&trace.target, *id, path)?));
         return violated.iter().filter_map(explain).collect();
     };
     // Kafka's rules may allow the same steps, but with other effects.
     if Path::along(path, &kafka.model(), trace).states != path.states {
         return Vec::new();
     }
-    Evidence::new(trace, path, kafka).defects(violated)
+    Evidence::new(trace, path, &kafka).defects(violated)
 }
 
 /// The other models have fixed scenarios, each with at most one known cause, and say which steps are that cause.
-fn of_other_model(target: Target, property: Id, path: &Path) -> Option<&'static Defect> {
+fn of_other_model(target: &Target, property: Id, path: &Path) -> Option<&'static Defect> {
     let model = target.model();
     let is_cause =
         |at: usize| model.is_known_cause(&path.states[at], &path.actions[at], &path.states[at + 1]);
@@ -87,13 +87,13 @@ struct Effect {
 }
 
 impl<'a> Evidence<'a> {
-    fn new(trace: &'a Trace, path: &'a Path, target: Target) -> Self {
+    fn new(trace: &'a Trace, path: &'a Path, target: &Target) -> Self {
         let model = target.model();
         let steps = (0..path.actions.len()).map(|at| text_of(&path.event(&model, at)));
         Self {
             trace,
             path,
-            target,
+            target: target.clone(),
             violated: violations(trace, &model, path),
             steps: steps.collect(),
         }
@@ -193,7 +193,7 @@ fn violations(trace: &Trace, model: &AnyModel, Path { actions, states }: &Path) 
 }
 
 /// A target of the protocol model without its mutant, and with only the rule changes that leave it a model of Kafka.
-pub(super) fn without_changes(target: Target) -> Option<Target> {
+pub(super) fn without_changes(target: &Target) -> Option<Target> {
     let (entry, rules) = target.entry()?;
     let mut settings = entry.settings().to_vec();
     settings.retain(|setting| {
@@ -260,7 +260,7 @@ mod tests {
         for (name, trace, property) in planted_bugs() {
             if trace.target.entry().is_some() {
                 let (path, _) = Path::of(&trace.target.model(), &trace);
-                let defects = Evidence::new(&trace, &path, trace.target).defects(&[property]);
+                let defects = Evidence::new(&trace, &path, &trace.target).defects(&[property]);
                 let mutant = trace.target.mutant_id().expect(name);
                 named.extend(defects.iter().map(|(_, it)| (mutant, it.summary().name)));
             }

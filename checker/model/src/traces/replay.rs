@@ -87,9 +87,9 @@ pub fn replay(trace: &Trace) -> Result<Replay, NotEnabled> {
     let run = &mut replay.execution;
     let defect = violation.and_then(|id| run.defect(id));
     if defect.is_none() && trace.target.modification().is_some() {
-        mark_modification(model, trace.target, &path, run);
+        mark_modification(model, &trace.target, &path, run);
     } else if defect.is_some() || !run.violated.is_empty() {
-        mark_defect(model, trace.target, defect, &path, run);
+        mark_defect(model, &trace.target, defect, &path, run);
     }
     Ok(replay)
 }
@@ -97,7 +97,7 @@ pub fn replay(trace: &Trace) -> Result<Replay, NotEnabled> {
 /// Remarks on the steps that a mutant or rule change affects.
 fn mark_modification(
     model: &AnyModel,
-    target: Target,
+    target: &Target,
     Path { actions, states }: &Path,
     run: &mut Execution,
 ) {
@@ -126,7 +126,7 @@ fn mark_modification(
 /// Remarks on the first and the last step at which the defect strikes, or else the known cause of the scenario.
 fn mark_defect(
     model: &AnyModel,
-    target: Target,
+    target: &Target,
     defect: Option<&Defect>,
     Path { actions, states }: &Path,
     run: &mut Execution,
@@ -186,7 +186,7 @@ fn harms(
 }
 
 /// The trace that makes these choices, with a header that states what it violates, `preferred` first.
-pub fn from_choices(target: Target, choices: &[usize], preferred: Option<Id>) -> Option<Trace> {
+pub fn from_choices(target: &Target, choices: &[usize], preferred: Option<Id>) -> Option<Trace> {
     let model = target.model();
     let (mut states, mut actions) = (model.init_states(), Vec::new());
     for choice in choices {

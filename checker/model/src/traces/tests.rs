@@ -54,7 +54,7 @@ fn every_violation_in_a_random_run_has_a_harm() {
     for scenario in SCENARIOS.iter() {
         let runs = scenario
             .rule_sets()
-            .map(|rules| Target::new(*scenario, rules));
+            .map(|rules| Target::new(scenario.clone(), rules));
         targets.extend(runs.filter(|target| !target.known_violations().is_empty()));
     }
     let (mut unexplained, mut models) = (String::new(), BTreeSet::new());
@@ -62,7 +62,7 @@ fn every_violation_in_a_random_run_has_a_harm() {
         // The other models have few targets, and need more walks to meet a violation.
         let walks = if target.entry().is_some() { 2 } else { 12 };
         for (id, choices) in violating_walks(&target.model(), walks) {
-            let trace = from_choices(target, &choices, Some(id)).expect("a run of the model");
+            let trace = from_choices(&target, &choices, Some(id)).expect("a run of the model");
             let run = replay(&trace).expect("it replays").execution;
             models.insert(target.scenario.kind.name());
             if run.harm(id).is_none() {
@@ -160,10 +160,10 @@ fn every_mutant_and_known_violation_has_its_mechanism() {
     for scenario in SCENARIOS.iter() {
         for target in scenario
             .rule_sets()
-            .map(|rules| Target::new(*scenario, rules))
+            .map(|rules| Target::new(scenario.clone(), rules))
         {
             let is_explained =
-                |id| Cause::known(target, id).is_some_and(|cause| cause.mechanism.is_some());
+                |id| Cause::known(&target, id).is_some_and(|cause| cause.mechanism.is_some());
             if !target.known_violations().into_iter().all(is_explained) {
                 missing.insert(target.title());
             }

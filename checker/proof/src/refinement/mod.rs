@@ -37,7 +37,7 @@ const MAX_STATES: usize = 5_000_000;
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Refinement {
     /// The scenario's name.
-    pub scenario: &'static str,
+    pub scenario: String,
     /// The model's states.
     pub states: u64,
     /// The transitions checked.
@@ -85,7 +85,7 @@ fn search<'a>(
     max_states: usize,
 ) -> (Refinement, Option<Simulation<'a>>) {
     let mut result = Refinement {
-        scenario: world.scenario.name,
+        scenario: world.scenario.name.clone(),
         ..Refinement::default()
     };
     let mut simulation = match Simulation::new(protocol, Mapping::new(world, id), &world.initial())

@@ -145,13 +145,13 @@ fn nothing_is_excluded_when_the_model_drops_late_messages() {
     let (protocol, mut random) = (correct(Tv1), Random::from_seed(0));
     let rules = "rules: fencepost-tv1;rule: assume.no_late_coordinator_request=on;rule: assume.no_late_write=on;rule: assume.no_late_marker=on";
     for entry in assumptions::scenarios(Tv1).filter(|it| it.name != "operator") {
-        let ordered = scenarios::named(&format!("like: {};{rules}", entry.name)).expect(entry.name);
-        let model = System::of(ordered, RuleSet::Tv1);
+        let ordered = scenarios::named(&format!("like: {};{rules}", entry.name)).expect(&entry.name);
+        let model = System::of(&ordered, RuleSet::Tv1);
         for _ in 0..10 {
             let (mut state, mut image) = (model.initial(), 0);
             let mapping = Mapping::new(&model, TransactionalId(0));
             let mut simulation =
-                Simulation::new(&protocol, mapping, &state.world).expect(entry.name);
+                Simulation::new(&protocol, mapping, &state.world).expect(&entry.name);
             for _ in 0..200 {
                 let mut actions = Vec::new();
                 model.candidates(&state, &mut actions);
@@ -164,7 +164,7 @@ fn nothing_is_excluded_when_the_model_drops_late_messages() {
                 let next = successors.swap_remove(choice);
                 image = simulation
                     .follow((&state.world, image), (&next.world, None))
-                    .expect(entry.name);
+                    .expect(&entry.name);
                 state = next;
             }
         }
@@ -200,7 +200,7 @@ fn an_operators_markers_are_counted_as_excluded() {
 #[test]
 fn compaction_that_overtakes_a_verification_is_counted_as_excluded() {
     let name = "two.resent-batch.compaction";
-    let world = assumptions::world(scenarios::named(name).expect(name), Tv2, None);
+    let world = assumptions::world(&scenarios::named(name).expect(name), Tv2, None);
     let result = check(&correct(Tv2), &world);
     assert!(
         result.failure.is_none() && result.excluded > 0,
@@ -274,7 +274,7 @@ fn walk_fault_combinations(version: Version, size: usize, walks: usize, seed: u6
     entries.retain(|it| it.runs.iter().any(|(set, _)| *set == version.rule_set()));
     assert!(entries.len() > 1000);
     for entry in entries {
-        let world = assumptions::world(entry, version, None);
+        let world = assumptions::world(&entry, version, None);
         for _ in 0..walks {
             if let Err((_, failure)) = walk(&protocol, &world, &mut random) {
                 panic!("seed {seed}, {failure}");

@@ -158,14 +158,14 @@ pub(crate) fn may_repair(entry: &Entry, rules: RuleSet) -> bool {
 }
 
 /// The scenario under Fencepost's rules. A trace of it records them.
-pub(crate) fn implemented(entry: &'static Entry, rules: RuleSet) -> &'static Entry {
+pub(crate) fn implemented(entry: &Entry, rules: RuleSet) -> Entry {
     let settings = Vec::from_iter(deviations(entry, rules).iter().map(Deviation::setting));
     entry.with_settings(&settings)
 }
 
 /// The model under Fencepost's rules.
-pub(crate) fn implemented_model(entry: &'static Entry, rules: RuleSet) -> System {
-    System::of(implemented(entry, rules), rules)
+pub(crate) fn implemented_model(entry: &Entry, rules: RuleSet) -> System {
+    System::of(&implemented(entry, rules), rules)
 }
 
 #[cfg(test)]
@@ -176,9 +176,9 @@ mod tests {
     #[test]
     fn the_rules_named_fencepost_have_every_deviation_of_the_broker() {
         for entry in fencepost_spec::scenario::CATALOGUE.iter() {
-            for (rules, _) in entry.runs {
-                let shipped = System::of(entry.on_fencepost(), *rules);
-                let mut compared = implemented_model(entry.on_fencepost(), *rules);
+            for (rules, _) in &entry.runs {
+                let shipped = System::of(&entry.on_fencepost(), *rules);
+                let mut compared = implemented_model(&entry.on_fencepost(), *rules);
                 compared.scenario.clone_from(&shipped.scenario);
                 compared.rules.client.clone_from(&shipped.rules.client);
                 assert_eq!(format!("{compared:?}"), format!("{shipped:?}"));

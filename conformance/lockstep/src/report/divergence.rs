@@ -153,7 +153,7 @@ pub struct Side {
 
 /// The point at which a run diverged.
 pub(crate) struct Location<'a> {
-    pub(crate) entry: &'static Entry,
+    pub(crate) entry: Entry,
     pub(crate) rules: RuleSet,
     pub(crate) mutant: Option<&'static Mutant>,
     pub(crate) lines: Vec<Line>,

@@ -36,7 +36,7 @@ pub struct Options {
 
 /// Runs these cases in parallel and reports them in their original order. Skips cases whose scenario does not exist.
 pub fn run(cases: &[Case], options: Options) -> Report {
-    let found: Vec<(&'static Entry, RuleSet)> = cases
+    let found: Vec<_> = cases
         .iter()
         .filter_map(|case| Some((built_in(case.scenario)?, case.rules)))
         .collect();
@@ -45,7 +45,7 @@ pub fn run(cases: &[Case], options: Options) -> Report {
 
 /// Runs these catalogue entries in parallel, calling `done` as each run finishes.
 pub fn run_all(
-    found: &[(&'static Entry, RuleSet)],
+    found: &[(Entry, RuleSet)],
     options: Options,
     done: &(dyn Fn(&Run) + Sync),
 ) -> Report {
@@ -57,12 +57,12 @@ pub fn run_all(
 }
 
 /// Runs one scenario under one rule set, with Fencepost's [deviations](crate::deviations()) from it.
-pub fn run_case(entry: &'static Entry, rules: RuleSet, options: Options) -> Run {
+pub fn run_case(entry: &Entry, rules: RuleSet, options: Options) -> Run {
     Product::default().run(entry, rules, options)
 }
 
 /// Runs one scenario under one rule set, and also returns the number of [reachable states](crate::reachable_states).
-pub fn run_case_counted(entry: &'static Entry, rules: RuleSet, options: Options) -> (Run, u64) {
+pub fn run_case_counted(entry: &Entry, rules: RuleSet, options: Options) -> (Run, u64) {
     let mut product = Product::default();
     let run = product.run(entry, rules, options);
     let reachable = match run.complete && !product.counters.exclusions.have_cut() {
@@ -73,7 +73,7 @@ pub fn run_case_counted(entry: &'static Entry, rules: RuleSet, options: Options)
 }
 
 /// The oracle for [`run_case`]: production takes every step, and the properties are evaluated on each side.
-pub fn run_case_uncached(entry: &'static Entry, rules: RuleSet, options: Options) -> Run {
+pub fn run_case_uncached(entry: &Entry, rules: RuleSet, options: Options) -> Run {
     let mut product = Product {
         is_uncached: true,
         ..Product::default()
@@ -141,7 +141,7 @@ struct Product {
 }
 
 impl Product {
-    fn run(&mut self, entry: &'static Entry, rules: RuleSet, options: Options) -> Run {
+    fn run(&mut self, entry: &Entry, rules: RuleSet, options: Options) -> Run {
         let began = Instant::now();
         let mut lockstep = Comparison::new(implemented_model(entry, rules));
         lockstep.tamper = options.tamper;

@@ -12,8 +12,6 @@ use stateright::Model;
 /// The number of reachable states of a protocol scenario under Fencepost's [rules](crate::deviations()).
 /// [`Run::model_states`](crate::Run::model_states) is lower if an exclusion ends a path.
 pub fn reachable_states(entry: &Entry, rules: RuleSet) -> u64 {
-    // A scenario with changed rules is interned for the life of the process, and so must its base be.
-    let entry = Box::leak(Box::new(*entry));
     count(&implemented_model(entry, rules))
 }
 

@@ -56,7 +56,7 @@ pub fn deviation_at(trace: &TraceFile, step: usize, what: &str) -> Option<Deviat
 /// The first step that the model disables or takes differently under one of Fencepost's rules. Production turns off
 /// the fixes that have a switch, and so follows the trace there.
 fn first_deviation(trace: &TraceFile, actions: &[Action]) -> Option<(usize, Deviation)> {
-    changed_steps(trace, actions, deviations(trace.scenario, trace.rules))
+    changed_steps(trace, actions, deviations(&trace.scenario, trace.rules))
         .filter(|(_, deviation)| !protocol_fixes::has_switch(deviation.rule))
         .min_by_key(|(step, _)| *step)
 }
@@ -64,7 +64,7 @@ fn first_deviation(trace: &TraceFile, actions: &[Action]) -> Option<(usize, Devi
 /// The fixes that production turns off to follow this trace, each with the first step that it would change.
 pub fn disabled_fixes(trace: &TraceFile) -> Vec<(usize, Deviation)> {
     let actions = trace.replay().map(|run| run.actions).unwrap_or_default();
-    changed_steps(trace, &actions, deviations(trace.scenario, trace.rules))
+    changed_steps(trace, &actions, deviations(&trace.scenario, trace.rules))
         .filter(|(_, deviation)| protocol_fixes::has_switch(deviation.rule))
         .collect()
 }
@@ -121,7 +121,7 @@ fn follow(
     let differs =
         |steps: usize, after: &State, waiting: Option<Action>, sides, found: &Mismatch| {
             let place = Location {
-                entry: trace.scenario,
+                entry: trace.scenario.clone(),
                 rules: trace.rules,
                 mutant: trace.mutant,
                 lines: actions[..steps].iter().map(Action::line).collect(),

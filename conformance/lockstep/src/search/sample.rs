@@ -44,24 +44,25 @@ const DECISION_TABLES: [&str; 3] = [
 ///
 /// # Errors
 /// The first divergence, minimized.
-pub fn sample<I: Iterator<Item = (&'static Entry, RuleSet)>>(
-    runs_of: impl Fn(&'static Entry) -> I,
+pub fn sample(
+    runs_of: impl Fn(&Entry) -> Vec<(Entry, RuleSet)>,
     steps: usize,
 ) -> Result<u64, Box<Divergence>> {
     let parse = |text| named(text).expect("a valid scenario");
     let (searched, unsearched): (Vec<_>, Vec<_>) = fencepost_spec::scenario::CATALOGUE
         .iter()
-        .chain(EXTRA_WALKS.map(parse))
+        .chain(&EXTRA_WALKS.map(parse))
         .flat_map(&runs_of)
         .partition(|(entry, rules)| {
             DEFAULT
                 .iter()
-                .any(|case| (case.scenario, case.rules) == (entry.name, *rules))
+                .any(|case| (case.scenario, case.rules) == (entry.name.as_str(), *rules))
         });
-    let tables = DECISION_TABLES.map(parse).into_iter().flat_map(&runs_of);
+    let tables = DECISION_TABLES.map(parse);
+    let tables = tables.iter().flat_map(&runs_of);
     Ok(sample_runs(unsearched, steps)?
         + sample_runs(searched, steps / 5)?
-        + on_each(runs_of(parse(BUSY_WALK)), |comparison| {
+        + on_each(runs_of(&parse(BUSY_WALK)), |comparison| {
             comparison.random_walks(steps, Comparison::widening_walk)
         })?
         + on_each(tables, |comparison| comparison.decision_tables())?)
@@ -72,7 +73,7 @@ pub fn sample<I: Iterator<Item = (&'static Entry, RuleSet)>>(
 /// # Errors
 /// The first divergence, minimized.
 pub fn sample_runs(
-    runs: impl IntoIterator<Item = (&'static Entry, RuleSet)>,
+    runs: impl IntoIterator<Item = (Entry, RuleSet)>,
     steps: usize,
 ) -> Result<u64, Box<Divergence>> {
     on_each(runs, |comparison| {
@@ -82,23 +83,23 @@ pub fn sample_runs(
 
 /// Adds up the steps that `sample` compares in each run.
 fn on_each(
-    runs: impl IntoIterator<Item = (&'static Entry, RuleSet)>,
+    runs: impl IntoIterator<Item = (Entry, RuleSet)>,
     sample: impl Fn(Sampler) -> Result<usize, Box<Divergence>> + Sync,
 ) -> Result<u64, Box<Divergence>> {
-    let work = |&(entry, rules): &_| Ok(sample(Sampler::new(entry, rules))? as u64);
+    let work = |(entry, rules): &(Entry, RuleSet)| Ok(sample(Sampler::new(entry, *rules))? as u64);
     parallel::map(&Vec::from_iter(runs), work).into_iter().sum()
 }
 
 struct Sampler {
-    entry: &'static Entry,
+    entry: Entry,
     rules: RuleSet,
     lockstep: Comparison,
 }
 
 impl Sampler {
-    fn new(entry: &'static Entry, rules: RuleSet) -> Self {
+    fn new(entry: &Entry, rules: RuleSet) -> Self {
         let entry = implemented(entry, rules);
-        let lockstep = Comparison::new(System::of(entry, rules));
+        let lockstep = Comparison::new(System::of(&entry, rules));
         Self {
             entry,
             rules,
@@ -176,7 +177,7 @@ impl Sampler {
         if walk.mismatch.is_some() {
             walk = self.lockstep.shorten(walk);
         }
-        match self.lockstep.divergence(&walk, self.entry, self.rules) {
+        match self.lockstep.divergence(&walk, &self.entry, self.rules) {
             Some(divergence) => Err(Box::new(divergence)),
             None => Ok(walk.actions.len()),
         }
@@ -207,8 +208,8 @@ mod tests {
     fn the_first_busy_walks_end_wide_transactions_that_overlap() {
         let entry = named(BUSY_WALK).expect("a valid scenario");
         let is_marker = |record: &Record| matches!(record.kind, RecordKind::Marker(_));
-        for (rules, _) in entry.runs {
-            let sampler = Sampler::new(entry, *rules);
+        for (rules, _) in &entry.runs {
+            let sampler = Sampler::new(&entry, *rules);
             let (mut steps, mut widest, mut overlaps) = (0, 0, 0);
             for seed in WALK_SEED.. {
                 let walk = sampler.lockstep.widening_walk(&choices(seed));

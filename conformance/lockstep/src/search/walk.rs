@@ -35,14 +35,14 @@ pub fn walk_large_scenarios(
     for entry in LARGE_SCENARIOS.into_iter().filter_map(scenario::find) {
         for rules in entry.runs.iter().map(|(rules, _)| *rules) {
             let entry = entry.with_settings(&crate::deviations::walk_settings());
-            let lockstep = Comparison::new(System::of(entry, rules));
+            let lockstep = Comparison::new(System::of(&entry, rules));
             for walk in 0..walks {
                 let mut walk = lockstep.walk(&choices(seed.wrapping_add(walk)));
                 steps += walk.actions.len() as u64;
                 if shortened && walk.mismatch.is_some() {
                     walk = lockstep.shorten(walk);
                 }
-                if let Some(found) = lockstep.divergence(&walk, entry, rules) {
+                if let Some(found) = lockstep.divergence(&walk, &entry, rules) {
                     return Err(Box::new(found));
                 }
             }
@@ -242,11 +242,11 @@ impl Comparison {
     pub fn divergence(
         &self,
         walk: &Walk,
-        entry: &'static Entry,
+        entry: &Entry,
         rules: RuleSet,
     ) -> Option<Divergence> {
         let place = Location {
-            entry,
+            entry: entry.clone(),
             rules,
             mutant: None,
             lines: walk.actions.iter().map(Action::line).collect(),

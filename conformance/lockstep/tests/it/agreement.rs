@@ -40,7 +40,7 @@ fn of_the_defects_of_kafkas_threads_and_error_tables_production_has_only_two_fin
         ),
     ] {
         let entry = named(name).expect("a scenario");
-        let run = fencepost_lockstep::run_case(entry, RuleSet::Tv2, Options::default());
+        let run = fencepost_lockstep::run_case(&entry, RuleSet::Tv2, Options::default());
         assert!(
             run.complete && run.divergence.is_none(),
             "{name}: {:?}",
@@ -59,10 +59,10 @@ fn fault_pairs_of_a_group_agree_on_random_walks() {
         "group.broker-restart.member-expiry",
         "group.member-expiry.static-replacement",
     ];
-    let entries = names.map(|name| pairs::named(name)[0]);
+    let entries = names.map(|name| pairs::named(name).remove(0));
     let runs = entries
         .into_iter()
-        .flat_map(|entry| entry.runs.iter().map(move |(rules, _)| (entry, *rules)));
+        .flat_map(|entry| entry.runs.clone().into_iter().map(move |(rules, _)| (entry.clone(), rules)));
     match sample_runs(runs, 3_000) {
         Ok(steps) => assert_eq!(steps, 24_000),
         Err(divergence) => panic!("{divergence}"),
@@ -140,7 +140,7 @@ fn every_exclusion_applies_in_some_scenario() {
     ];
     let more = more.into_iter().map(|it| named(it).expect("a scenario"));
     let runs: Vec<_> = more
-        .flat_map(|entry| entry.runs.iter().map(move |(rules, _)| (entry, *rules)))
+        .flat_map(|entry| entry.runs.clone().into_iter().map(move |(rules, _)| (entry.clone(), rules)))
         .collect();
     let found = run_all(&runs, bounded, &|_| {});
     let mutation = run(MUTATION, bounded);
@@ -153,7 +153,7 @@ fn every_exclusion_applies_in_some_scenario() {
     // One exclusion needs asynchronous responses and expired batches together, which only a `crowd` scenario has.
     let entry = find("crowd").expect("a scenario of the catalogue");
     let crowd = Comparison::new(System::of(
-        entry.with_settings(&walk_settings()),
+        &entry.with_settings(&walk_settings()),
         RuleSet::Tv1,
     ));
     let choices: Vec<u32> = (0..24_000)

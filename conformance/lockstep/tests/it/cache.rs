@@ -7,7 +7,7 @@ use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, find};
 
 /// Compares every count, the verdicts and any divergence.
 pub(crate) fn same_without_cache(
-    entry: &'static Entry,
+    entry: &Entry,
     rules: RuleSet,
     options: Options,
 ) -> Result<(), String> {
@@ -51,6 +51,6 @@ fn the_cache_changes_nothing_for_any_kind_of_step() {
 fn the_cache_changes_nothing_in_generated_scenarios() {
     for_all(83, 40, |text| {
         let entry = text.entry().expect("a scenario");
-        same_without_cache(entry, entry.runs[0].0, bounded(1_000))
+        same_without_cache(&entry, entry.runs[0].0, bounded(1_000))
     });
 }

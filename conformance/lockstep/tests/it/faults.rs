@@ -20,7 +20,7 @@ fn each_fault_is_compared_in_every_state_or_excluded_by_name() {
         ("like: offsets-only;faults: timer", Fault::OffsetsFailOver),
     ] {
         let run = |text: &str| {
-            run_case_counted(named(text).expect(text), RuleSet::Tv2, Options::default())
+            run_case_counted(&named(text).expect(text), RuleSet::Tv2, Options::default())
         };
         let (without, _) = run(base);
         let (with, reachable) = run(&format!("{base}, {}", fault.name()));
@@ -48,7 +48,7 @@ fn the_faults_agree_on_random_walks_beside_every_other() {
     let texts = others.map(|fault| format!("{MEMBER};faults: {all}election 2, {}", fault.name()));
     let texts = texts.chain([format!("{MEMBER};faults: {all}election 2;rules: upgrade")]);
     let entries = texts.map(|text| named(&text).expect(&text));
-    let runs = entries.flat_map(|entry| entry.runs.iter().map(move |(rules, _)| (entry, *rules)));
+    let runs = entries.flat_map(|entry| entry.runs.clone().into_iter().map(move |(rules, _)| (entry.clone(), rules)));
     if let Err(divergence) = sample_runs(runs, 600) {
         panic!("{divergence}");
     }
@@ -58,7 +58,7 @@ fn the_faults_agree_on_random_walks_beside_every_other() {
 fn a_first_request_that_fails_during_an_upgrade_agrees() {
     let text = "P: send p0, 2 transactions;rules: upgrade;faults: unexpected-error";
     let (run, _) = run_case_counted(
-        named(text).expect(text),
+        &named(text).expect(text),
         RuleSet::Upgrade,
         Options::default(),
     );
@@ -121,7 +121,7 @@ fn a_replay_of_kafkas_violation_names_the_step_and_the_rule() {
         ),
     ] {
         let (scenario, rules) = (named(name).expect(name), RuleSet::Tv2);
-        let model = Violating(System::of(scenario, rules), property);
+        let model = Violating(System::of(&scenario, rules), property);
         let path = model
             .checker()
             .spawn_bfs()

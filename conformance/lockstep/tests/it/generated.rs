@@ -20,7 +20,7 @@ fn agree(seed: u64, cases: u64) {
         let entry = text.entry().expect("a scenario");
         // Production does not have the rules that a `rule` line changes.
         let entry = entry.without_settings();
-        let runs = entry.runs.iter().map(|(rules, _)| (entry, *rules));
+        let runs = entry.runs.iter().map(|(rules, _)| (entry.clone(), *rules));
         sample_runs(runs, STEPS)
             .map(drop)
             .map_err(|it| format!("differs after {} steps: {:?}", it.steps, it.differences))
@@ -48,7 +48,7 @@ fn agree_breadth_first(seed: u64, cases: u64, max_pairs: usize) {
     for_all_small(seed, cases, |text| {
         let entry = text.entry().expect("a scenario").without_settings();
         let mut runs = entry.runs.iter().map(|(rules, _)| *rules);
-        runs.try_for_each(|rules| match run_case(entry, rules, options).divergence {
+        runs.try_for_each(|rules| match run_case(&entry, rules, options).divergence {
             Some(it) => Err(format!(
                 "differs under {}: {:?}",
                 rules.name(),
@@ -75,7 +75,7 @@ fn many_small_scenarios_agree() {
 /// Searches every state: a short random walk rarely injects two given faults in a given order.
 fn divergence(scenario: &str, rules: RuleSet) -> Option<Divergence> {
     let entry = named(scenario).expect("a scenario");
-    run_case(entry, rules, Options::default()).divergence
+    run_case(&entry, rules, Options::default()).divergence
 }
 
 #[test]
@@ -160,7 +160,7 @@ fn a_start_that_production_cannot_follow_is_excluded_and_no_divergence() {
     ] {
         let entry =
             named(&format!("P: send p0;Q: send p0;rules: tv1;start: {start}")).expect("a scenario");
-        let report = run_case(entry, RuleSet::Tv1, Options::default());
+        let report = run_case(&entry, RuleSet::Tv1, Options::default());
         assert!(report.divergence.is_none(), "{report:?}");
         assert!(
             report.exclusions.iter().any(|it| it.what == excluded),

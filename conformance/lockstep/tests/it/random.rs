@@ -23,7 +23,7 @@ fn number(name: &str, default: u64) -> u64 {
 
 /// A large scenario under a rule set.
 struct Crowd {
-    entry: &'static Entry,
+    entry: Entry,
     rules: RuleSet,
     lockstep: Comparison,
 }
@@ -43,9 +43,9 @@ impl Crowd {
         let entry = find(scenario).expect("a scenario of the catalogue");
         let entry = entry.with_settings(&walk_settings());
         Self {
-            entry,
+            entry: entry.clone(),
             rules,
-            lockstep: Comparison::new(System::of(entry, rules)),
+            lockstep: Comparison::new(System::of(&entry, rules)),
         }
     }
 
@@ -85,7 +85,7 @@ impl Crowd {
 
     fn shortest(&self, walk: Walk) -> Box<Divergence> {
         let short = self.lockstep.shorten(walk);
-        let divergence = self.lockstep.divergence(&short, self.entry, self.rules);
+        let divergence = self.lockstep.divergence(&short, &self.entry, self.rules);
         Box::new(divergence.expect("a shrunk walk still diverges"))
     }
 }

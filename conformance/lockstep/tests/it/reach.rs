@@ -15,15 +15,15 @@ use std::path::Path;
 
 const MEMBER: &str = "fetch offset, send p0, commit offset, 1 input";
 
-fn scenario(text: &str) -> &'static Entry {
+fn scenario(text: &str) -> Entry {
     named(&text.replace("MEMBER", MEMBER)).unwrap_or_else(|error| panic!("{text}: {error}"))
 }
 
 /// Takes about `steps` random steps under each rule set, none of which may diverge or be excluded.
-fn walk(entry: &'static Entry, steps: usize) {
+fn walk(entry: &Entry, steps: usize) {
     let seed = std::env::var("FENCEPOST_SEED").map_or(890, |it| it.parse().expect("a number"));
     let mut random = Random::from_seed(seed);
-    for (rules, _) in entry.runs {
+    for (rules, _) in &entry.runs {
         let mut world = System::of(entry, *rules);
         for setting in walk_settings() {
             world.rules.set(&setting);
@@ -52,8 +52,8 @@ fn walk(entry: &'static Entry, steps: usize) {
     }
 }
 
-fn built_in() -> impl Iterator<Item = &'static Entry> {
-    let all = CATALOGUE.iter().chain(pairs::scenarios());
+fn built_in() -> impl Iterator<Item = Entry> {
+    let all = CATALOGUE.iter().cloned().chain(pairs::scenarios());
     // `faults.rs` has the others, some of whose steps production cannot take.
     all.filter(|entry| !entry.has_internal_faults())
 }
@@ -84,29 +84,29 @@ const COMBINED: [&str; 21] = [
 
 #[test]
 fn no_step_of_a_built_in_scenario_is_excluded() {
-    built_in().for_each(|entry| walk(entry, 1));
+    built_in().for_each(|entry| walk(&entry, 1));
 }
 
 #[test]
 fn no_step_of_a_scenario_with_many_faults_is_excluded() {
     COMBINED
         .into_iter()
-        .for_each(|text| walk(scenario(text), 1_000));
+        .for_each(|text| walk(&scenario(text), 1_000));
 }
 
 #[test]
 fn no_step_of_a_crowd_is_excluded() {
-    walk(scenario("like: crowd"), 3_000);
+    walk(&scenario("like: crowd"), 3_000);
 }
 
 #[test]
 #[ignore = "nightly"]
 fn no_step_of_a_long_walk_is_excluded() {
     let scale = std::env::var("FENCEPOST_SCALE").map_or(100, |it| it.parse().expect("a number"));
-    built_in().for_each(|entry| walk(entry, 30 * scale));
+    built_in().for_each(|entry| walk(&entry, 30 * scale));
     COMBINED
         .into_iter()
-        .for_each(|text| walk(scenario(text), 1_000 * scale));
+        .for_each(|text| walk(&scenario(text), 1_000 * scale));
 }
 
 /// Each has a step that production takes in another form, which the report must name.
@@ -130,11 +130,11 @@ fn the_search_continues_after_an_adapted_step() {
             "before its log is replicated",
         ),
     ] {
-        let run = run_case(scenario(text), RuleSet::Tv2, Options::default());
+        let run = run_case(&scenario(text), RuleSet::Tv2, Options::default());
         assert_eq!(run.divergence, None, "{text}");
         assert_eq!(
             run.model_states,
-            reachable_states(scenario(text), RuleSet::Tv2),
+            reachable_states(&scenario(text), RuleSet::Tv2),
             "{text}"
         );
         assert!(
@@ -147,15 +147,15 @@ fn the_search_continues_after_an_adapted_step() {
 #[test]
 fn keep_prepared_txn_under_tv1_is_compared_as_a_rejection() {
     let entry = scenario("P: id 0, send p0;Q: id 0, send p0, takes over P;rules: tv1");
-    let run = run_case(entry, RuleSet::Tv1, Options::default());
+    let run = run_case(&entry, RuleSet::Tv1, Options::default());
     assert!(run.is_ok(), "{run:?}");
     let rule = "repair.keep_prepared_needs_tv2=on";
     assert!(
-        deviations(entry, RuleSet::Tv1)
+        deviations(&entry, RuleSet::Tv1)
             .iter()
             .any(|it| it.rule == rule)
     );
-    assert_eq!(run.model_states, reachable_states(entry, RuleSet::Tv1));
+    assert_eq!(run.model_states, reachable_states(&entry, RuleSet::Tv1));
 }
 
 #[test]
@@ -166,11 +166,11 @@ fn producer_state_that_kafkas_snapshot_omits_is_compared_as_recovered() {
         "P: send p0;faults: snapshot, producer-eviction, broker-restart",
     ] {
         let entry = scenario(&format!("{text};replication: in steps"));
-        let run = run_case(entry, RuleSet::Tv2, Options::default());
+        let run = run_case(&entry, RuleSet::Tv2, Options::default());
         assert!(run.is_ok() && run.properties.violated.is_empty(), "{run:?}");
         let rule = "repair.snapshot_keeps_batches=on";
         assert!(
-            deviations(entry, RuleSet::Tv2)
+            deviations(&entry, RuleSet::Tv2)
                 .iter()
                 .any(|it| it.rule == rule)
         );
@@ -183,12 +183,12 @@ fn production_lacks_the_violations_of_the_kafka_rules_that_it_does_not_follow() 
         ("leaderless", "markers.drop_leaderless=off"),
         ("compaction-replica", "storage.compact_after_replicas=on"),
     ] {
-        let rules = deviations(scenario(name), RuleSet::Tv2);
+        let rules = deviations(&scenario(name), RuleSet::Tv2);
         assert_eq!(rules[0].rule, rule);
         assert!(Deviation::default_fixes().eq(rules[1..].iter().copied()));
-        let when_fixed = deviations(scenario(name).fixed(), RuleSet::Tv2);
+        let when_fixed = deviations(&scenario(name).fixed(), RuleSet::Tv2);
         assert!(when_fixed.iter().all(|it| it.rule != rule));
-        let run = run_case(scenario(name), RuleSet::Tv2, Options::default());
+        let run = run_case(&scenario(name), RuleSet::Tv2, Options::default());
         let properties = &run.properties;
         assert!(
             run.is_ok() && properties.violated.is_empty() && !properties.expected.is_empty(),

@@ -78,7 +78,8 @@ impl Entry {
 
     pub(super) fn scenario(&self) -> Scenario {
         let mut scenario = (self.build)();
-        (scenario.actors.name, scenario.actors.description) = (self.name, self.description);
+        scenario.actors.name = self.name.to_owned();
+        scenario.actors.description = self.description.to_owned();
         scenario
     }
 }

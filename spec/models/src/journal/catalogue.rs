@@ -29,8 +29,8 @@ impl Entry {
         let scenario = (self.build)();
         Scenario {
             actors: scenario::Scenario {
-                name: self.name,
-                description: self.description,
+                name: self.name.to_owned(),
+                description: self.description.to_owned(),
                 ..scenario.actors
             },
             ..scenario

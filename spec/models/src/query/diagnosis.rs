@@ -303,7 +303,7 @@ mod tests {
     #[test]
     fn the_obstacle_names_what_the_scenario_lacks() {
         let entry = named("P: no id, send p0").expect("a scenario");
-        let world = System::of(entry, RuleSet::Tv2);
+        let world = System::of(&entry, RuleSet::Tv2);
         let obstacle = |text: &str| {
             let query: Condition = text.parse().expect(text);
             query.obstacle(&world, Some(&world))

@@ -24,7 +24,7 @@ fn shortest_trace(text: &str, scenario: &str) -> Option<(System, Vec<Action>)> {
         .parse()
         .unwrap_or_else(|error| panic!("{text}: {error}"));
     let entry = named(scenario).unwrap_or_else(|error| panic!("{scenario}: {error}"));
-    let world = System::of(entry, RuleSet::Tv2);
+    let world = System::of(&entry, RuleSet::Tv2);
     let model =
         QueryModel::new(world, &query).unwrap_or_else(|| panic!("{text}: not in {scenario}"));
     let checks = Checks::new(

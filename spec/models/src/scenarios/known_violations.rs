@@ -332,10 +332,8 @@ pub(super) fn on_trunk(scenario: &str) -> Option<&'static [Id]> {
 
 /// The cause of the known violations of the built-in scenario that `entry` extends, or of which it is a copy.
 pub fn cause(entry: &Entry, rules: RuleSet) -> Option<Cause> {
-    let is_copy = |namesake: &&Entry| namesake.scenario(rules) == entry.scenario(rules);
-    let name = entry
-        .origin()
-        .or_else(|| Some(built_in(entry.name).filter(is_copy)?.name))?;
+    let is_copy = || built_in(&entry.name).is_some_and(|it| it.scenario(rules) == entry.scenario(rules));
+    let name = entry.origin().or_else(|| is_copy().then_some(entry.name.as_str()))?;
     if let Some(cause) = overflow_cause(name, rules) {
         return Some(cause);
     }
@@ -369,7 +367,7 @@ pub(super) fn on_fencepost(entry: &Entry, rules: RuleSet) -> Vec<Id> {
     if is_repaired(entry, rules) {
         return Vec::new();
     }
-    match entry.name {
+    match entry.name.as_str() {
         // The broker rejects the reused sequence number, but cannot help a producer that waits for its own epoch bump.
         "java-abort" | "java-abort-overflow" => vec![Id::S7],
         // The connection fence stops the abandoned batch, whatever the client and the verification do.
@@ -407,7 +405,7 @@ mod tests {
     fn a_file_has_the_cause_of_its_namesake_only_while_it_is_a_copy() {
         let copy = named("leaderless").expect("it is built in").file();
         let has_cause =
-            |text: &str| cause(named(text).expect("it is valid"), RuleSet::Tv2).is_some();
+            |text: &str| cause(&named(text).expect("it is valid"), RuleSet::Tv2).is_some();
         assert!(has_cause(&copy));
         assert!(!has_cause(&format!("{copy}faults: operator-marker 1\n")));
     }
@@ -420,12 +418,12 @@ mod tests {
         let mut used = vec![false; KNOWN_VIOLATIONS.len()];
         for entry in CATALOGUE
             .iter()
-            .filter(|it| cause_with_remedy(it.name, "tv1").is_none())
+            .filter(|it| cause_with_remedy(&it.name, "tv1").is_none())
         {
             let broken = entry.runs.iter().filter(|(_, broken)| !broken.is_empty());
             for (rules, _) in broken {
                 let of_it: Vec<_> = (0..KNOWN_VIOLATIONS.len())
-                    .filter(|row| is_of(&KNOWN_VIOLATIONS[*row], entry.name, *rules))
+                    .filter(|row| is_of(&KNOWN_VIOLATIONS[*row], &entry.name, *rules))
                     .collect();
                 assert_eq!(of_it.len(), 1, "{} {}", entry.name, rules.name());
                 used[of_it[0]] = true;
@@ -439,10 +437,11 @@ mod tests {
         for entry in CATALOGUE
             .iter()
             .chain(overflow::variants())
+            .cloned()
             .chain(pairs::scenarios())
         {
             for (rules, _) in entry.runs.iter().filter(|(_, known)| !known.is_empty()) {
-                let remedy = remedy(entry, *rules).expect(entry.name);
+                let remedy = remedy(&entry, *rules).expect(&entry.name);
                 let text = format!("like: {};{remedy}", entry.name);
                 assert!(named(&text).is_ok(), "{text}");
             }

@@ -5,7 +5,7 @@ use super::known_violations::{on_fencepost, on_trunk};
 use super::lookup::built_in;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{
-    Definition, Entry, Purpose, RuleSet, SEPARATOR, TRUNK, TV2_FIXED, Variant,
+    Entry, Purpose, RuleSet, SEPARATOR, TRUNK, TV2_FIXED, Variant,
 };
 use fencepost_spec::system::{Budgets, Fault};
 use fencepost_spec::trace::Unreadable;
@@ -16,12 +16,12 @@ use fencepost_spec::types::ShortList;
 ///
 /// # Errors
 /// [`Unreadable`], with the line number, if the text is invalid.
-pub fn named(text: &str) -> Result<&'static Entry, Unreadable> {
+pub fn named(text: &str) -> Result<Entry, Unreadable> {
     read(text, Purpose::Search)
 }
 
 /// The scenario of a trace under these rules, which need not be one that a search accepts.
-pub fn of_trace(text: &str, rules: RuleSet) -> Result<&'static Entry, Unreadable> {
+pub fn of_trace(text: &str, rules: RuleSet) -> Result<Entry, Unreadable> {
     let entry = read(text, Purpose::Replay)?;
     let is_only_tv2 = !entry.has_line("rules") && entry.scenario(RuleSet::Tv2).has_takeover();
     match is_only_tv2 && rules != RuleSet::Tv2 {
@@ -33,12 +33,12 @@ pub fn of_trace(text: &str, rules: RuleSet) -> Result<&'static Entry, Unreadable
     }
 }
 
-fn read(text: &str, purpose: Purpose) -> Result<&'static Entry, Unreadable> {
+fn read(text: &str, purpose: Purpose) -> Result<Entry, Unreadable> {
     Entry::parse(text, purpose, built_in, select)
 }
 
 /// Selects the rules that a `rules:` line names. Returns false if they are Kafka's.
-fn select(draft: &mut Definition, rules: &str) -> bool {
+fn select(draft: &mut Entry, rules: &str) -> bool {
     if rules.eq_ignore_ascii_case(TV2_FIXED) {
         fix(draft);
     } else if rules.eq_ignore_ascii_case(TRUNK) {
@@ -52,29 +52,27 @@ fn select(draft: &mut Definition, rules: &str) -> bool {
 }
 
 /// Selects `tv2-fixed`, keeping only those known violations of TV2 that are waived.
-fn fix(draft: &mut Definition) {
+fn fix(draft: &mut Entry) {
     let tv2 = draft.runs.iter().filter(|(set, _)| *set == RuleSet::Tv2);
     let known = tv2.flat_map(|(_, ids)| ids).copied();
-    let waived = known.filter(|id| waiver(&draft.scenario, *id).is_some());
+    let scenario = draft.scenario(RuleSet::Tv2);
+    let waived = known.filter(|id| waiver(&scenario, *id).is_some());
     let runs = vec![(RuleSet::Tv2, waived.collect())];
     draft.select(Variant::Fixed, fixes::settings(Variant::Fixed), runs);
-    // A coordinator does not serve a sender that has seen its successor, directly or through a peer. Kafka does not guarantee
-    // this, though most scenarios assume it. A coordinator that confirms its leadership before responding does.
-    draft.scenario.stale_routing = false;
 }
 
 /// Selects `trunk`, with the known violations of TV2 unless the catalogue has others.
-fn select_trunk(draft: &mut Definition) {
+fn select_trunk(draft: &mut Entry) {
     let tv2 = draft.runs.iter().filter(|(set, _)| *set == RuleSet::Tv2);
     let inherited = tv2.flat_map(|(_, ids)| ids).copied().collect();
-    let known = on_trunk(draft.like.unwrap_or(&draft.name)).map_or(inherited, <[Id]>::to_vec);
+    let known = on_trunk(draft.origin().unwrap_or(&draft.name)).map_or(inherited, <[Id]>::to_vec);
     let runs = vec![(RuleSet::Tv2, known)];
     draft.select(Variant::Trunk, fixes::settings(Variant::Trunk), runs);
 }
 
 /// Selects the rules of our broker under these rule sets, with the known violations whose cause they do not remove.
-fn select_fencepost(draft: &mut Definition, sets: Vec<RuleSet>) {
-    let known = |set| Some(on_fencepost(built_in(draft.like?)?, set));
+fn select_fencepost(draft: &mut Entry, sets: Vec<RuleSet>) {
+    let known = |set| Some(on_fencepost(&built_in(draft.origin()?)?, set));
     let runs = sets
         .into_iter()
         .map(|set| (set, known(set).unwrap_or_default()))
@@ -105,31 +103,31 @@ fn fencepost_sets(value: &str) -> Option<Vec<RuleSet>> {
 /// Derives a scenario from another, as an option on the command line does.
 pub trait Edit {
     /// This scenario with other fault budgets.
-    fn with_budgets(&'static self, budgets: Budgets) -> &'static Self;
+    fn with_budgets(&self, budgets: Budgets) -> Self;
 
     /// This scenario without its rule changes.
-    fn without_settings(&'static self) -> &'static Self;
+    fn without_settings(&self) -> Self;
 
     /// The same under the repaired protocol, `tv2-fixed`. Its only run is [`RuleSet::Tv2`], which may violate only
     /// [waived](waiver) properties.
-    fn fixed(&'static self) -> &'static Self;
+    fn fixed(&self) -> Self;
 
     /// The same with the changes merged into Kafka since 4.4.0. Its only run is [`RuleSet::Tv2`].
-    fn on_trunk(&'static self) -> &'static Self;
+    fn on_trunk(&self) -> Self;
 
     /// The same with the rules of our broker, under each of its rule sets.
-    fn on_fencepost(&'static self) -> &'static Self;
+    fn on_fencepost(&self) -> Self;
 
     /// This scenario with one more line, which overrides its own.
-    fn with_line(&'static self, line: &str) -> &'static Self;
+    fn with_line(&self, line: &str) -> Self;
 }
 
 impl Edit for Entry {
-    fn with_budgets(&'static self, budgets: Budgets) -> &'static Self {
+    fn with_budgets(&self, budgets: Budgets) -> Self {
         // An upgrade comes with the rules of a run.
         let budgets = budgets.with(Fault::Upgrade, 0);
         if self.scenario(RuleSet::Tv2).budgets == budgets {
-            return self;
+            return self.clone();
         }
         let base = self.text_without(&[]);
         let none = format!("{base}{SEPARATOR}faults: none");
@@ -137,21 +135,21 @@ impl Edit for Entry {
             Some(_) => format!("{none}{SEPARATOR}faults: {budgets}"),
             None => none,
         };
-        named(&text).unwrap_or(self)
+        named(&text).unwrap_or_else(|_| self.clone())
     }
 
-    fn without_settings(&'static self) -> &'static Self {
+    fn without_settings(&self) -> Self {
         if self.settings().is_empty() {
-            return self;
+            return self.clone();
         }
-        named(&self.text_without(&["rule"])).unwrap_or(self)
+        named(&self.text_without(&["rule"])).unwrap_or_else(|_| self.clone())
     }
 
-    fn fixed(&'static self) -> &'static Self {
+    fn fixed(&self) -> Self {
         if self.is_fixed() {
-            return self;
+            return self.clone();
         }
-        let mut draft = Definition::of(self);
+        let mut draft = self.clone();
         fix(&mut draft);
         let base = self.text_without(&["rules", "breaks"]);
         let mut key = format!("{base}{SEPARATOR}rules: {TV2_FIXED}");
@@ -163,15 +161,14 @@ impl Edit for Entry {
         if !self.is_built_in() && !waived.is_empty() {
             key += &format!("{SEPARATOR}breaks: tv2 {}", waived.join(" "));
         }
-        draft.key = key;
-        draft.intern()
+        draft.defined_by(key)
     }
 
-    fn on_trunk(&'static self) -> &'static Self {
+    fn on_trunk(&self) -> Self {
         if self.is_on_trunk() {
-            return self;
+            return self.clone();
         }
-        let mut draft = Definition::of(self);
+        let mut draft = self.clone();
         select_trunk(&mut draft);
         let base = self.text_without(&["rules", "breaks"]);
         let mut key = format!("{base}{SEPARATOR}rules: {TRUNK}");
@@ -179,11 +176,10 @@ impl Edit for Entry {
         if self.has_line("breaks") && !known.is_empty() {
             key += &format!("{SEPARATOR}breaks: tv2 {}", known.join(" "));
         }
-        draft.key = key;
-        draft.intern()
+        draft.defined_by(key)
     }
 
-    fn on_fencepost(&'static self) -> &'static Self {
+    fn on_fencepost(&self) -> Self {
         let sets = Vec::from_iter(
             self.runs
                 .iter()
@@ -200,17 +196,16 @@ impl Edit for Entry {
             self.text_without(dropped),
             sets.join(", ")
         );
-        let mut draft = Definition::of(self);
+        let mut draft = self.clone();
         let declared = draft.runs.clone();
         select_fencepost(&mut draft, self.runs.iter().map(|(set, _)| *set).collect());
         if self.has_line("breaks") && !self.is_on_trunk() {
             draft.runs = declared;
         }
-        draft.key = text;
-        draft.intern()
+        draft.defined_by(text)
     }
 
-    fn with_line(&'static self, line: &str) -> &'static Self {
-        named(&format!("{}{SEPARATOR}{line}", self.text_without(&[]))).unwrap_or(self)
+    fn with_line(&self, line: &str) -> Self {
+        named(&format!("{}{SEPARATOR}{line}", self.text_without(&[]))).unwrap_or_else(|_| self.clone())
     }
 }

@@ -34,7 +34,7 @@ fn is_written(word: &str) -> bool {
 }
 
 /// The scenario that a header has in one line.
-fn written(word: &str, line: usize, rules: RuleSet) -> Result<&'static Entry, Unreadable> {
+fn written(word: &str, line: usize, rules: RuleSet) -> Result<Entry, Unreadable> {
     scenarios::of_trace(word, rules).map_err(|error| Unreadable { line, ..error })
 }
 
@@ -44,7 +44,7 @@ pub struct TraceFile {
     /// A one-sentence description.
     pub story: String,
     /// The scenario.
-    pub scenario: &'static Entry,
+    pub scenario: Entry,
     /// The rule set.
     pub rules: RuleSet,
     /// The active mutant.
@@ -66,7 +66,7 @@ impl TraceFile {
         let parts = Parts::of(text)?;
         let sets = RuleSet::ALL.iter().map(|r| r.name());
         let rules = parts.named("rules", RuleSet::parse, sets)?;
-        let names = CATALOGUE.iter().map(|e| e.name);
+        let names = CATALOGUE.iter().map(|e| e.name.as_str());
         let scenario = match parts.get("scenario")? {
             (line, word) if is_written(word) => written(word, line, rules)?,
             _ => parts.named("scenario", scenarios::built_in, names)?,

@@ -16,7 +16,7 @@ fn verbs_are_unique_per_actor() {
 #[test]
 fn every_actor_name_parses_to_its_kind() {
     for entry in CATALOGUE.iter() {
-        for (rules, _) in entry.runs {
+        for (rules, _) in &entry.runs {
             for (name, kind) in actors(&entry.scenario(*rules)) {
                 assert_eq!(vocabulary::ActorKind::of(&name), Some(kind), "{name}");
             }

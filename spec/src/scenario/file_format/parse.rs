@@ -9,15 +9,14 @@ use crate::protocol::property_id::{Id, PROPERTIES};
 use crate::protocol::short_list::ShortList;
 use crate::protocol::types::IsolationLevel;
 use crate::rules::{Client, Clients, NoSetting, Setting};
-use crate::scenario::entry::Definition;
 use crate::scenario::variant::{TRUNK, Variant};
 use crate::scenario::{Entry, Granularity, RuleSet, Scenario};
 use crate::spelling;
 use crate::syntax::Unreadable;
 
 /// Parses a file that extends no other scenario, and runs under Kafka's rules.
-pub(in crate::scenario) fn read_self_contained(text: &str) -> Result<Definition, Unreadable> {
-    Definition::read(text, Purpose::Search, None, |_, _| false)
+pub(in crate::scenario) fn read_self_contained(text: &str) -> Result<Entry, Unreadable> {
+    Entry::read(text, Purpose::Search, None, |_, _| false)
 }
 
 /// Checks that no `rule:` line overrides an earlier one.
@@ -36,35 +35,13 @@ pub(in crate::scenario) fn reject_contradictory_rules(text: &str) -> Result<(), 
     Ok(())
 }
 
-impl Definition {
-    /// An editable copy of an entry.
-    pub fn of(entry: &Entry) -> Self {
-        let runs = entry
-            .runs
-            .iter()
-            .map(|(set, _)| (*set, entry.known_violations(*set)));
-        Self {
-            name: entry.name.to_owned(),
-            description: entry.description.to_owned(),
-            runs: runs.collect(),
-            // The rule set that adds nothing to it.
-            scenario: entry.scenario(RuleSet::Tv2),
-            variant: entry.variant(),
-            variant_settings: entry.variant_settings().to_vec(),
-            producers: entry.producers(),
-            settings: entry.settings().to_vec(),
-            like: entry.origin(),
-            is_generated: false,
-            key: entry.word().to_owned(),
-        }
-    }
-
+impl Entry {
     /// Parses and validates a scenario. `like` is the one that it extends. `select` applies a `rules:` line that names other rules than
     /// Kafka's, and returns whether it did.
     pub(in crate::scenario) fn read(
         text: &str,
         purpose: Purpose,
-        like: Option<&Entry>,
+        like: Option<Self>,
         select: fn(&mut Self, &str) -> bool,
     ) -> Result<Self, Unreadable> {
         let fields = fields(text)?;
@@ -96,7 +73,7 @@ impl Definition {
     }
 
     /// The starting point: the scenario that `like` names, or only the producers.
-    fn base(fields: &[Field<'_>], like: Option<&Entry>, last: usize) -> Result<Self, Unreadable> {
+    fn base(fields: &[Field<'_>], like: Option<Self>, last: usize) -> Result<Self, Unreadable> {
         let mut workloads = Vec::new();
         let mut clients = Clients::DEFAULT;
         for name in ["P", "Q", "R", "S"] {
@@ -120,7 +97,7 @@ impl Definition {
             clients = clients.with(index, client);
         }
         let mut draft = match like {
-            Some(entry) => Self::of(entry),
+            Some(entry) => entry,
             None if workloads.is_empty() => {
                 return Err(Unreadable {
                     line: last,

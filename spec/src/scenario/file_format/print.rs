@@ -28,14 +28,14 @@ impl Entry {
             .map(|(set, _)| self.rules_name(*set))
             .collect();
         writeln!(text, "rules: {}", sets.join(", "))?;
-        for (set, _) in self.runs {
+        for (set, _) in &self.runs {
             let broken = Vec::from_iter(self.known_violations(*set).iter().map(|id| id.name()));
             if !broken.is_empty() {
                 writeln!(text, "breaks: {} {}", set.name(), broken.join(" "))?;
             }
         }
         writeln!(text)?;
-        let producers = self.producers();
+        let producers = self.producers;
         for (producer, workload) in (0..).map(ProducerIndex).zip(&scenario.workloads) {
             let client = producers.clients.of(producer);
             writeln!(text, "{producer}: {}", script(workload, client))?;
@@ -118,10 +118,9 @@ mod tests {
             let file = entry.file();
             for text in [file.clone(), file.trim().replace('\n', ";")] {
                 let read = named(&text).unwrap_or_else(|error| panic!("{error}\n{text}"));
-                let sets = |entry: &super::Entry| entry.runs.to_vec();
-                assert_eq!(sets(read), sets(entry), "{file}");
-                for (set, _) in entry.runs {
-                    let description = entry.description.replace(';', ",").leak();
+                assert_eq!(read.runs, entry.runs, "{file}");
+                for (set, _) in &entry.runs {
+                    let description = entry.description.replace(';', ",");
                     let expected = super::Scenario {
                         description,
                         ..entry.scenario(*set)

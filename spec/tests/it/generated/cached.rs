@@ -75,14 +75,14 @@ fn on_each_mutant() {
 
 #[test]
 fn on_generated_scenarios() {
-    for_all(124, 100, |text| compare_runs(text.entry(), 1_000));
-    for_all_small(124, 100, |text| compare_runs(text.entry(), 2_000));
+    for_all(124, 100, |text| compare_runs(text.entry().as_ref(), 1_000));
+    for_all_small(124, 100, |text| compare_runs(text.entry().as_ref(), 2_000));
 }
 
 #[test]
 #[ignore = "takes minutes"]
 fn on_many_scenarios() {
     let (seed, cases) = nightly(2_000);
-    for_all(seed, cases, |text| compare_runs(text.entry(), 10_000));
-    for_all_small(seed, cases, |text| compare_runs(text.entry(), 50_000));
+    for_all(seed, cases, |text| compare_runs(text.entry().as_ref(), 10_000));
+    for_all_small(seed, cases, |text| compare_runs(text.entry().as_ref(), 50_000));
 }

@@ -105,8 +105,8 @@ fn agree_on_random_paths(seed: u64, scenarios: u64) {
         // Each scenario draws other conditions, but shrinking its producers keeps many of them.
         let faults = entry.scenario(Tv2).budgets;
         let mut random = Random::new(seed, Fingerprint::of(&faults).bits() as u64);
-        for (set, _) in entry.runs {
-            let world = System::of(entry, *set);
+        for (set, _) in &entry.runs {
+            let world = System::of(&entry, *set);
             let run = Observed::of(&world, random_path(&world, &mut random));
             for depth in [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 2, 2, 3] {
                 Case::generate(&mut random, &run, depth)?.agrees_along(&run)?;

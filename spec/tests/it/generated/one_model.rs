@@ -72,7 +72,7 @@ fn adding_a_fault_never_hides_a_violation() {
             pick(&mut random, &["held", "sent"])
         );
         let mutated = |text: &str| {
-            let mut model = System::of(named(text).ok()?, plan.rules);
+            let mut model = System::of(&named(text).ok()?, plan.rules);
             mutant.apply(&mut model.rules);
             Some(model)
         };
@@ -109,7 +109,7 @@ fn adding_a_fault_never_hides_a_violation() {
 
 #[test]
 fn selecting_rules_or_budgets_drops_no_line_without_a_warning() {
-    type Edit = fn(&'static Entry) -> &'static Entry;
+    type Edit = fn(&Entry) -> Entry;
     let edits: [(&str, Edit); 4] = [
         ("rules: tv2-fixed", Entry::fixed),
         ("rules: trunk", Entry::on_trunk),
@@ -125,7 +125,7 @@ fn selecting_rules_or_budgets_drops_no_line_without_a_warning() {
             else {
                 continue;
             };
-            let by_flag = edit(entry);
+            let by_flag = edit(&entry);
             let kept = by_flag.file();
             let warnings = by_flag.contradictions().concat();
             let is_dropped = |line: &&str| {

@@ -221,12 +221,12 @@ impl ScenarioText {
         Self(lines)
     }
 
-    pub(crate) fn entry(&self) -> Option<&'static Entry> {
+    pub(crate) fn entry(&self) -> Option<Entry> {
         self.with("")
     }
 
     /// The scenario with more lines, which override its own.
-    pub(crate) fn with(&self, lines: &str) -> Option<&'static Entry> {
+    pub(crate) fn with(&self, lines: &str) -> Option<Entry> {
         named(&format!("{self};{lines}")).ok()
     }
 

@@ -28,12 +28,11 @@ const QUICK: Effort = Effort {
     states: 1_000,
 };
 
-fn worlds(entry: Option<&'static Entry>) -> impl Iterator<Item = System> {
-    let runs = entry.into_iter().flat_map(|entry| {
-        let sets = entry.runs.iter();
-        sets.map(move |(set, _)| (entry, *set))
-    });
-    runs.map(|(entry, set)| System::of(entry, set))
+fn worlds(entry: Option<Entry>) -> impl Iterator<Item = System> {
+    entry.into_iter().flat_map(|entry| {
+        let sets = entry.runs.clone().into_iter();
+        sets.map(move |(set, _)| System::of(&entry, set))
+    })
 }
 
 /// A takeover has a known violation even without faults, which `tv2-fixed` repairs.
@@ -93,7 +92,7 @@ fn nothing_is_violated_without_faults(effort: Effort) {
     for_all(effort.seed, effort.cases, |text| {
         let mut entry = text.with("faults: none");
         // librdkafka needs no fault for Early abort, nor for Zombie abort beside a TV2 instance.
-        if entry.is_some_and(|it| it.clients().include(Client::Librdkafka)) {
+        if entry.as_ref().is_some_and(|it| it.clients().include(Client::Librdkafka)) {
             let repairs =
                 "rule: repair.abort_waits_for_registration=on;rule: repair.retry_needs_tv2=on";
             entry = text.with(&format!("faults: none;{repairs}"));
@@ -258,10 +257,10 @@ fn a_printed_scenario_parses_to_the_same_model() {
             (
                 it.scenario(RuleSet::Tv2),
                 it.protocol_rules(RuleSet::Tv2),
-                it.runs,
+                it.runs.clone(),
             )
         };
-        match model(entry) == model(printed) {
+        match model(&entry) == model(&printed) {
             true => Ok(()),
             false => Err(format!("prints as {}", printed.word())),
         }

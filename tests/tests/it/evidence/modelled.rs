@@ -366,7 +366,7 @@ pub(crate) fn a_modelled_run_is_reported_as_it_was(rng: &mut Rng) -> Result<bool
             && it.clients() == Clients::DEFAULT
     }));
     let entry = rng.choice(entries).expect("a scenario");
-    let rules = rng.choice(entry.runs).expect("a rule set").0;
+    let rules = rng.choice(&entry.runs).expect("a rule set").0;
     let mut scenario = entry.scenario(rules);
     scenario.granularity = Granularity::E0;
     let world = System::new(scenario, entry.protocol_rules(rules));

@@ -80,7 +80,7 @@ mod tests {
 
     fn cross_check(scenario: &str, ours: &[Id], limit: u64) -> CrossCheck {
         let target = address::target(scenario, "tv2", "none").expect("a target");
-        CrossCheck::of(&actor_model::system(target).expect("actors"), ours, limit)
+        CrossCheck::of(&actor_model::system(&target).expect("actors"), ours, limit)
     }
 
     #[test]

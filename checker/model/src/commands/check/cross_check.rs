@@ -30,7 +30,7 @@ pub(super) fn apply(args: &Check, runs: &mut [RunReport]) -> Result<(), Failure>
     let search = |at: usize| -> Result<_, Failure> {
         let run = &runs[selected[at]];
         let violated = Vec::from_iter(run.violations.iter().map(|it| it.found.property));
-        let system = actor_model::system(run.target)?;
+        let system = actor_model::system(&run.target)?;
         let limit = run.stats.generated * MAX_GROWTH;
         Ok(CrossCheck::of(&system, &violated, limit))
     };

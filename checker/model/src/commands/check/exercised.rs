@@ -15,17 +15,17 @@ const FEW_RUNS: usize = 8;
 
 /// Those of the `wanted` properties that one of the targets exercises, as a mask.
 pub(super) fn by(targets: &[Target], wanted: u32) -> u32 {
-    let mut found = targets.iter().fold(0, |mask, it| mask | by_mutants(*it));
+    let mut found = targets.iter().fold(0, |mask, it| mask | by_mutants(it));
     for target in targets.iter().filter(|target| !target.fair) {
         let open = wanted & !found;
         let mut witnesses = WITNESSES.iter().filter(|it| open & it.id.bit() != 0);
         let is_promising =
             targets.len() <= FEW_RUNS || witnesses.any(|it| it.scenario == target.scenario.name);
-        found |= by_walks(*target, open, if is_promising { WALKS } else { 1 });
+        found |= by_walks(target, open, if is_promising { WALKS } else { 1 });
         // A random walk injects a fault such as a timeout so early that it seldom reaches a commit.
         if targets.len() <= FEW_RUNS && target.entry().is_some() && wanted & !found != 0 {
             found |= by_walks(
-                target.with_faults(Budgets::default()),
+                &target.with_faults(Budgets::default()),
                 wanted & !found,
                 WALKS,
             );
@@ -35,7 +35,7 @@ pub(super) fn by(targets: &[Target], wanted: u32) -> u32 {
 }
 
 /// A property that a mutant violates in this run is exercised by it.
-fn by_mutants(target: Target) -> u32 {
+fn by_mutants(target: &Target) -> u32 {
     let here = (target.scenario.key(), target.rules);
     let plans = MUTANTS.iter().flat_map(|mutant| &mutant.plans);
     let plans = plans.filter(|plan| (plan.scenario, plan.rules) == here);
@@ -46,7 +46,7 @@ fn by_mutants(target: Target) -> u32 {
 }
 
 /// The properties whose witness a random walk reaches. Only the protocol model has witnesses.
-fn by_walks(target: Target, wanted: u32, walks: usize) -> u32 {
+fn by_walks(target: &Target, wanted: u32, walks: usize) -> u32 {
     let Some((entry, _)) = target.entry().filter(|_| wanted != 0) else {
         return 0;
     };

@@ -20,8 +20,8 @@ pub(super) struct Interaction {
 
 impl Interaction {
     /// There is no expectation under rules other than Kafka's.
-    pub(super) fn of((entry, rules): Run, changed: bool, met: &FaultInteraction) -> Option<Self> {
-        let known = found::recorded(FaultCombination::of(entry)?, rules);
+    pub(super) fn of((entry, rules): &Run, changed: bool, met: &FaultInteraction) -> Option<Self> {
+        let known = found::recorded(FaultCombination::of(entry)?, *rules);
         let states = met.mattered;
         let expected = match known.filter(|_| !changed) {
             Some(known) => known.meet,

@@ -55,7 +55,7 @@ pub(super) fn summary(sets: &[CombinationCoverage]) -> String {
 }
 
 /// Whether the sampled faults are known to violate a property.
-pub(super) fn is_known(run: Run, faults: Faults, property: Id) -> bool {
+pub(super) fn is_known(run: &Run, faults: Faults, property: Id) -> bool {
     // In a scenario with arbitrary clients, those clients cause the known violations.
     let budgets = run.0.scenario(run.1).budgets;
     let inherits = budgets.left(Fault::ArbitraryClient) == 0 || faults.has(Fault::ArbitraryClient);

@@ -23,7 +23,7 @@ pub(super) enum Subject {
 }
 
 impl Subject {
-    pub(super) fn of(args: &Check, target: Target) -> Self {
+    pub(super) fn of(args: &Check, target: &Target) -> Self {
         if args.rules.is_fencepost() {
             return Self::Selected;
         }
@@ -77,7 +77,7 @@ impl<'a> Column<'a> {
 
     fn of_profile(args: &Check, report: &'a Report) -> Vec<Self> {
         let runs = report.runs.iter();
-        let runs = runs.filter(|run| Subject::of(args, run.target) == Subject::Selected);
+        let runs = runs.filter(|run| Subject::of(args, &run.target) == Subject::Selected);
         Self::all(runs, is_about_kafka(args))
     }
 
@@ -134,7 +134,7 @@ impl<'a> Column<'a> {
         let rows = PROPERTIES.iter().zip(&statuses);
         let open = rows.filter(|(_, status)| **status == Status::NotExercised);
         let open = open.map(|(row, _)| row.id.bit()).sum();
-        let targets = Vec::from_iter(self.runs.iter().map(|run| run.target));
+        let targets = Vec::from_iter(self.runs.iter().map(|run| run.target.clone()));
         for id in Id::in_mask(exercised::by(&targets, open)) {
             statuses[id as usize] = Status::Holds;
         }

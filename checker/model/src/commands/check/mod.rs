@@ -44,21 +44,21 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
     if let Some(shard) = args.shard {
         selected = shard.select(selected)?;
     }
-    let targets = Vec::from_iter(selected.iter().map(|(_, target)| *target));
+    let targets = Vec::from_iter(selected.iter().map(|(_, target)| target.clone()));
     let names = Vec::from_iter(targets.iter().map(|it| it.title()));
     let method = Method::of(args, &names)?;
     let allocation = ThreadAllocation::of(args, &targets);
-    let planned = |(written, target)| searches(written, target, &method);
+    let planned = |(written, target)| searches(&written, &target, &method);
     let searches = Vec::from_iter(selected.into_iter().flat_map(planned));
     interrupt::finished_with([], |fields| {
         *fields = json!({ "distinct": 0, "seconds": 0, "never": null, "runs": [] });
     });
     let check = |at: usize| {
-        let target = searches[at].target;
-        if let Some(run) = target.entry().filter(|_| {
+        let target = &searches[at].target;
+        if let Some(run) = target.run().filter(|_| {
             !target.fair && args.mode() != Mode::Simulate && args.engine == Engine::Fencepost
         }) {
-            run::warn_if_large(run, &args.limits);
+            run::warn_if_large(&run, &args.limits);
         }
         let threads = allocation.threads_each;
         let options = run::options(&target.title(), &args.limits, threads, progress);

@@ -52,7 +52,7 @@ pub(super) fn apply(args: &Check, mut report: RunReport) -> RunReport {
 pub(super) fn summary(text: &mut String, runs: &[RunReport]) {
     let mut rows: Vec<((&str, &str), Vec<&str>)> = Vec::new();
     for run in runs.iter().filter(|run| !run.repaired.is_empty()) {
-        let name = (run.scenario, run.rules);
+        let name = (run.scenario.as_str(), run.rules);
         match rows.iter_mut().find(|(known, _)| *known == name) {
             // A run is checked twice: for safety and for liveness.
             Some((_, ids)) => ids.extend(&run.repaired),

@@ -48,7 +48,7 @@ pub(super) struct Report {
 pub(super) struct RunReport {
     /// `safety` for a search of states, `liveness` for one of fair cycles.
     kind: &'static str,
-    pub scenario: &'static str,
+    pub scenario: String,
     pub rules: &'static str,
     pub mutant: Option<&'static str>,
     changed_rules: Vec<String>,
@@ -151,7 +151,7 @@ impl Report {
         let is_unknown = runs
             .iter()
             .any(|run| run.observed.resumed || run.engine.is_some());
-        let mut warnings = warnings::of_scenarios(runs.iter().map(|run| run.target));
+        let mut warnings = warnings::of_scenarios(runs.iter().map(|run| run.target.clone()));
         for run in &runs {
             let warning = run.comparison.warning();
             let warning = warning.map(|it| format!("in {} ({}), {it}", run.scenario, run.rules));
@@ -194,7 +194,7 @@ impl Report {
 }
 
 /// Whether it combines more than two faults. No search of those is recorded, so their known violations are those of their pairs.
-fn has_estimated_result(target: Target) -> bool {
+fn has_estimated_result(target: &Target) -> bool {
     let combination = target.scenario.entry().and_then(FaultCombination::of);
     combination.is_some_and(|it| it.faults.members().count() > 2)
 }
@@ -215,7 +215,7 @@ impl RunReport {
         } = checked;
         let mut known = target.known_violations();
         let (stats, mut observed) = (searched.stats, searched.observed);
-        let arguments = scenario_files::arguments(&args.inputs, target);
+        let arguments = scenario_files::arguments(&args.inputs, &target);
         let mut check = format!("{} check {arguments}", program::name());
         let mut bounds = target.model().bounds();
         let (mut engine, mut disabled_reductions) = (None, Vec::new());
@@ -224,7 +224,7 @@ impl RunReport {
             check += " --engine stateright";
             engine = Some("stateright");
 
-            let system = actor_model::system(target)?;
+            let system = actor_model::system(&target)?;
             bounds = system.system().bounds();
             disabled_reductions = system.disabled_reductions().to_vec();
         }
@@ -246,16 +246,16 @@ impl RunReport {
         let violations = searched.counterexamples.into_iter().map(|it| {
             match comparison.regressions.contains(&it.property) {
                 true => Violation::of_regression(args, it),
-                false => Violation::of(args, target, &check, it),
+                false => Violation::of(args, &target, &check, it),
             }
         });
         let mut violations = violations.collect::<Result<Vec<_>, _>>()?;
         for violation in &mut violations {
-            violation.requested = selection.position(target, violation.found.property);
+            violation.requested = selection.position(&target, violation.found.property);
             // A third fault can let a known defect violate a property that it violates with no pair.
-            let is_estimated = has_estimated_result(target) && target.modification().is_none();
+            let is_estimated = has_estimated_result(&target) && target.modification().is_none();
             if let Some(defect) = violation.defect
-                && (selection.has_defect_in(target) || is_estimated)
+                && (selection.has_defect_in(&target) || is_estimated)
             {
                 violation.accept_as(defect);
             }
@@ -266,15 +266,15 @@ impl RunReport {
         let sampled = seed.is_some();
         let mut missing = Vec::from_iter(missing.into_iter().map(Id::name));
         // A pair's scenario can have clients or transactions that the larger combination lacks.
-        if has_estimated_result(target) {
+        if has_estimated_result(&target) {
             missing.clear();
         }
-        let met = target.entry().zip(observed.met.as_ref());
+        let met = target.run().zip(observed.met.as_ref());
         let met =
-            met.and_then(|(run, met)| Interaction::of(run, target.modification().is_some(), met));
+            met.and_then(|(run, met)| Interaction::of(&run, target.modification().is_some(), met));
         Ok(Self {
             kind: if target.fair { "liveness" } else { "safety" },
-            scenario: target.scenario.name,
+            scenario: target.scenario.name.clone(),
             rules: target.rules_name(),
             mutant: target.mutant_id(),
             changed_rules: target.changed_rules(),
@@ -349,18 +349,18 @@ impl RunReport {
 impl Violation {
     fn of(
         args: &Check,
-        target: Target,
+        target: &Target,
         check: &str,
         found: Counterexample,
     ) -> Result<Self, Failure> {
         let (trace, id) = (&found.trace, found.property);
         let program = program::name();
-        let (known, explore, page) = match target.entry().zip(found.sampled_faults) {
+        let (known, explore, page) = match target.run().zip(found.sampled_faults) {
             // The Explorer's breadth-first search would take too long to find it again.
             Some((run, faults)) => (
-                fault_sampling::is_known(run, faults, id),
+                fault_sampling::is_known(&run, faults, id),
                 format!("{check} --traces DIR, then {program} explore the trace in it"),
-                address::end_of(trace.target, &replay(trace)?.choices),
+                address::end_of(&trace.target, &replay(trace)?.choices),
             ),
             None if args.engine == Engine::Stateright => (
                 target.known_violations().contains(&id),
@@ -369,7 +369,7 @@ impl Violation {
                     scenario_files::arguments(&args.inputs, target),
                     id.name()
                 ),
-                address::end_of(trace.target, &replay(trace)?.choices),
+                address::end_of(&trace.target, &replay(trace)?.choices),
             ),
             None => (
                 target.known_violations().contains(&id),
@@ -405,11 +405,11 @@ impl Violation {
 
     /// Its scenario has only the faults that it needs, so that the hints do not lead to the known violation.
     fn of_regression(args: &Check, found: Counterexample) -> Result<Self, Failure> {
-        let target = found.trace.target;
+        let target = found.trace.target.clone();
         let check = format!("{} check {}", program::name(), target.arguments());
         Ok(Self {
             known: false,
-            ..Self::of(args, target, &check, found)?
+            ..Self::of(args, &target, &check, found)?
         })
     }
 
@@ -425,7 +425,7 @@ impl Violation {
             self.explore = format!("{program} explore {name}");
         }
         if let Ok(replay) = replay(&self.found.trace) {
-            self.url = address::url(&address::end_of(self.target(), &replay.choices));
+            self.url = address::url(&address::end_of(&self.target(), &replay.choices));
         }
     }
 
@@ -449,8 +449,8 @@ impl Violation {
         !self.known && self.defect.is_none() && !self.is_waived()
     }
 
-    pub(super) fn target(&self) -> Target {
-        self.found.trace.target
+    pub(super) fn target(&self) -> &Target {
+        &self.found.trace.target
     }
 }
 

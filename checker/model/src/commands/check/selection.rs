@@ -2,7 +2,7 @@
 
 use crate::args::{Check, CheckProfile, Engine, RulesArg};
 use crate::exit::Failure;
-use crate::model::{self, SCENARIOS, Scenario, Source, Target};
+use crate::model::{self, SCENARIOS, Scenario, Target};
 use crate::names::{self, Example};
 use crate::plan::properties::Checked;
 use crate::select;
@@ -40,19 +40,19 @@ impl Selection {
         named.extend(self.targets_of_examples(args.rules)?);
         let settings = args.inputs.settings()?;
         let mutant = args.mutant.as_deref().map(model::mutant).transpose()?;
-        let modify = |target: Target| -> Result<_, Failure> {
+        let modify = |target: &Target| -> Result<_, Failure> {
             let modified = target.with_settings(&settings)?;
             let modified = modified.with_mutant(mutant.or(target.mutant))?;
             Ok((target.with_mutant(None)?, modified))
         };
         if !named.is_empty() {
-            return named.into_iter().map(modify).collect();
+            return named.iter().map(modify).collect();
         }
         let targets = profile(args.profile)
             .into_iter()
             .filter(|it| args.engine == Engine::Fencepost || it.entry().is_some())
-            .flat_map(|it| Target::all(it, args.rules));
-        let mut targets: Vec<_> = targets.filter_map(|target| modify(target).ok()).collect();
+            .flat_map(|it| Target::all(&it, args.rules));
+        let mut targets: Vec<_> = targets.filter_map(|target| modify(&target).ok()).collect();
         // Under `tv2-fixed`, a scenario and its `-fixed` successor in the catalogue are the same run.
         targets.dedup_by_key(|(_, target)| target.title());
         if targets.is_empty() {
@@ -72,12 +72,12 @@ impl Selection {
                 ..example.target()
             };
             let selected = match rules {
-                RulesArg::All => vec![own],
-                _ => Target::all(own.scenario, rules).collect(),
+                RulesArg::All => vec![own.clone()],
+                _ => Target::all(&own.scenario, rules).collect(),
             };
             for target in selected {
                 let target = target.with_mutant(own.mutant)?;
-                if !targets.iter().any(|it| is_same(*it, target)) {
+                if !targets.iter().any(|it| is_same(it, &target)) {
                     targets.push(target);
                 }
             }
@@ -85,23 +85,23 @@ impl Selection {
         match self.examples.first().filter(|_| targets.is_empty()) {
             Some(example) => {
                 let scenario = example.target().scenario;
-                Err(select::not_under_these(scenario.name, scenario.rule_sets()))
+                Err(select::not_under_these(&scenario.name, scenario.rule_sets()))
             }
             None => Ok(targets),
         }
     }
 
     /// Whether a defect's name has selected this scenario. It then need not declare the violations that known defects explain.
-    pub(super) fn has_defect_in(&self, target: Target) -> bool {
+    pub(super) fn has_defect_in(&self, target: &Target) -> bool {
         let is_it = |example: &Example| {
-            matches!(example, Example::Defect(_)) && is_same(example.target(), target)
+            matches!(example, Example::Defect(_)) && is_same(&example.target(), target)
         };
         self.examples.iter().any(is_it)
     }
 
     /// The position of the example that asks for this violation.
-    pub(super) fn position(&self, target: Target, property: Id) -> Option<usize> {
-        let is_it = |it: &Example| it.property() == Some(property) && is_same(it.target(), target);
+    pub(super) fn position(&self, target: &Target, property: Id) -> Option<usize> {
+        let is_it = |it: &Example| it.property() == Some(property) && is_same(&it.target(), target);
         self.examples.iter().position(is_it)
     }
 
@@ -109,7 +109,7 @@ impl Selection {
     pub(super) fn show_defects(&self, checked: &mut Checked) -> Result<(), Failure> {
         let counterexamples = checked.searched.counterexamples.iter_mut();
         for found in counterexamples.filter(|found| !found.trace.target.fair) {
-            let position = self.position(found.trace.target, found.property);
+            let position = self.position(&found.trace.target, found.property);
             let Some(example @ Example::Defect(wanted)) = position.map(|at| &self.examples[at])
             else {
                 continue;
@@ -126,24 +126,23 @@ impl Selection {
     }
 }
 
-fn is_same(a: Target, b: Target) -> bool {
+fn is_same(a: &Target, b: &Target) -> bool {
     a.scenario.key() == b.scenario.key() && a.title() == b.title()
 }
 
 fn profile(profile: CheckProfile) -> Vec<Scenario> {
-    let generated = |entry| Source::Protocol(entry).into();
     let up_to = |largest| {
         SCENARIOS
             .iter()
-            .copied()
             .filter(|it| it.profile <= largest)
-            .chain(overflow::variants().iter().map(generated))
+            .cloned()
+            .chain(overflow::variants().iter().cloned().map(Scenario::from))
             .collect()
     };
     match profile {
         CheckProfile::Default => up_to(Profile::Default),
         CheckProfile::Nightly => up_to(Profile::Nightly),
-        CheckProfile::Pairs => pairs::scenarios().map(generated).collect(),
-        CheckProfile::Triples => pairs::scenarios_of(3).map(generated).collect(),
+        CheckProfile::Pairs => pairs::scenarios().map(Scenario::from).collect(),
+        CheckProfile::Triples => pairs::scenarios_of(3).map(Scenario::from).collect(),
     }
 }

@@ -55,7 +55,7 @@ pub(super) fn of(args: &Check, report: &Report, outcome: &Outcome) -> Result<Str
             !it.is_new(),
             it.requested.unwrap_or(usize::MAX),
             !it.kills_mutant(),
-            Defect::rank(it.target(), it.found.property),
+            Defect::rank(&it.target(), it.found.property),
             // An application only observes the consequences of these, which other properties describe.
             matches!(it.found.property, Id::S4 | Id::S9),
             // Harm to data comes before an error.
@@ -106,7 +106,7 @@ fn runs_of<'a>(
     report: &'a Report,
     subject: Subject,
 ) -> impl Iterator<Item = &'a RunReport> {
-    let is_of_it = move |run: &&RunReport| Subject::of(args, run.target) == subject;
+    let is_of_it = move |run: &&RunReport| Subject::of(args, &run.target) == subject;
     report.runs.iter().filter(is_of_it)
 }
 
@@ -203,7 +203,7 @@ fn further_changes(args: &Check, report: &Report) -> String {
     );
     let decides = |run: &&RunReport| !run.repaired.is_empty();
     let own = report.runs.iter().filter(decides).flat_map(|run| {
-        let compared = baseline(run.target).changed_rules();
+        let compared = baseline(&run.target).changed_rules();
         run.target
             .changed_rules()
             .into_iter()
@@ -237,7 +237,7 @@ fn idle_warnings(report: &Report) -> String {
             .filter_map(|run| Some((run, run.idle.as_ref()?)))
     };
     let warnings =
-        idle::warnings(runs().flat_map(|(run, idle)| idle.iter().map(|it| (run.target, it))));
+        idle::warnings(runs().flat_map(|(run, idle)| idle.iter().map(|it| (&run.target, it))));
     let is_partial = runs().any(|(run, idle)| !idle.is_empty() && run.stats.incomplete.is_some());
     match (warnings.is_empty(), is_partial) {
         (true, _) => warnings,
@@ -304,7 +304,7 @@ fn list(others: &[&Violation], shown: Option<&Summary>) -> String {
         Some(false) => "\nAlso violated (to see one, change the Explorer's --at):\n".to_owned(),
     };
     for it in others.iter().take(LISTED) {
-        let (scenario, rules) = (it.target().scenario.name, it.target().rules_name());
+        let (scenario, rules) = (it.target().scenario.name.as_str(), it.target().rules_name());
         // Another violation of the same run may have another cause.
         let is_other = |defect: &&Summary| shown.is_none_or(|it| it.number != defect.number);
         let defect = match it.defect.filter(is_other) {

@@ -43,7 +43,7 @@ pub(super) fn of_run(run: &RunReport, named: bool) -> Result<String, Failure> {
         );
     }
     if let Some(path) = run.observed.met.as_ref().and_then(|met| met.way.as_ref()) {
-        let trace = Trace::new::<System>(run.target, Expect::Holds, &path.actions);
+        let trace = Trace::new::<System>(&run.target, Expect::Holds, &path.actions);
         out += &text::full(&replay(&trace)?.execution, None);
     }
     out.extend(run.symmetry.as_ref().map(symmetry));
@@ -127,7 +127,7 @@ pub(super) fn counterexample(
     out.extend(
         cause.or(waiver.map(|it| wrap::after("  ", &format!("Expected in this scenario: {it}.")))),
     );
-    let result = Defect::shown_by(trace.target, id).filter(|_| violation.defect.is_some());
+    let result = Defect::shown_by(&trace.target, id).filter(|_| violation.defect.is_some());
     if full && let Some(name) = result.and_then(|result| result.assumption) {
         out += &format!("  The proof excludes it by the assumption `{name}`.\n");
     }

@@ -12,7 +12,7 @@ pub use super::combination::{ClientSet, FaultCombination, Faults};
 pub use independent::{APART, Apart, apart};
 pub use matrix::{News, Square};
 
-use fencepost_spec::scenario::{Definition, Entry, RuleSet};
+use fencepost_spec::scenario::{Entry, Profile, RuleSet};
 use fencepost_spec::system::Fault;
 use fencepost_spec::types::ShortList;
 
@@ -25,14 +25,13 @@ impl FaultCombination {
         }
     }
 
-    fn entry(self) -> &'static Entry {
+    fn entry(self) -> Entry {
         let run = |set: &RuleSet| (*set, found::known_violations(self, *set));
         let faults: Vec<_> = self.faults.members().map(Fault::name).collect();
         let description = format!("{}: {}.", self.cast.description(), faults.join(" and "));
-        let mut definition = Definition::new(self.to_string(), description, self.scenario());
-        definition.runs = self.rules().iter().map(run).collect();
-        definition.is_generated = true;
-        definition.intern()
+        let mut entry = Entry::new(self.to_string(), description, self.scenario());
+        entry.runs = self.rules().iter().map(run).collect();
+        entry.into_built_in(Profile::Named)
     }
 }
 
@@ -44,7 +43,7 @@ fn singles_and_pairs() -> Vec<Faults> {
 }
 
 /// The scenarios of every pair, and of each fault alone.
-pub fn scenarios() -> impl Iterator<Item = &'static Entry> {
+pub fn scenarios() -> impl Iterator<Item = Entry> {
     singles_and_pairs()
         .into_iter()
         .flat_map(combinations_of)
@@ -52,7 +51,7 @@ pub fn scenarios() -> impl Iterator<Item = &'static Entry> {
 }
 
 /// The scenarios for every set of `size` faults, except sets with a pair that never interacts.
-pub fn scenarios_of(size: usize) -> impl Iterator<Item = &'static Entry> {
+pub fn scenarios_of(size: usize) -> impl Iterator<Item = Entry> {
     let sets = Faults::every()
         .subsets(size)
         .into_iter()
@@ -69,7 +68,7 @@ fn combinations_of(faults: Faults) -> impl Iterator<Item = FaultCombination> {
 
 /// The scenarios with this name: `two.timer.election` for one cast, or `timer.election` for all. The faults may be in
 /// any order.
-pub fn named(name: &str) -> Vec<&'static Entry> {
+pub fn named(name: &str) -> Vec<Entry> {
     let (first, rest) = name.split_once('.').unwrap_or((name, ""));
     let cast = ClientSet::ALL
         .into_iter()

@@ -10,7 +10,7 @@ fn every_pair_of_faults_has_its_scenarios() {
         assert_eq!(Faults::parse(&name), Some(faults));
         assert!(!named(&name).is_empty(), "{name}");
         for entry in named(&name) {
-            let found: Vec<_> = named(entry.name).iter().map(|it| it.name).collect();
+            let found: Vec<_> = named(&entry.name).into_iter().map(|it| it.name).collect();
             assert_eq!(found, [entry.name]);
         }
     }
@@ -19,7 +19,7 @@ fn every_pair_of_faults_has_its_scenarios() {
 #[test]
 fn larger_fault_combinations_are_built_on_demand() {
     let three = named("two.timer.producer-eviction.election");
-    let names: Vec<_> = three.iter().map(|it| it.name).collect();
+    let names: Vec<_> = three.into_iter().map(|it| it.name).collect();
     assert_eq!(names, ["two.timer.election.producer-eviction"]);
     assert!(named("timer.timer").is_empty() && named("two").is_empty());
 }
@@ -27,12 +27,12 @@ fn larger_fault_combinations_are_built_on_demand() {
 /// Every run that has been searched.
 fn searched() -> impl Iterator<Item = (FaultCombination, RuleSet, &'static found::Found)> {
     scenarios().flat_map(|entry| {
-        let combination = FaultCombination::of(entry).expect("the scenario is a fault combination");
-        entry.runs.iter().map(move |(rules, _)| {
-            let found = found::recorded(combination, *rules);
+        let combination = FaultCombination::of(&entry).expect("the scenario is a fault combination");
+        entry.runs.into_iter().map(move |(rules, _)| {
+            let found = found::recorded(combination, rules);
             (
                 combination,
-                *rules,
+                rules,
                 found.unwrap_or_else(|| panic!("{combination} {rules:?}")),
             )
         })
