@@ -19,7 +19,6 @@ pub(crate) type Step<M> = Box<
         + Sync,
 >;
 type Canonical<M> = Box<dyn Fn(&M, &<M as Model>::State) -> <M as Model>::State + Send + Sync>;
-type Digester<M> = Box<dyn Fn(&M, &<M as Model>::State) -> Fingerprint + Send + Sync>;
 type Content<S> = fn(&S) -> &dyn Any;
 
 /// More names were given than the 64 that one run can check.
@@ -45,7 +44,6 @@ pub struct Checks<M: Model> {
     action_kind: Option<ActionKind<M>>,
     step: Option<Step<M>>,
     canonical: Option<Canonical<M>>,
-    pub(crate) digester: Option<Digester<M>>,
     pub(crate) pacing: Option<Pacing<M>>,
     pub(crate) content: Option<Content<M::State>>,
 }
@@ -62,7 +60,6 @@ impl<M: Model> Checks<M> {
             action_kind: None,
             step: None,
             canonical: None,
-            digester: None,
             pacing: None,
             content: None,
         }
@@ -136,16 +133,6 @@ impl<M: Model> Checks<M> {
         self
     }
 
-    /// For states whose hash differs between runs: the digest of a breadth-first search sums this function of each state instead.
-    #[must_use]
-    pub fn digesting(
-        mut self,
-        digest: impl Fn(&M, &M::State) -> Fingerprint + Send + Sync + 'static,
-    ) -> Self {
-        self.digester = Some(Box::new(digest));
-        self
-    }
-
     /// Makes random walks spread the faults over their length, and delay some other actions. `action` hashes an action. `budgets`
     /// hashes the remaining fault budgets: a step that changes them is a fault.
     #[doc(hidden)]
@@ -212,11 +199,6 @@ impl<M: Model> Checks<M> {
     /// Whether there is a function for witnesses, with or without names.
     pub(crate) fn has_witnesses(&self) -> bool {
         self.reached.is_some()
-    }
-
-    /// Whether a function must see each state once it is known to be new.
-    pub(crate) fn inspects_new_states(&self) -> bool {
-        self.has_witnesses() || self.digester.is_some()
     }
 
     /// Whether hits are kept per kind of last action.

@@ -1,19 +1,49 @@
-//! What the digest of a state covers. Checkpoints store digests, so the digest of a state that an earlier release could reach must
-//! not change: hash a new field only where it differs from its initial value.
+//! The hash of a state: a sum with one term for each [`Component`] and each message. A search that knows what a step has changed
+//! can therefore update the hash without reading the rest.
+//!
+//! Checkpoints store digests, so a release that changes the hash of unchanged states needs a new checkpoint format.
 
-use super::components::{Component, Shared};
-use super::{Actors, State, System};
-use crate::actors::consumer::Consumer;
-use crate::protocol::fault::Budgets;
+use super::{Actors, Component, State};
 use crate::protocol::message::Message;
-use crate::protocol::types::{ProducerIndex, TransactionVersion};
-use fencepost_search::{Fingerprint, StateHasher};
+use fencepost_search::Fingerprint;
 use std::hash::{Hash, Hasher};
+use std::num::Wrapping;
 
-impl Hash for Actors {
+/// The position makes the sum change when two actors swap their states.
+#[inline]
+fn term(position: usize, value: &impl Hash) -> Wrapping<u128> {
+    Wrapping(Fingerprint::of(&(position as u8, value)).bits())
+}
+
+impl Component {
+    /// What it adds to the hash of a state that has it at `position`.
+    pub fn hash_term(&self, position: usize) -> Wrapping<u128> {
+        match self {
+            Self::Shared(shared) => term(position, shared),
+            Self::Budgets(budgets) => term(position, budgets),
+            Self::Producer(part) => term(position, part),
+            Self::Coordinator(part) => term(position, part),
+            Self::Log(part) => term(position, part),
+            Self::Partition(part) => term(position, part),
+            Self::Group(part) => term(position, part),
+            Self::Consumer(part) => term(position, part),
+        }
+    }
+}
+
+impl Message {
+    /// What each copy in flight adds to the hash of a state.
+    #[inline]
+    pub fn hash_term(&self) -> Wrapping<u128> {
+        // No component has this position.
+        term(u8::MAX.into(), self)
+    }
+}
+
+impl Hash for State {
     #[inline]
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        let Self {
+        let Actors {
             producers,
             coordinators,
             log,
@@ -26,103 +56,75 @@ impl Hash for Actors {
             budgets,
             ghost_newest,
             ghost_violated,
-        } = self;
-        (producers, coordinators, log, partitions, group).hash(hasher);
-        hash_list(consumers.iter().map(|it| &**it), hasher);
-        (manager, network).hash(hasher);
-        hash_end(version, budgets, ghost_newest, ghost_violated, hasher);
-    }
-}
-
-impl Hash for State {
-    #[inline]
-    fn hash<H: Hasher>(&self, hasher: &mut H) {
-        self.world.hash(hasher);
-        (self.world.budgets.split().1, &self.pause_order).hash(hasher);
-    }
-}
-
-impl System {
-    /// The fingerprint of the state that has these components and messages, without building that state.
-    #[inline]
-    pub fn fingerprint_of<'a>(
-        &self,
-        mut components: impl Iterator<Item = &'a Component>,
-        network: impl ExactSizeIterator<Item = &'a Message>,
-    ) -> Fingerprint {
-        let (hasher, scenario) = (&mut StateHasher::new(), &self.scenario);
-        let first = (components.next(), components.next());
-        let (Some(Component::Shared(shared)), Some(Component::Budgets(budgets))) = first else {
-            unreachable!("these components come first");
-        };
-        let offsets = usize::from(scenario.offsets);
-        let lengths = [
-            Some(scenario.workloads.len()),
-            Some(scenario.brokers.into()),
-            // The transaction log is in no list.
-            None,
-            Some(usize::from(scenario.partitions) + offsets),
-            Some(offsets),
-            Some(scenario.consumers.len()),
-        ];
-        for length in lengths {
-            length.inspect(|length| length.hash(hasher));
-            for component in components.by_ref().take(length.unwrap_or(1)) {
-                match component {
-                    Component::Producer(it) => it.hash(hasher),
-                    Component::Coordinator(it) => it.hash(hasher),
-                    Component::Log(it) => it.hash(hasher),
-                    Component::Partition(it) => it.hash(hasher),
-                    Component::Group(it) => it.hash(hasher),
-                    Component::Consumer(it) => Consumer::hash(it, hasher),
-                    Component::Shared(_) | Component::Budgets(_) => unreachable!("they came first"),
-                }
-            }
-        }
-        let Shared {
+        } = &self.world;
+        // The fields of `Shared`, in its order.
+        let shared = (
             manager,
             version,
             ghost_newest,
             ghost_violated,
-            pause_order,
-        } = shared;
-        manager.hash(hasher);
-        hash_list(network, hasher);
-        hash_end(version, budgets, ghost_newest, ghost_violated, hasher);
-        (budgets.split().1, pause_order).hash(hasher);
-        hasher.fingerprint()
+            &self.pause_order,
+        );
+        let mut sum = Sum::default();
+        sum.add([shared]).add([budgets]);
+        sum.add(producers).add(coordinators).add([log]);
+        sum.add(partitions).add(group).add(consumers);
+        let messages: Wrapping<u128> = network.iter().map(Message::hash_term).sum();
+        (sum.total + messages).hash(hasher);
     }
 }
 
-/// As a slice of the items.
-#[inline]
-fn hash_list(items: impl ExactSizeIterator<Item: Hash>, hasher: &mut impl Hasher) {
-    items.len().hash(hasher);
-    items.for_each(|item| item.hash(hasher));
+/// The terms of the components before `position`.
+#[derive(Default)]
+struct Sum {
+    total: Wrapping<u128>,
+    position: usize,
 }
 
-#[inline]
-fn hash_end(
-    version: &TransactionVersion,
-    budgets: &Budgets,
-    ghost_newest: &[Option<ProducerIndex>; 2],
-    ghost_violated: &u32,
-    hasher: &mut impl Hasher,
-) {
-    // The effects of faults add the budgets of the variations.
-    let (budgets, _) = budgets.split();
-    (version, budgets, ghost_newest, ghost_violated).hash(hasher);
+impl Sum {
+    #[inline]
+    fn add(&mut self, components: impl IntoIterator<Item: Hash>) -> &mut Self {
+        for component in components {
+            self.total += term(self.position, &component);
+            self.position += 1;
+        }
+        self
+    }
+}
+
+impl Hash for Actors {
+    #[inline]
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (self.without_budgets(), &self.budgets).hash(hasher);
+    }
 }
 
 impl Actors {
     /// The digest of everything but the budgets: equal for states that differ only in which faults can still be
     /// injected.
     pub fn digest_without_budgets(&self) -> Fingerprint {
-        let actors = (&self.producers, &self.coordinators, &self.log);
-        let logs = (&self.partitions, &self.group, &self.consumers);
-        let rest = (&self.manager, &self.network, &self.version);
-        let ghosts = (&self.ghost_newest, &self.ghost_violated);
-        Fingerprint::of(&(actors, logs, rest, ghosts))
+        Fingerprint::of(&self.without_budgets())
+    }
+
+    #[inline]
+    fn without_budgets(&self) -> impl Hash {
+        let Self {
+            producers,
+            coordinators,
+            log,
+            partitions,
+            group,
+            consumers,
+            manager,
+            network,
+            version,
+            budgets: _,
+            ghost_newest,
+            ghost_violated,
+        } = self;
+        let parts = (producers, coordinators, log, partitions, group, consumers);
+        let shared = (manager, version, ghost_newest, ghost_violated);
+        (parts, network, shared)
     }
 }
 
@@ -130,9 +132,6 @@ impl State {
     /// Equal for states that differ only in which faults can still be injected.
     #[doc(hidden)]
     pub fn digest_without_budgets(&self) -> Fingerprint {
-        Fingerprint::of(&(
-            self.world.digest_without_budgets().bits(),
-            &self.pause_order,
-        ))
+        Fingerprint::of(&(self.world.without_budgets(), &self.pause_order))
     }
 }

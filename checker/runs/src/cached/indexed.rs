@@ -5,7 +5,12 @@ use fencepost_spec::message::Message;
 use fencepost_spec::system::encoding::{put, take};
 use fencepost_spec::system::{Action, Component};
 use smallvec::SmallVec;
+use std::hash::{Hash, Hasher};
+use std::num::Wrapping;
 use std::sync::Arc;
+
+/// The numbers that a state holds without an allocation.
+const INLINE: usize = 18;
 
 /// What the numbers stand for.
 #[derive(Default)]
@@ -15,29 +20,53 @@ pub(super) struct Tables {
     pub actions: Arc<Interner<Action>>,
 }
 
-/// The numbers of a state's components, then those of its messages in the order of the network.
-#[derive(PartialEq, Eq, Hash)]
-pub(super) struct Indexed(pub(super) SmallVec<[Id; 18]>);
+#[derive(PartialEq, Eq)]
+pub(super) struct Indexed {
+    /// The sum that the state itself hashes, so that both have the same fingerprint.
+    pub hash: Wrapping<u128>,
+    /// The numbers of the components, then those of the messages in the order of the network.
+    pub ids: SmallVec<[Id; INLINE]>,
+}
+
+impl Hash for Indexed {
+    #[inline]
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.hash.hash(hasher);
+    }
+}
 
 impl Clone for Indexed {
     fn clone(&self) -> Self {
-        Self(SmallVec::from_slice(&self.0))
-    }
-
-    #[inline]
-    fn clone_from(&mut self, source: &Self) {
-        self.0.clear();
-        self.0.extend_from_slice(&source.0);
+        Self {
+            hash: self.hash,
+            ids: SmallVec::from_slice(&self.ids),
+        }
     }
 }
 
 impl Indexed {
+    /// Sets the numbers to `ids`, followed by `spare` arbitrary ones.
+    #[inline(always)]
+    pub(super) fn overwrite(&mut self, ids: &[Id], spare: usize) -> &mut [Id] {
+        let len = ids.len() + spare;
+        if len <= INLINE {
+            self.ids = SmallVec::from_buf_and_len([0; INLINE], len);
+        } else {
+            self.ids.resize(len, 0);
+        }
+        let all = self.ids.as_mut_slice();
+        all[..ids.len()].copy_from_slice(ids);
+        all
+    }
+
     /// For a frontier on disk, which lasts no longer than the tables.
     pub(super) fn encode(&self, bytes: &mut Vec<u8>) {
-        put(&self.0, bytes);
+        put(&(self.hash.0.to_le_bytes(), &self.ids), bytes);
     }
 
     pub(super) fn decode(mut bytes: &[u8]) -> Option<Self> {
-        take(&mut bytes).map(Self)
+        let (hash, ids) = take(&mut bytes)?;
+        let hash = Wrapping(u128::from_le_bytes(hash));
+        Some(Self { hash, ids })
     }
 }

@@ -65,6 +65,12 @@ impl<T: Clone + Hash + Eq> Values<T> {
         id
     }
 
+    /// How many are readable.
+    #[inline]
+    pub(super) fn len(&self) -> usize {
+        self.known.len()
+    }
+
     /// Makes the values readable that other threads have added.
     #[inline]
     pub(super) fn refresh(&mut self) {

@@ -4,7 +4,7 @@
 //! some components gives the same result in every state that agrees on them, and the path to its leaf tests all of those.
 
 use super::interner::Id;
-use std::hint::select_unpredictable;
+use std::mem::replace;
 
 /// The position that stands for the network.
 pub(super) const NETWORK: usize = 63;
@@ -31,10 +31,10 @@ struct Test {
 impl Test {
     /// Where the edge for a component may be.
     #[inline(always)]
-    fn places(self, component: Id) -> [usize; 3] {
+    fn places(self, component: Id) -> impl Iterator<Item = usize> {
         let home = (u64::from(component.wrapping_mul(0x9E37_79B9)) << self.bits >> 32) as usize;
         let (start, mask) = (self.start as usize, (1 << self.bits) - 1);
-        [0, 1, 2].map(|probe| start + ((home + probe) & mask))
+        (0..3).map(move |probe| start + ((home + probe) & mask))
     }
 }
 
@@ -70,29 +70,23 @@ pub(super) struct Memo {
     roots: Vec<Vec<Node>>,
     root_count: usize,
     edges: Vec<Edge>,
+    /// The starts of the tables that tests have outgrown, by their `bits`.
+    unused: [Vec<u32>; 32],
 }
 
 impl Memo {
-    /// The function's result in the state whose components `at` gives, if it is known.
+    /// The function's result in the state whose components `at` gives, if it is known and `at` gives all that it depends on.
     #[inline(always)]
-    pub(super) fn get(&self, root: Root, mut at: impl FnMut(usize) -> Id) -> Option<u32> {
-        let mut node = *self.roots.get(root.context as usize)?.get(root.function)?;
-        loop {
-            match node {
-                Node::Leaf(result) => return Some(result),
-                Node::Test(test) => {
-                    let component = at(test.position.into());
-                    let [first, second, third] = test.places(component);
-                    let is_at = |place: usize| self.edges[place].component == component;
-                    let place = select_unpredictable(is_at(second), second, third);
-                    let place = select_unpredictable(is_at(first), first, place);
-                    if !is_at(place) {
-                        return None;
-                    }
-                    node = self.edges[place].node;
-                }
-                Node::Unknown => return None,
-            }
+    pub(super) fn get(&self, root: Root, mut at: impl FnMut(usize) -> Option<Id>) -> Option<u32> {
+        let mut node = self.roots.get(root.context as usize)?.get(root.function)?;
+        while let Node::Test(test) = node {
+            let component = at(test.position.into())?;
+            let mut edges = test.places(component).map(|place| &self.edges[place]);
+            node = &edges.find(|edge| edge.component == component)?.node;
+        }
+        match node {
+            Node::Leaf(result) => Some(*result),
+            Node::Test(_) | Node::Unknown => None,
         }
     }
 
@@ -146,12 +140,15 @@ impl Memo {
     }
 
     fn new_test(&mut self, position: u8, bits: u8) -> Test {
-        let start = self.edges.len();
-        self.edges.resize(start + (1 << bits), FREE);
+        let start = self.unused[usize::from(bits)].pop().unwrap_or_else(|| {
+            let start = self.edges.len();
+            self.edges.resize(start + (1 << bits), FREE);
+            start as u32
+        });
         Test {
             position,
             bits,
-            start: start as u32,
+            start,
         }
     }
 
@@ -160,19 +157,20 @@ impl Memo {
         loop {
             let is_usable =
                 |place: &usize| [component, FREE.component].contains(&self.edges[*place].component);
-            if let Some(place) = test.places(component).into_iter().find(is_usable) {
+            if let Some(place) = test.places(component).find(is_usable) {
                 self.edges[place].component = component;
                 return place;
             }
-            let old = test.start as usize..test.start as usize + (1 << test.bits);
-            *test = self.new_test(test.position, test.bits + 1);
-            for place in old {
-                let edge = self.edges[place];
+            let old = *test;
+            *test = self.new_test(old.position, old.bits + 1);
+            for place in (old.start as usize..).take(1 << old.bits) {
+                let edge = replace(&mut self.edges[place], FREE);
                 if edge.component != FREE.component {
                     let place = self.edge(test, edge.component);
                     self.edges[place] = edge;
                 }
             }
+            self.unused[usize::from(old.bits)].push(old.start);
         }
     }
 }
@@ -189,10 +187,10 @@ mod tests {
     #[test]
     fn a_result_is_shared_by_the_states_that_agree_on_what_it_accessed() {
         let mut memo = Memo::default();
-        let state = |ids: [Id; 3]| move |position: usize| ids[position];
-        memo.insert(ROOT, state([1, 2, 3]), 0b001, 7);
+        let state = |ids: [Id; 3]| move |position: usize| ids.get(position).copied();
+        memo.insert(ROOT, |position| [1, 2, 3][position], 0b001, 7);
         // With another value at position 0, the function went on to position 2.
-        memo.insert(ROOT, state([5, 2, 3]), 0b101, 8);
+        memo.insert(ROOT, |position| [5, 2, 3][position], 0b101, 8);
         assert_eq!(memo.get(ROOT, state([1, 9, 9])), Some(7));
         assert_eq!(memo.get(ROOT, state([5, 9, 3])), Some(8));
         assert_eq!(memo.get(ROOT, state([5, 2, 9])), None);
@@ -207,6 +205,6 @@ mod tests {
         let (mut memo, ids) = (Memo::default(), (0..5_000).map(|it| it * it));
         ids.clone()
             .for_each(|id| memo.insert(ROOT, |_| id, 1, id + 1));
-        ids.for_each(|id| assert_eq!(memo.get(ROOT, |_| id), Some(id + 1)));
+        ids.for_each(|id| assert_eq!(memo.get(ROOT, |_| Some(id)), Some(id + 1)));
     }
 }

@@ -7,10 +7,12 @@
 //! Nothing declares what it reads: a state's parts note each access (`fencepost_spec::system::Tracked`). A change to a handler, an
 //! assumption or an invariant therefore needs no change here.
 
+mod effect;
 mod indexed;
 mod interner;
 mod lists;
 mod memo;
+mod messages;
 mod thread;
 
 use crate::checks::Found;
@@ -117,21 +119,20 @@ impl<'a> Cached<'a> {
 
     fn checks(&self) -> Checks<Self> {
         let violated = |it: &Cached<'_>, state: &Indexed| {
-            u64::from(it.thread().violated(&it.model.world, state) & it.checked)
+            u64::from(it.thread().violated(&it.model.world, &state.ids) & it.checked)
         };
         let terminal = |it: &Cached<'_>, state: &Indexed| {
             let violated = it
                 .model
                 .world
-                .violated_terminally(it.thread().decode(state));
+                .violated_terminally(it.thread().decode(&state.ids));
             u64::from(violated & it.checked)
         };
         let checks = Checks::new(NAMES.iter().copied(), violated, terminal)
             .expect("a bit mask of properties has 32 bits")
             .stepping(|it: &Cached<'_>, from, action, to| {
                 it.thread().step(it.model, from, action, to)
-            })
-            .digesting(|it: &Cached<'_>, state| it.thread().fingerprint(&it.model.world, state));
+            });
         if !self.keeps_ways {
             return checks;
         }
@@ -152,7 +153,7 @@ impl<'a> Cached<'a> {
                 trace
                     .states
                     .iter()
-                    .map(|it| self.thread().decode(it).clone()),
+                    .map(|it| self.thread().decode(&it.ids).clone()),
             ),
         })
     }
@@ -167,7 +168,8 @@ impl Model for Cached<'_> {
     }
 
     fn actions(&self, state: &Indexed, actions: &mut Vec<Id>) {
-        self.thread().candidates(&self.model.world, state, actions);
+        self.thread()
+            .candidates(&self.model.world, &state.ids, actions);
     }
 
     fn next_state(&self, state: &Indexed, action: Id) -> Option<Indexed> {

@@ -1,17 +1,19 @@
 //! One thread's cache. Each question about a state is looked up first, and only then put to the model.
 
+use super::effect::Effect;
 use super::indexed::{Indexed, Tables};
 use super::interner::{Id, Values};
 use super::lists::Lists;
 use super::memo::{Memo, NETWORK, Root};
+use super::messages::Messages;
 use crate::instrumented::Instrumented;
-use fencepost_search::Fingerprint;
 use fencepost_spec::message::Message;
 use fencepost_spec::properties::Subject;
 use fencepost_spec::system::{Accesses, Action, Component, Source, State, System};
 use foldhash::HashMap;
 use smallvec::SmallVec;
 use std::mem::take;
+use std::num::Wrapping;
 use std::sync::Arc;
 
 /// The result of a step that is not enabled.
@@ -36,8 +38,7 @@ impl Results {
 enum Question {
     /// For each source, a list of actions.
     Candidates,
-    /// For each action, [`DISABLED`] or its effect. That is a list: the numbers of changed components and of taken messages, a
-    /// position and a component for each change, the taken messages, and the sent ones.
+    /// For each action, [`DISABLED`] or the list of its [`Effect`].
     Step,
     /// For each message, 1 or 0.
     IsAlive,
@@ -60,7 +61,7 @@ pub(super) struct ThreadCache {
     /// How many components a state has.
     width: usize,
     components: Values<Arc<Component>>,
-    messages: Values<Message>,
+    messages: Messages,
     actions: Values<Action>,
     /// Numbers for the pairs of shared component and fault budgets.
     contexts: HashMap<[Id; 2], Id>,
@@ -82,7 +83,7 @@ impl ThreadCache {
         Self {
             width,
             components: Values::new(&tables.components),
-            messages: Values::new(&tables.messages),
+            messages: Messages::new(&tables.messages),
             actions: Values::new(&tables.actions),
             contexts: HashMap::default(),
             results: Results::default(),
@@ -94,17 +95,21 @@ impl ThreadCache {
     }
 
     pub(super) fn encode(&mut self, mut state: State) -> Indexed {
-        let mut ids = SmallVec::new();
-        for (_, component) in state.components(|_| true) {
+        let (mut hash, mut ids) = (Wrapping(0), SmallVec::new());
+        for (position, component) in state.components(|_| true) {
+            hash += component.hash_term(position);
             ids.push(self.components.id(component.into()));
         }
-        ids.extend(state.network.iter().map(|it| self.messages.id(*it)));
-        Indexed(ids)
+        for message in &state.network {
+            hash += message.hash_term();
+            ids.push(self.messages.id(*message));
+        }
+        Indexed { hash, ids }
     }
 
-    /// The state itself, with no access noted.
-    pub(super) fn decode(&mut self, indexed: &Indexed) -> &State {
-        let (components, network) = indexed.0.split_at(self.width);
+    /// The state that has these numbers, with no access noted.
+    pub(super) fn decode(&mut self, ids: &[Id]) -> &State {
+        let (components, network) = ids.split_at(self.width);
         self.components.refresh();
         self.messages.refresh();
         self.state
@@ -126,56 +131,51 @@ impl ThreadCache {
         self.messages[id]
     }
 
-    /// The fingerprint of the decoded state.
-    #[inline]
-    pub(super) fn fingerprint(&mut self, system: &System, indexed: &Indexed) -> Fingerprint {
-        let (components, network) = indexed.0.split_at(self.width);
-        self.components.refresh();
-        self.messages.refresh();
-        system.fingerprint_of(
-            components.iter().map(|id| &*self.components[*id]),
-            network.iter().map(|id| &self.messages[*id]),
-        )
-    }
-
     /// The stored result of a function in `state`, or else that of `compute`, which finds the decoded state in `self`.
     #[inline(always)]
     fn cached(
         &mut self,
         question: Question,
         root: Root,
-        state: &Indexed,
+        state: &[Id],
         compute: impl FnOnce(&mut Self) -> u32,
     ) -> u32 {
-        let (ids, width) = (state.0.as_slice(), self.width);
-        let Results { memos, lists } = &mut self.results;
-        if let Some(result) = memos[question as usize].get(root, |at| id_at(ids, width, lists, at))
+        // Few results depend on the network. Its position is out of range here, which saves a test for it at every node.
+        let component = |position: usize| state.get(position).copied();
+        if state.len() <= NETWORK
+            && let Some(result) = self.results.memos[question as usize].get(root, component)
         {
             return result;
         }
-        self.compute(question, root, state, compute)
+        self.cached_by_network(question, root, state, compute)
     }
 
+    /// The rest of [`Self::cached`]: a result that depends on the network, or a new one.
     #[cold]
     #[inline(never)]
-    fn compute(
+    fn cached_by_network(
         &mut self,
         question: Question,
         root: Root,
-        state: &Indexed,
+        state: &[Id],
         compute: impl FnOnce(&mut Self) -> u32,
     ) -> u32 {
         if self.results.size() > self.capacity {
             self.results = Results::default();
         }
+        let width = self.width;
+        let Results { memos, lists } = &mut self.results;
+        let at = |position| Some(id_at(state, width, lists, position));
+        if let Some(result) = memos[question as usize].get(root, at) {
+            return result;
+        }
         self.decode(state);
         let result = compute(self);
         let accessed = positions(self.state.take_accesses()) | take(&mut self.accessed_in_next);
-        let (ids, width) = (state.0.as_slice(), self.width);
         let Results { memos, lists } = &mut self.results;
         memos[question as usize].insert(
             root,
-            |at| id_at(ids, width, lists, at),
+            |at| id_at(state, width, lists, at),
             accessed & !question.context(),
             result,
         );
@@ -183,15 +183,11 @@ impl ThreadCache {
     }
 
     #[inline]
-    pub(super) fn candidates(&mut self, system: &System, state: &Indexed, actions: &mut Vec<Id>) {
-        let network = &state.0[self.width..];
+    pub(super) fn candidates(&mut self, system: &System, state: &[Id], actions: &mut Vec<Id>) {
         let count = self.contexts.len() as Id;
-        let context = *self
-            .contexts
-            .entry([state.0[0], state.0[1]])
-            .or_insert(count);
+        let context = *self.contexts.entry([state[0], state[1]]).or_insert(count);
         system.collect_candidates(
-            network,
+            &state[self.width..],
             actions,
             #[inline(always)]
             |source, actions| {
@@ -202,7 +198,7 @@ impl ThreadCache {
                         function: source_number(source),
                     },
                     state,
-                    |this| this.offer(system, source),
+                    move |this| this.offer(system, source),
                 );
                 self.results.lists.append(list, actions);
             },
@@ -238,66 +234,43 @@ impl ThreadCache {
         action: Id,
         to: &mut Indexed,
     ) -> bool {
-        let effect = self.cached(Question::Step, root(from, action as usize), from, |this| {
-            this.take(model, from, action)
-        });
-        if effect == DISABLED || !self.apply(effect, from, to) {
+        let ids = from.ids.as_slice();
+        let take = move |this: &mut Self| this.take(model, ids, action);
+        let effect = self.cached(Question::Step, root(ids, action as usize), ids, take);
+        if effect == DISABLED {
             return false;
         }
-        let mut at = self.width;
-        while let Some(&message) = to.0.get(at) {
-            let is_alive = self.cached(Question::IsAlive, root(to, message as usize), to, |this| {
-                let message = this.message(message);
-                model.world.is_alive(&this.state, &message).into()
-            });
-            if is_alive == 0 {
-                to.0.remove(at);
-            } else {
-                at += 1;
-            }
+        self.messages.refresh();
+        let effect = Effect::unpack(self.results.lists.get(effect));
+        if !effect.apply(from, to, self.width, &self.messages) {
+            return false;
+        }
+        let mut alive = self.width;
+        while let Some(dead) = self.first_dead(&model.world, &to.ids, alive) {
+            to.hash -= self.messages[to.ids.remove(dead)].hash_term();
+            alive = dead;
         }
         true
     }
 
-    /// False if the network lacks a message that the step takes.
-    #[inline]
-    fn apply(&mut self, effect: u32, from: &Indexed, to: &mut Indexed) -> bool {
-        self.messages.refresh();
-        let effect = self.results.lists.get(effect);
-        let (changes, messages) = effect[2..].split_at(2 * effect[0] as usize);
-        let (taken, sent) = messages.split_at(effect[1] as usize);
-        to.clone_from(from);
-        for _ in sent {
-            to.0.push(0);
-        }
-        let (components, network) = to.0.split_at_mut(self.width);
-        for [position, component] in changes.as_chunks().0 {
-            components[*position as usize] = *component;
-        }
-        // The lists are too short for `remove` and `insert` to pay for their calls of `memmove`.
-        let mut len = network.len() - sent.len();
-        for message in taken {
-            let Some(at) = network[..len].iter().position(|it| it == message) else {
-                return false;
-            };
-            len -= 1;
-            (at..len).for_each(|at| network.swap(at, at + 1));
-        }
-        for &message in sent {
-            let mut at = len;
-            while at > 0 && self.messages[network[at - 1]] > self.messages[message] {
-                network[at] = network[at - 1];
-                at -= 1;
-            }
-            network[at] = message;
-            len += 1;
-        }
-        to.0.truncate(self.width + len);
-        true
+    /// The first position from `start` on whose message does not stay in the network.
+    #[inline(always)]
+    fn first_dead(&mut self, system: &System, state: &[Id], start: usize) -> Option<usize> {
+        (start..state.len()).find(
+            #[inline(always)]
+            |position| {
+                let id = state[*position];
+                let is_alive = move |this: &mut Self| {
+                    let message = this.message(id);
+                    system.is_alive(&this.state, &message).into()
+                };
+                self.cached(Question::IsAlive, root(state, id as usize), state, is_alive) == 0
+            },
+        )
     }
 
     /// Takes the step in the decoded state, and returns its effect.
-    fn take(&mut self, model: &Instrumented, from: &Indexed, action: Id) -> u32 {
+    fn take(&mut self, model: &Instrumented, from: &[Id], action: Id) -> u32 {
         let action = self.action(action);
         self.next.clone_from(&self.state);
         self.state.take_accesses();
@@ -309,32 +282,40 @@ impl ThreadCache {
         if !is_enabled {
             return DISABLED;
         }
-        let mut changes = Vec::new();
-        for (position, component) in self
+        let (mut hash, mut changes) = (Wrapping(0), Vec::new());
+        for (position, new) in self
             .next
             .components(|at| accessed.components >> at & 1 == 1)
         {
-            if component != *self.components[from.0[position]] {
-                changes.extend([position as Id, self.components.id(component.into())]);
+            let old = &*self.components[from[position]];
+            if new != *old {
+                hash += new.hash_term(position) - old.hash_term(position);
+                changes.push([position as Id, self.components.id(new.into())]);
             }
         }
-        let (mut taken, mut sent) = (from.0[self.width..].to_vec(), Vec::new());
+        let (mut taken, mut sent) = (from[self.width..].to_vec(), Vec::new());
         for message in &self.next.network {
             match taken.iter().position(|id| self.messages[*id] == *message) {
                 Some(kept) => drop(taken.swap_remove(kept)),
                 None => sent.push(self.messages.id(*message)),
             }
         }
-        let lengths = vec![changes.len() as Id / 2, taken.len() as Id];
-        self.results
-            .lists
-            .id(&[lengths, changes, taken, sent].concat())
+        let terms = |ids: &[Id]| -> Wrapping<u128> {
+            ids.iter().map(|id| self.messages[*id].hash_term()).sum()
+        };
+        let effect = Effect {
+            hash: hash + terms(&sent) - terms(&taken),
+            changes: &changes,
+            taken: &taken,
+            sent: &sent,
+        };
+        self.results.lists.id(&effect.pack())
     }
 
     #[inline]
-    pub(super) fn violated(&mut self, system: &System, state: &Indexed) -> u32 {
+    pub(super) fn violated(&mut self, system: &System, state: &[Id]) -> u32 {
         Subject::violated(
-            &state.0[self.width..],
+            &state[self.width..],
             #[inline(always)]
             |subject| {
                 let function = match subject {
@@ -343,7 +324,7 @@ impl ThreadCache {
                     Subject::Coordinators => 2,
                     Subject::Message(id) => 3 + id as usize,
                 };
-                let compute = |this: &mut Self| {
+                let compute = move |this: &mut Self| {
                     let subject = match subject {
                         Subject::Logs => Subject::Logs,
                         Subject::Producers => Subject::Producers,
@@ -360,9 +341,9 @@ impl ThreadCache {
 
 /// The root of a function whose context is the shared component.
 #[inline(always)]
-fn root(state: &Indexed, function: usize) -> Root {
+fn root(state: &[Id], function: usize) -> Root {
     Root {
-        context: state.0[0],
+        context: state[0],
         function,
     }
 }

@@ -2,7 +2,6 @@
 
 use super::hits::Totals;
 use super::{Search, Task};
-use crate::fingerprint::Digest;
 use crate::model::SearchModel;
 use crate::observer::Observer;
 use crate::outcome::{Hit, HitPlace, Outcome, Reason, collision_probability};
@@ -40,7 +39,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
             distinct,
             generated: totals.generated,
             depth: self.levels.len() as u32,
-            digest: self.digest(),
+            digest: self.visited.digest(),
             terminal: totals.terminal,
             deadlocks: totals.deadlocks,
             outside_boundary: totals.outside_boundary,
@@ -62,16 +61,6 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         let mut observer = observers.next().expect("a search has a worker");
         observers.for_each(|other| observer.join(other));
         (outcome, observer)
-    }
-
-    /// The digest of the visited states.
-    pub(super) fn digest(&self) -> Digest {
-        if self.task.checks.digester.is_none() {
-            return self.visited.digest();
-        }
-        let mut digest = Digest::default();
-        self.workers.iter().for_each(|it| digest.merge(it.digest));
-        digest
     }
 
     pub(super) fn totals(&self) -> Totals {

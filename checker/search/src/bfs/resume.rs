@@ -24,7 +24,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
             outside_boundary: totals.outside_boundary,
             peak_frontier: self.peak_frontier,
             too_many_actions: totals.too_many_actions,
-            digest: self.digest().bits(),
+            digest: self.visited.digest().bits(),
             violated: totals.violated.list(),
             reached: totals.reached.list(),
             by_action: totals.by_action,
@@ -92,7 +92,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
                 self.levels.push(self.frontier.len() as u64);
                 self.derive(&record.links)?.ok_or_else(other_model)?;
             }
-            if self.digest().bits() != record.digest {
+            if self.visited.digest().bits() != record.digest {
                 return Err(other_model());
             }
             self.peak_frontier = record.peak_frontier;

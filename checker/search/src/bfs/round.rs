@@ -88,12 +88,12 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
 
     fn expand(&mut self, shares: &[Range<usize>], parents: usize) -> Result<(), StorageError> {
         let (task, frontier) = (&self.task, &self.frontier);
-        // Assumes one new state per parent; `admit` spills any that exceed the limit. Witnesses and digests are computed on admitted states
-        // only, which must then still be in memory.
+        // Assumes one new state per parent; `admit` spills any that exceed the limit. Witnesses are checked on admitted states only,
+        // which must then still be in memory.
         let spool = self
             .next
             .spills(parents)
-            .filter(|_| !task.checks.inspects_new_states());
+            .filter(|_| !task.checks.has_witnesses());
         if let [share] = shares {
             let (worker, found) = (&mut self.workers[0], &mut self.findings[0]);
             for shard in self.visited.shards(Sharing::between(1)) {

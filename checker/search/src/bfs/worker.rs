@@ -13,7 +13,7 @@ use super::prefetch;
 use super::recent::Recent;
 use super::state_buffer::{BUFFER_STATES, StateBuffer, StateBuffers};
 use crate::checks::Checks;
-use crate::fingerprint::{Digest, Fingerprint};
+use crate::fingerprint::Fingerprint;
 use crate::links::Link;
 use crate::model::SearchModel;
 use crate::observer::Observer;
@@ -35,13 +35,6 @@ impl<M: SearchModel> Task<'_, M> {
     pub(super) fn fingerprint(&self, state: &M::State) -> Fingerprint {
         self.checks.fingerprint(self.model, state)
     }
-
-    #[inline]
-    fn add_to(&self, digest: &mut Digest, state: &M::State) {
-        if let Some(digester) = &self.checks.digester {
-            digest.add(digester(self.model, state));
-        }
-    }
 }
 
 /// Per-thread state. Aligned to two cache lines to avoid false sharing.
@@ -49,8 +42,6 @@ impl<M: SearchModel> Task<'_, M> {
 pub(super) struct Worker<M: Model, O> {
     pub(super) observer: O,
     pub(super) totals: Totals,
-    /// Of the states that it has admitted, with [`Checks::digesting`].
-    pub(super) digest: Digest,
     /// Buffers for new states.
     pub(super) spare: Vec<StateBuffer<M::State>>,
     /// A buffer for spilled parents.
@@ -98,7 +89,6 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         Self {
             observer,
             totals: Totals::new(),
-            digest: Digest::default(),
             spare: Vec::new(),
             decoded: StateBuffer::default(),
             recent: Recent::new(),
@@ -203,7 +193,6 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
                 if !O::ACTIVE && self.recent.knows(fingerprint) {
                     continue;
                 }
-                table.expect(fingerprint);
                 self.batch.enqueue(fingerprint);
             }
             self.batch.states.keep();
@@ -227,7 +216,11 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
 
     /// Makes candidates of the batch's successors, apart from those that are known; an observer sees them all.
     fn look_up(&mut self, task: &Task<'_, M>, table: &mut Table<'_>, found: &mut Candidates<M>) {
-        if !Self::HASHES_AT_ONCE {
+        if Self::HASHES_AT_ONCE {
+            // A prefetch that misses the TLB stalls the processor, but consecutive ones overlap.
+            let queued = self.batch.queued().iter();
+            queued.for_each(|fingerprint| table.expect(*fingerprint));
+        } else {
             let fingerprint = |state: &M::State| task.fingerprint(state);
             let expect = |fingerprint| table.expect(fingerprint);
             self.batch
@@ -293,11 +286,10 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         }
         let mut states = std::mem::replace(&mut found.states, StateBuffers::new());
         states.retain(marks, &mut self.spare);
-        if task.checks.inspects_new_states() {
+        if task.checks.has_witnesses() {
             for (number, state) in (first..).zip(states.iter().flat_map(StateBuffer::iter)) {
                 let reached = task.checks.reached(task.model, state);
                 self.totals.reached.record(reached, number, HitPlace::State);
-                task.add_to(&mut self.digest, state);
             }
         }
         found.clear();
@@ -327,7 +319,6 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
                         let to = buffer.slot(from);
                         if task.checks.step(task.model, from, action, to) {
                             fingerprints.push(task.fingerprint(to));
-                            task.add_to(&mut self.digest, to);
                             buffer.keep();
                         }
                     }
@@ -374,7 +365,6 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
             .record(violated, number, HitPlace::State);
         let reached = task.checks.reached(task.model, state);
         self.totals.reached.record(reached, number, HitPlace::State);
-        task.add_to(&mut self.digest, state);
         if O::ACTIVE {
             self.observer.state(task.model, state);
         }
