@@ -1,9 +1,10 @@
 //! The conclusion from a command's cases, and its renderings.
 
+use quick_junit::{NonSuccessKind, TestCaseStatus};
 use serde::Serialize;
 
 use crate::case::{Case, Verdict};
-use crate::xml::{self, Element};
+use crate::xml;
 
 /// How many cases the text names.
 const LISTED: usize = 6;
@@ -128,15 +129,14 @@ impl Outcome {
 
     /// JUnit XML. It has a failure exactly if the exit code is 1, and otherwise an error exactly if that is 2.
     pub fn junit(&self) -> String {
-        let element = |case: &Case| match (case.verdict, self.is_search) {
-            (Verdict::Held, _) | (Verdict::Known, true) => Element::Passed,
+        let status = |case: &Case| match (case.verdict, self.is_search) {
+            (Verdict::Held, _) | (Verdict::Known, true) => TestCaseStatus::success(),
             (Verdict::Violated | Verdict::Differs, _) | (Verdict::Inconclusive, true) => {
-                Element::Failure
+                TestCaseStatus::non_success(NonSuccessKind::Failure)
             }
-            (Verdict::Inconclusive, false) => Element::Error,
-            (Verdict::Skipped, _) | (Verdict::Known, false) => Element::Skipped,
+            (Verdict::Inconclusive, false) => TestCaseStatus::non_success(NonSuccessKind::Error),
+            (Verdict::Skipped, _) | (Verdict::Known, false) => TestCaseStatus::skipped(),
         };
-        let cases = Vec::from_iter(self.cases.iter().map(|case| (case, element(case))));
-        xml::document(&self.command, &cases, self.seconds)
+        xml::document(&self.command, &self.cases, self.seconds, status)
     }
 }

@@ -77,7 +77,8 @@ fn check(verdicts: &[Verdict], is_search: bool, outcome: &Outcome) {
     let tests = json["outcome"]["cases"].as_array().unwrap().len();
     assert_eq!(xml.matches("<testcase ").count(), tests, "{xml}");
     let totals = format!(
-        r#"tests="{tests}" failures="{}" errors="{}""#,
+        r#"tests="{tests}" skipped="{}" failures="{}" errors="{}""#,
+        elements(&xml, "skipped").len(),
         failures.len(),
         errors.len()
     );
@@ -113,9 +114,9 @@ fn equal_names_are_numbered_and_steps_become_the_content() {
     let cases = [Case::held("a<b"), failed].map(|case| case.with_seconds(0.5));
     let xml = Outcome::new("check", cases.into()).junit();
     for expected in [
-        r#"tests="2" failures="1" errors="0" skipped="0" time="1.000""#,
-        r#"name="a&lt;b" time="0.500"/>"#,
-        r#"name="a&lt;b (2)" time="0.500">"#,
+        r#"tests="2" skipped="0" failures="1" errors="0" time="1.000""#,
+        r#"name="a&lt;b" classname="check" time="0.500"/>"#,
+        r#"name="a&lt;b (2)" classname="check" time="0.500">"#,
         "<failure message=\"S1 &amp; S2\">    1. x\n    2. y\n</failure>",
     ] {
         assert!(xml.contains(expected), "{xml}");

@@ -1,8 +1,9 @@
-//! Reads user-supplied files: traces, recordings and lists. An editor or shell may have re-encoded them, so their encoding is
-//! detected here. The name `-` means standard input.
+//! Reads user-supplied files: traces, recordings and lists. An editor or shell may have re-encoded them, so a byte order mark
+//! selects their encoding. The name `-` means standard input.
 
 use crate::exit::Failure;
 use crate::file_kind::binary_hint;
+use encoding_rs::{Encoding, UTF_8};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
 use std::path::Path;
@@ -10,9 +11,6 @@ use std::sync::OnceLock;
 
 /// Standard input, cached because a file may be read twice.
 static STDIN: OnceLock<Vec<u8>> = OnceLock::new();
-
-/// The UTF-8 byte order mark.
-const UTF_8_MARK: &[u8] = b"\xef\xbb\xbf";
 
 /// Legacy code pages are indistinguishable, so none is guessed.
 const NO_TEXT: &str = "it is neither UTF-8 nor UTF-16; expected it saved as UTF-8";
@@ -67,24 +65,18 @@ fn decoded(mut file: Box<dyn BufRead>) -> io::Result<Box<dyn BufRead>> {
     if let Some(why) = binary_hint(start) {
         return Err(io::Error::new(ErrorKind::InvalidData, why));
     }
-    if start.starts_with(UTF_8_MARK) {
-        file.consume(UTF_8_MARK.len());
+    let (encoding, mark_length) = Encoding::for_bom(start).unwrap_or((UTF_8, 0));
+    file.consume(mark_length);
+    if encoding == UTF_8 {
         return Ok(file);
     }
-    // Every supported file starts with an ASCII character, so the adjacent zero byte reveals the UTF-16 byte order.
-    let unit = match start {
-        [0xff, 0xfe, ..] | [1..=0x7f, 0, ..] => u16::from_le_bytes,
-        [0xfe, 0xff, ..] | [0, 1..=0x7f, ..] => u16::from_be_bytes,
-        _ => return Ok(file),
-    };
     let mut bytes = Vec::new();
     file.read_to_end(&mut bytes)?;
     // Ignore a truncated final code unit; the text before it is intact.
-    let units = bytes.chunks_exact(2).map(|pair| unit([pair[0], pair[1]]));
-    let text: Result<String, _> = char::decode_utf16(units).collect();
-    let text = text.map_err(|_| io::Error::new(ErrorKind::InvalidData, NO_TEXT))?;
-    let text = text.trim_start_matches('\u{feff}').to_owned();
-    Ok(Box::new(Cursor::new(text)))
+    let units = &bytes[..bytes.len() / 2 * 2];
+    let text = encoding.decode_without_bom_handling_and_without_replacement(units);
+    let text = text.ok_or_else(|| io::Error::new(ErrorKind::InvalidData, NO_TEXT))?;
+    Ok(Box::new(Cursor::new(text.into_owned())))
 }
 
 fn bytes(path: &Path) -> io::Result<Box<dyn BufRead>> {
@@ -122,18 +114,17 @@ mod tests {
     }
 
     #[test]
-    fn utf8_and_utf16_decode_with_or_without_a_byte_order_mark() {
+    fn a_byte_order_mark_selects_the_encoding() {
         const TEXT: &str = "story: Zoë is fenced 🦀\nscenario: smoke\n";
         let units = || TEXT.encode_utf16();
         let little: Vec<u8> = units().flat_map(u16::to_le_bytes).collect();
         let big: Vec<u8> = units().flat_map(u16::to_be_bytes).collect();
         for bytes in [
             TEXT.as_bytes().to_vec(),
-            [UTF_8_MARK, TEXT.as_bytes()].concat(),
+            [b"\xef\xbb\xbf", TEXT.as_bytes()].concat(),
             [&[0xff, 0xfe], little.as_slice()].concat(),
             [&[0xfe, 0xff], big.as_slice()].concat(),
-            little,
-            big,
+            [&[0xff, 0xfe], little.as_slice(), b"x"].concat(),
         ] {
             assert_eq!(saved(&bytes).ok().as_deref(), Some(TEXT), "{bytes:?}");
         }

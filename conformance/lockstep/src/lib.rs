@@ -35,7 +35,6 @@ pub mod map;
 mod catalogue;
 mod deviations;
 mod models;
-mod parallel;
 mod report;
 mod search;
 mod step;

@@ -3,6 +3,9 @@
 //! Kafka decodes such a file as Latin-1. We do so unless it is valid UTF-8 or has a byte-order mark, and we also skip
 //! non-ASCII indentation. Kafka would garble or ignore the affected lines.
 
+use encoding_rs::UTF_8;
+use encoding_rs::mem::decode_latin1;
+
 const WHITESPACE: [char; 3] = [' ', '\t', '\u{c}'];
 
 /// One key and its value.
@@ -56,23 +59,19 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Property>, &'static str> {
 /// # Errors
 /// As [`read`].
 pub fn decode(bytes: &[u8]) -> Result<String, &'static str> {
-    let utf16 = |rest: &[u8], unit: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = rest
-            .chunks_exact(2)
-            .map(|it| unit([it[0], it[1]]))
-            .collect();
-        String::from_utf16(&units).map_err(|_| "the file is not valid UTF-16")
-    };
-    match bytes {
-        [0, ..] | [_, 0, ..] | [0xff, 0xfe, 0, 0, ..] => {
-            Err("the file is binary, UTF-32, or UTF-16 without a byte-order mark; save it as UTF-8")
+    if let [0, ..] | [_, 0, ..] | [0xff, 0xfe, 0, 0, ..] = bytes {
+        return Err(
+            "the file is binary, UTF-32, or UTF-16 without a byte-order mark; save it as UTF-8",
+        );
+    }
+    // A byte-order mark overrides the encoding.
+    match UTF_8.decode(bytes) {
+        (text, _, false) => Ok(text.into_owned()),
+        (_, encoding, true) if encoding == UTF_8 => {
+            let unmarked = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
+            Ok(decode_latin1(unmarked).into_owned())
         }
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        [0xef, 0xbb, 0xbf, rest @ ..] | rest => Ok(match str::from_utf8(rest) {
-            Ok(text) => text.to_owned(),
-            Err(_) => rest.iter().copied().map(char::from).collect(),
-        }),
+        (_, _, true) => Err("the file is not valid UTF-16"),
     }
 }
 
@@ -197,7 +196,8 @@ mod tests {
     }
 
     #[test]
-    fn utf16_without_a_byte_order_mark_is_rejected() {
+    fn utf16_that_is_invalid_or_has_no_byte_order_mark_is_rejected() {
+        assert!(read(b"\xff\xfea\0=\0\0\xd8").is_err());
         assert!(read(b"#\0\n\0a\0=\0").is_err());
     }
 

@@ -176,7 +176,7 @@ fn a_scenario_file_is_read_in_any_encoding() {
         "\u{feff}\r\n{}",
         printed.replace(": ", ":\t").replace('\n', "\r\n\r\n")
     );
-    let wide: Vec<u8> = printed.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let wide: Vec<u8> = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
     for bytes in [
         printed.as_bytes(),
         windows.as_bytes(),

@@ -265,7 +265,6 @@ fn a_trace_replays_the_same_in_any_encoding() {
         [b"\xef\xbb\xbf", text.as_bytes()].concat(),
         [&[0xff, 0xfe], utf16(u16::to_le_bytes).as_slice()].concat(),
         [&[0xfe, 0xff], utf16(u16::to_be_bytes).as_slice()].concat(),
-        utf16(u16::to_le_bytes),
         text.replace('\n', "\r\n").into_bytes(),
         text.replace(": ", ":\t").into_bytes(),
         text.replace("scenario: zombie", "Scenario: Zombie")

@@ -1,6 +1,7 @@
 //! The bounds of a search, with their units.
 
 use super::help;
+use bytesize::ByteSize;
 use clap::Args;
 use std::time::Duration;
 
@@ -39,46 +40,26 @@ impl Limits {
     }
 }
 
+/// A positive number of bytes. A unit of one letter is binary, as in the JVM's `-Xmx2G`.
 pub(super) fn size(text: &str) -> Result<u64, String> {
-    const UNITS: [(&str, u64); 8] = [
-        ("GiB", 1 << 30),
-        ("MiB", 1 << 20),
-        ("KiB", 1 << 10),
-        ("GB", 1_000_000_000),
-        ("MB", 1_000_000),
-        ("KB", 1_000),
-        ("G", 1 << 30),
-        ("M", 1 << 20),
-    ];
-    let unit = UNITS.iter().find(|(suffix, _)| text.ends_with(suffix));
-    let (number, factor) = unit.map_or((text, 1), |(suffix, factor)| {
-        (text.trim_end_matches(suffix), *factor)
-    });
-    number
-        .trim()
-        .parse::<u64>()
-        .ok()
-        .and_then(|n| n.checked_mul(factor))
-        .filter(|n| *n > 0)
-        .ok_or_else(|| "expected a size as in 2GiB, 500MB or 1000000".to_owned())
+    let is_one_letter = text
+        .to_uppercase()
+        .ends_with(['K', 'M', 'G', 'T', 'P', 'E']);
+    let binary = if is_one_letter { "iB" } else { "" };
+    match format!("{text}{binary}").parse() {
+        // The parser saturates on overflow.
+        Ok(ByteSize(bytes)) if (1..u64::MAX).contains(&bytes) => Ok(bytes),
+        _ => Err("expected a size as in 2GiB, 500MB or 1000000".to_owned()),
+    }
 }
 
-/// Seconds, minutes or hours.
+/// A duration of at least one second. A number without a unit counts seconds.
 pub fn time(text: &str) -> Result<Duration, String> {
-    let (number, factor) = match text.strip_suffix('h') {
-        Some(number) => (number, 3_600),
-        None => match text.strip_suffix('m') {
-            Some(number) => (number, 60),
-            None => (text.strip_suffix('s').unwrap_or(text), 1),
-        },
-    };
-    number
-        .parse::<u64>()
-        .ok()
-        .and_then(|n| n.checked_mul(factor))
-        .filter(|n| *n > 0)
-        .map(Duration::from_secs)
-        .ok_or_else(|| "expected a time as in 90s, 5m or 1h".to_owned())
+    let seconds = text.parse().map(Duration::from_secs);
+    match seconds.or_else(|_| humantime::parse_duration(text)) {
+        Ok(time) if time.as_secs() > 0 => Ok(time),
+        _ => Err("expected a time of at least a second, as in 90s, 5m or 1h".to_owned()),
+    }
 }
 
 #[cfg(test)]
@@ -90,10 +71,17 @@ mod tests {
         assert_eq!(size("2GiB"), Ok(2 << 30));
         assert_eq!(size("500MB"), Ok(500_000_000));
         assert_eq!(size("7"), Ok(7));
+        assert_eq!(size("2G"), Ok(2 << 30));
+        assert_eq!(size("3 m"), Ok(3 << 20));
+        assert_eq!(size("1.5KiB"), Ok(1_536));
         assert!(size("0").is_err() && size("much").is_err() && size("99999999999GiB").is_err());
         assert_eq!(time("90s"), Ok(Duration::from_secs(90)));
         assert_eq!(time("5m"), Ok(Duration::from_secs(300)));
         assert_eq!(time("1h"), Ok(Duration::from_secs(3_600)));
-        assert!(time("soon").is_err() && time("0s").is_err());
+        assert_eq!(time("90"), Ok(Duration::from_secs(90)));
+        assert_eq!(time("1h30m"), Ok(Duration::from_secs(5_400)));
+        for invalid in ["soon", "", "0", "0s", "500ms", "-1s", "9999999999999999h"] {
+            assert!(time(invalid).is_err(), "{invalid}");
+        }
     }
 }

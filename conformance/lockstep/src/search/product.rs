@@ -10,15 +10,14 @@ use crate::report::divergence::Location;
 use crate::report::run::{HiddenRow, Properties, crash_rows, rows};
 use crate::step::Comparison;
 use crate::step::compare::{abstracted, applied, rejected, takes_snapshots};
-use crate::{
-    Case, Counters, Divergence, Mismatch, PropertyVerdicts, Report, Run, Tamper, parallel,
-};
+use crate::{Case, Counters, Divergence, Mismatch, PropertyVerdicts, Report, Run, Tamper};
 use fencepost_search::Fingerprint;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{Entry, RuleSet};
 use fencepost_spec::system::{Action, Actors, State};
 use fencepost_spec::trace::Line;
 use fencepost_spec_models::scenarios::built_in;
+use rayon::prelude::*;
 use stateright::Model;
 use std::collections::{VecDeque, hash_map};
 use std::time::Instant;
@@ -49,11 +48,13 @@ pub fn run_all(
     options: Options,
     done: &(dyn Fn(&Run) + Sync),
 ) -> Report {
-    Report::of(parallel::map(found, |(entry, rules)| {
+    // Runs differ widely in size, so each is a job of its own.
+    let runs = found.par_iter().with_max_len(1).map(|(entry, rules)| {
         let run = run_case(entry, *rules, options);
         done(&run);
         run
-    }))
+    });
+    Report::of(runs.collect())
 }
 
 /// Runs one scenario under one rule set, with Fencepost's [deviations](crate::deviations()) from it.

@@ -4,11 +4,12 @@ use super::walk::{Walk, choices, without_arbitrary_clients};
 use crate::catalogue::DEFAULT;
 use crate::deviations::implemented;
 use crate::step::Comparison;
-use crate::{Counters, Divergence, parallel};
+use crate::{Counters, Divergence};
 use fencepost_spec::actors::coordinator::Coordinator;
 use fencepost_spec::scenario::{Entry, RuleSet};
 use fencepost_spec::system::{Action, State, System};
 use fencepost_spec_models::scenarios::named;
+use rayon::prelude::*;
 use stateright::Model;
 use std::collections::{HashSet, VecDeque};
 use std::hash::Hash;
@@ -87,7 +88,10 @@ fn on_each(
     sample: impl Fn(Sampler) -> Result<usize, Box<Divergence>> + Sync,
 ) -> Result<u64, Box<Divergence>> {
     let work = |(entry, rules): &(Entry, RuleSet)| Ok(sample(Sampler::new(entry, *rules))? as u64);
-    parallel::map(&Vec::from_iter(runs), work).into_iter().sum()
+    let runs = Vec::from_iter(runs);
+    // A parallel sum would return any divergence, not the first in the order of the runs.
+    let steps: Vec<_> = runs.par_iter().with_max_len(1).map(work).collect();
+    steps.into_iter().sum()
 }
 
 struct Sampler {

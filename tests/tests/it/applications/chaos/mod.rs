@@ -115,7 +115,7 @@ fn faults_reach_a_correct_application_and_it_passes() {
     );
     let junit = fs::read_to_string(fixture.0.path().join("report.xml")).unwrap();
     assert!(
-        junit.contains(r#"tests="14" failures="0" errors="0" skipped="1""#),
+        junit.contains(r#"tests="14" skipped="1" failures="0" errors="0""#),
         "{junit}"
     );
     assert_eq!(
