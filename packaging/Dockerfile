@@ -1,7 +1,7 @@
 # Build from the repository's root: docker build -f packaging/Dockerfile -t fencepost .
 # With `--build-arg PROFILE=production`, it has the profile-guided build, which takes 30 to 80 minutes on two cores.
 
-FROM rust:1.95-bookworm AS build
+FROM rust:1.100-bookworm AS build
 WORKDIR /src
 COPY . .
 ARG PROFILE=release

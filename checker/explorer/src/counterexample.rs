@@ -29,7 +29,7 @@ pub(crate) fn counterexample(target: &Target, property: Id) -> Result<Trace, Fai
     let condition = format!("{} is violated", property.name()).parse();
     Plan::new(
         &condition.expect("a valid condition"),
-        &[target.clone()],
+        std::slice::from_ref(target),
         Scope::Named,
     )?;
     let found = violations(target, Some(property), options.clone())?;

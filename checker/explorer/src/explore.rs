@@ -69,11 +69,14 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
             Subject::Scenario(target, property) => {
                 let mut known = target.known_violations();
                 known.retain(|id| actor_model::is_checked(*id));
-let server = Server::of_scenario(listener, &target, property, &known)?;
-(target, server)
+                let server = Server::of_scenario(listener, &target, property, &known)?;
+                (target, server)
             }
             Subject::Trace(trace) => match replay(&trace) {
-                Ok(run) => (trace.target.clone(), Server::of_trace(listener, &trace, &run)?),
+                Ok(run) => (
+                    trace.target.clone(),
+                    Server::of_trace(listener, &trace, &run)?,
+                ),
                 Err(error) => return Ok(not_enabled(&error)),
             },
         };
@@ -103,7 +106,7 @@ let server = Server::of_scenario(listener, &target, property, &known)?;
     let path = match trace.as_ref().map(|it| (&it.target, replay(it))) {
         None => "/".to_owned(),
         Some((target, Ok(run))) => {
-            address::page(&target) + &query + &address::fragment(&run.choices, None)
+            address::page(target) + &query + &address::fragment(&run.choices, None)
         }
         Some((_, Err(error))) => return Ok(not_enabled(&error)),
     };

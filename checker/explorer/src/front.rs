@@ -371,5 +371,8 @@ fn trace(front: &Front, name: &str, Step { step }: &Step) -> Result<Response, Pr
 fn location(trace: &Trace, query: &str, step: Option<usize>) -> Result<String, Failure> {
     let run = replay(trace).map_err(|error| Failure::Usage(error.to_string()))?;
     let fragment = address::fragment(&run.choices, step);
-    Ok(format!("{}?{query}{fragment}", address::page(&trace.target)))
+    Ok(format!(
+        "{}?{query}{fragment}",
+        address::page(&trace.target)
+    ))
 }

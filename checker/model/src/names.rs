@@ -205,7 +205,12 @@ fn misspelt(name: &str) -> Option<Failure> {
         )));
     }
     let defects = KNOWN.iter().map(|defect| defect.name);
-    let all = Vec::from_iter(SCENARIOS.iter().map(|it| it.name.as_str()).chain(defects.clone()));
+    let all = Vec::from_iter(
+        SCENARIOS
+            .iter()
+            .map(|it| it.name.as_str())
+            .chain(defects.clone()),
+    );
     let nearest = closest(name, &all)?;
     let is_defect = defects.clone().any(|defect| defect == nearest);
     is_defect.then(|| Failure::unlisted("defect", name, defects, "explore"))

@@ -223,7 +223,7 @@ fn cheapest(
             options.max_depth = bound.map(|(.., steps)| steps as u32 + 1);
             let (found, distinct, stopped) = match target.entry() {
                 Some((entry, _)) if search.stage == Stage::Cycles => {
-                    nearest_cycle(System::build(entry, &target), search, &options)
+                    nearest_cycle(System::build(entry, target), search, &options)
                 }
                 _ => shortest(search, &options),
             }?;
@@ -338,7 +338,7 @@ pub fn search(
     };
     let target = &matched.trace.target;
     let run = target.run().expect("a run of the protocol model");
-    let model = System::build(&run.0, &target);
+    let model = System::build(&run.0, target);
     let (mut state, mut actions) = (model.initial(), Vec::new());
     for choice in &matched.replay.choices {
         let (action, next) = model.successors(&state).swap_remove(*choice);

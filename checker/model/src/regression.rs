@@ -199,7 +199,7 @@ impl Comparison {
     pub fn cause(&self, found: &Counterexample, run: &Execution) -> Option<Cause> {
         let (target, id) = (&found.trace.target, found.property);
         if run.defect(id).is_some() {
-            return Cause::of(&target, id, run);
+            return Cause::of(target, id, run);
         }
         if self.of_another_cause.contains(&id) {
             let text = "not the scenario's known one, which this trace does not need";
@@ -221,13 +221,13 @@ impl Comparison {
             return Some(Cause::new(&text, &[]));
         }
         if self.regressions.contains(&id) {
-            return Cause::of_modification(&target);
+            return Cause::of_modification(target);
         }
         if !self.masked.contains(&id) || !run.diverges() {
-            return Cause::of(&target, id, run);
+            return Cause::of(target, id, run);
         }
         let change = target.modification()?;
-        let mut cause = Cause::known(&target, id)
+        let mut cause = Cause::known(target, id)
             .unwrap_or_else(|| Cause::new("The scenario's known violation", &[]));
         cause.text = format!("Either {change}, or this known one: {}", cause.text);
         Some(cause)
@@ -254,7 +254,10 @@ impl Comparison {
 fn replayed_on(target: &Target, found: &Counterexample) -> Option<Trace> {
     let fair = found.trace.target.fair;
     let trace = Trace {
-        target: Target { fair, ..target.clone() },
+        target: Target {
+            fair,
+            ..target.clone()
+        },
         ..found.trace.clone()
     };
     replay(&trace).ok()?.as_expected.then_some(trace)

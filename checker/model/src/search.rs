@@ -168,7 +168,11 @@ fn searched<M: Model>(
         let target = budgets.map_or_else(|| target.clone(), |it| target.with_faults(*it));
         let convert = |hit: &Hit<M::State, M::Action>| Counterexample {
             property,
-            trace: Trace::new::<M>(&target, Expect::Violates(vec![property]), &hit.trace.actions),
+            trace: Trace::new::<M>(
+                &target,
+                Expect::Violates(vec![property]),
+                &hit.trace.actions,
+            ),
             terminal: hit.place == HitPlace::Terminal,
             last_action: hit.trace.actions.last().and_then(M::action_name),
             sampled_faults: budgets

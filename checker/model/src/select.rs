@@ -139,7 +139,7 @@ pub fn runs_of(entry: &Entry, rules: RulesArg) -> Vec<Run> {
         .iter()
         .filter(move |(set, _)| sets.contains(set))
         .map(move |(set, _)| (rules.applied_to(entry), *set))
-.collect()
+        .collect()
 }
 
 /// The properties that a run is expected to violate under unmodified rules.
@@ -158,7 +158,7 @@ mod tests {
     #[test]
     fn a_scenario_name_takes_precedence_over_a_fault_name() {
         for entry in scenario::CATALOGUE.iter() {
-            let runs = runs(&[entry.name.to_owned()], RulesArg::All).expect("it runs");
+            let runs = runs(std::slice::from_ref(&entry.name), RulesArg::All).expect("it runs");
             let names = runs.iter().map(|(run, _)| &run.name);
             assert!(
                 names.into_iter().all(|name| *name == entry.name),

@@ -35,7 +35,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     };
     let entries = Vec::from_iter(pairs::scenarios());
     let of_entry = |entry| FaultCombination::of(entry).map(|pair| (entry, pair));
-    let pairs = entries.iter()
+    let pairs = entries
+        .iter()
         .filter_map(of_entry)
         .filter(|(_, pair)| wanted(*pair));
     let runs: Vec<Run> = pairs

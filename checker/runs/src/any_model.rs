@@ -130,7 +130,7 @@ impl AnyState {
 
 impl Clone for AnyState {
     fn clone(&self) -> Self {
-        dispatch!(Self, self, |state, M| M::any_state(Clone::clone(state)))
+        dispatch!(Self, self, |state, M| M::any_state((**state).to_owned()))
     }
 }
 

@@ -1,7 +1,7 @@
 //! The random numbers of simulations.
 
 use rand_xoshiro::SplitMix64;
-use rand_xoshiro::rand_core::{RngCore, SeedableRng};
+use rand_xoshiro::rand_core::{Rng, SeedableRng};
 
 /// A generator with which a walk is the same in every run and on every machine.
 #[derive(Clone, Debug)]

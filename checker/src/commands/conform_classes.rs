@@ -18,11 +18,10 @@ pub(super) fn run(args: &Conform, classpath: &str, json: bool) -> Result<Exit, F
     };
     let settings = inputs.settings()?;
     let started = Instant::now();
-    let variant = |entry| args.rules.applied_to(entry);
     let report = compare(
         classpath,
         &args.rules.sets(),
-        variant,
+        |entry| args.rules.applied_to(entry),
         &settings,
         progress::note,
         |search| interrupt::finished([search_case(search)]),

@@ -205,7 +205,8 @@ fn of_profile(profile: ConformProfile, rules: RulesArg) -> Result<Vec<Comparison
 
 /// The variant of a scenario in which `check` searches for fair cycles, if that has other states.
 fn with_retriable_errors(entry: &Entry) -> Option<Entry> {
-    let has_variant = FAIR_SCENARIOS.contains(&entry.name.as_str()) && entry.scenario(RuleSet::Tv2).blocking;
+    let has_variant =
+        FAIR_SCENARIOS.contains(&entry.name.as_str()) && entry.scenario(RuleSet::Tv2).blocking;
     has_variant.then(|| {
         entry.with_line(&format!(
             "retriable: sent;scenario: {}-retriable",
@@ -217,10 +218,13 @@ fn with_retriable_errors(entry: &Entry) -> Option<Entry> {
 /// The most paths that a profile compares, if it has this scenario of a model other than the protocol's.
 fn max_paths(scenario: &Scenario, profile: ConformProfile) -> Option<u64> {
     let is_replayed = matches!(scenario.kind, Kind::Journal | Kind::Cluster | Kind::Shards);
-    let is_quick = scenario.profile == Profile::Default || SMALL_SHARDS.contains(&scenario.name.as_str());
+    let is_quick =
+        scenario.profile == Profile::Default || SMALL_SHARDS.contains(&scenario.name.as_str());
     match (profile, is_quick) {
-        _ if scenario.kind == Kind::Protocol || require_replay(&scenario).is_err() => None,
-        (ConformProfile::Default, true) if is_replayed && !SMALL.contains(&scenario.name.as_str()) => {
+        _ if scenario.kind == Kind::Protocol || require_replay(scenario).is_err() => None,
+        (ConformProfile::Default, true)
+            if is_replayed && !SMALL.contains(&scenario.name.as_str()) =>
+        {
             Some(100)
         }
         (ConformProfile::Default | ConformProfile::Nightly, true) => Some(EXHAUSTIVE),
@@ -283,9 +287,13 @@ mod tests {
     fn the_nightly_profile_is_exhaustive_on_every_default_run_of_check() {
         let nightly = of_profile(ConformProfile::Nightly, RulesArg::All).expect("runs");
         let exhaustive = nightly.iter().filter(|run| run.max_paths == EXHAUSTIVE);
-        let exhaustive = Vec::from_iter(exhaustive.map(|run| (run.scenario.name.as_str(), run.rules)));
+        let exhaustive =
+            Vec::from_iter(exhaustive.map(|run| (run.scenario.name.as_str(), run.rules)));
         for scenario in SCENARIOS.iter().filter(|it| it.profile == Profile::Default) {
-            for run in scenario.rule_sets().map(|rules| (scenario.name.as_str(), rules)) {
+            for run in scenario
+                .rule_sets()
+                .map(|rules| (scenario.name.as_str(), rules))
+            {
                 assert!(exhaustive.contains(&run), "{run:?}");
             }
         }

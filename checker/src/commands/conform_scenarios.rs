@@ -26,7 +26,9 @@ pub(super) fn resolve(args: &Conform) -> Result<(Conform, Vec<String>), Failure>
     files.extend(args.files.iter().cloned());
     let changes = Vec::new();
     entries.extend(UserInputs { files, changes }.entries()?);
-    let targets = entries.iter().map(|it| Target::from((it.clone(), RuleSet::Tv2)));
+    let targets = entries
+        .iter()
+        .map(|it| Target::from((it.clone(), RuleSet::Tv2)));
     let mut warnings = warnings::of_scenarios(targets);
     if args.profile != ConformProfile::Default && !(names.is_empty() && entries.is_empty()) {
         warnings.push("--profile has no effect on named scenarios".to_owned());
@@ -37,7 +39,9 @@ pub(super) fn resolve(args: &Conform) -> Result<(Conform, Vec<String>), Failure>
         .flat_map(|entry| select::runs_of(entry, args.rules))
     {
         let options = run::options(&run.0.name, &Limits::default(), 1, false);
-        let idle = idle::search(&run.clone().into(), &options)?.into_iter().flatten();
+        let idle = idle::search(&run.clone().into(), &options)?
+            .into_iter()
+            .flatten();
         let (name, rules) = (&run.0.name, run.0.rules_name(run.1));
         warnings.extend(idle.map(|it| format!("in {name} ({rules}), {}", it.description)));
     }

@@ -297,7 +297,7 @@ impl Model {
             "NONE" => append.sender.on_resignation(ctx, out),
             _ => finish(&mut append.sender, result, out)?,
         }
-        out.messages.retain(|message| match message {
+        out.messages.retain_mut(|message| match message {
             Message::CoordinatorResponse(CoordinatorResponse { error, .. })
             | Message::VerifyResponse { error, .. } => {
                 if result == "NONE" && state.coordinator.role == Role::Loading {

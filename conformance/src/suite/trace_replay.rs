@@ -366,7 +366,10 @@ pub fn observe_replay(
         body: Body::Scripted(observed),
     };
     // A case's name is static, so its results get the scenario's.
-    let named = |result: &CaseResult| CaseResult { name: file.scenario.name.clone(), ..result.clone() };
+    let named = |result: &CaseResult| CaseResult {
+        name: file.scenario.name.clone(),
+        ..result.clone()
+    };
     let progress = |result: &CaseResult| progress(&named(result));
     let mut report = runner::run_cases(bootstrap.clone(), vec![case], options, None, 1, progress)?;
     report.cases = report.cases.iter().map(named).collect();

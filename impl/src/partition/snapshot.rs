@@ -110,7 +110,7 @@ impl Snapshot {
             return Err(length);
         }
         let mut producers = ProducerStates::default();
-        for (index, raw) in bytes.chunks_exact(ENTRY_LEN).enumerate() {
+        for (index, raw) in bytes.as_chunks::<ENTRY_LEN>().0.iter().enumerate() {
             let (id, mut state) = take_entry(raw, offset).ok_or(SnapshotError::Producer(index))?;
             if let Some(before) = producers.get(id) {
                 state.remember_before(before);

@@ -1,7 +1,7 @@
 //! The seeded generator behind simulations and segment jitter.
 
 use rand_xoshiro::SplitMix64;
-use rand_xoshiro::rand_core::{RngCore, SeedableRng};
+use rand_xoshiro::rand_core::{Rng, SeedableRng};
 
 /// A small generator: the same numbers on every machine and in every release.
 #[derive(Clone, Debug)]

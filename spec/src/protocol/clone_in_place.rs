@@ -18,7 +18,7 @@ macro_rules! clone_in_place {
             fn clone(&self) -> Self {
                 Self {
                     $($value: self.$value,)*
-                    $($list: $crate::types::List::from_slice(&self.$list),)*
+                    $($list: $crate::types::List::from(&self.$list[..]),)*
                     $($($item: self.$item.clone(),)*)?
                     $($($other: self.$other.clone(),)*)?
                     $($($option: self.$option.clone(),)*)?
@@ -40,7 +40,7 @@ macro_rules! clone_in_place {
 
 /// Copies a list over another, element by element: lists are short, and their length rarely changes.
 #[inline]
-pub fn write_over<T: Clone, const N: usize>(list: &mut SmallVec<[T; N]>, source: &[T]) {
+pub fn write_over<T: Clone, const N: usize>(list: &mut SmallVec<T, N>, source: &[T]) {
     let older = list.as_mut_slice();
     if older.len() == source.len() {
         for (value, source) in older.iter_mut().zip(source) {
@@ -65,7 +65,7 @@ mod tests {
     #[derive(Debug, PartialEq)]
     struct Sample {
         value: u8,
-        list: SmallVec<[u8; 2]>,
+        list: SmallVec<u8, 2>,
         other: Vec<u8>,
     }
 

@@ -10,7 +10,7 @@ use std::fmt;
 pub use super::short_list::ShortList;
 
 /// A short inline list: spills to the heap only past `N` elements, never panics.
-pub type List<T, const N: usize> = SmallVec<[T; N]>;
+pub type List<T, const N: usize> = SmallVec<T, N>;
 
 /// Kafka's `producer_id`. Model values count up from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

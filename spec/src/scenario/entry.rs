@@ -100,7 +100,12 @@ impl Entry {
     }
 
     /// Replaces its runs by those of a variant, which differs from Kafka 4.4.0 by `settings`.
-    pub fn select(&mut self, variant: Variant, settings: Vec<Setting>, runs: Vec<(RuleSet, Vec<Id>)>) {
+    pub fn select(
+        &mut self,
+        variant: Variant,
+        settings: Vec<Setting>,
+        runs: Vec<(RuleSet, Vec<Id>)>,
+    ) {
         self.variant = variant;
         self.variant_settings = settings;
         self.runs = runs;

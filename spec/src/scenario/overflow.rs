@@ -33,7 +33,9 @@ const LARGE: [&str; 14] = [
 pub fn variants() -> &'static [Entry] {
     static VARIANTS: LazyLock<Vec<Entry>> = LazyLock::new(|| {
         let has_variant = |entry: &&Entry| {
-            entry.profile == Profile::Default && !is_seeded(entry) && !LARGE.contains(&entry.name.as_str())
+            entry.profile == Profile::Default
+                && !is_seeded(entry)
+                && !LARGE.contains(&entry.name.as_str())
         };
         CATALOGUE.iter().filter(has_variant).map(variant).collect()
     });

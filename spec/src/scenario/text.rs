@@ -82,10 +82,7 @@ impl Entry {
 }
 
 /// The built-in scenario that the text extends.
-fn like(
-    text: &str,
-    find: fn(&str) -> Option<Entry>,
-) -> Result<Option<Entry>, Unreadable> {
+fn like(text: &str, find: fn(&str) -> Option<Entry>) -> Result<Option<Entry>, Unreadable> {
     let Some(like) = fields(text)?.into_iter().rfind(|it| it.key == "like") else {
         return Ok(None);
     };
@@ -104,5 +101,10 @@ fn like(
 /// Parses a scenario that needs only the catalogue and Kafka's rules.
 #[cfg(test)]
 pub(crate) fn named(text: &str) -> Result<Entry, Unreadable> {
-    Entry::parse(text, Purpose::Search, |name| super::lookup::find(name).cloned(), |_, _| false)
+    Entry::parse(
+        text,
+        Purpose::Search,
+        |name| super::lookup::find(name).cloned(),
+        |_, _| false,
+    )
 }

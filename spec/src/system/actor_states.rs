@@ -11,6 +11,7 @@ use crate::actors::group::Group;
 use crate::actors::manager::Manager;
 use crate::actors::partition::Partition;
 use crate::actors::producer::Producer;
+use crate::actors::transaction_log::tail::TimedOut;
 use crate::protocol::clone_in_place::write_over;
 use crate::protocol::fault::Budgets;
 use crate::protocol::message::Message;
@@ -58,7 +59,7 @@ impl Clone for Actors {
             partitions: self.partitions.clone(),
             group: self.group.clone(),
             consumers: self.consumers.clone(),
-            network: List::from_slice(&self.network).into(),
+            network: List::from(&self.network[..]).into(),
             budgets: self.budgets.clone(),
             ..*self
         }
@@ -192,6 +193,19 @@ impl Actors {
     fn set_logged(&mut self, metadata: TransactionMetadata) {
         self.log.committed[0] = Some(metadata);
         self.coordinators[0].slots[0].metadata = Some(metadata);
+    }
+
+    /// A copy without what faults have left behind that only a later step can reveal, such as a paused thread.
+    pub fn without_latent_faults(&self) -> Self {
+        let mut world = self.clone();
+        for coordinator in &mut world.coordinators {
+            coordinator.paused.clear();
+        }
+        (world.log.timed_out, world.log.leader_has_no_cache) = (TimedOut::NONE, false);
+        if let Some(group) = &mut world.group {
+            group.deposed = None;
+        }
+        world
     }
 
     /// Adds messages to the network, which the caller must sort. For so few, a loop is faster than `extend`.

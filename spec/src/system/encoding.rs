@@ -20,7 +20,7 @@ impl State {
 
 /// Appends the encoding of a value.
 pub fn put(value: &impl Serialize, bytes: &mut Vec<u8>) {
-    *bytes = postcard::to_extend(value, std::mem::take(bytes)).expect("memory is writable");
+    postcard::to_extend(value, bytes).expect("memory is writable");
 }
 
 /// Decodes a value, and advances past it. `None` if the bytes are not one.

@@ -127,7 +127,10 @@ fn pruning_unawaited_messages_keeps_verdicts() {
 
 #[test]
 fn renumbering_ghost_state_changes_no_count_or_verdict() {
-    for entry in CATALOGUE.iter().filter(|e| SMALL.contains(&e.name.as_str())) {
+    for entry in CATALOGUE
+        .iter()
+        .filter(|e| SMALL.contains(&e.name.as_str()))
+    {
         for (set, _) in &entry.runs {
             let with_key = |ghost_key| {
                 let scenario = Scenario {

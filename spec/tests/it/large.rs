@@ -49,7 +49,9 @@ fn table(entries: impl Iterator<Item = &'static Entry>) -> String {
 #[test]
 #[ignore = "minutes"]
 fn default_runs_are_pinned() {
-    let large = CATALOGUE.iter().filter(|e| DEFAULT.contains(&e.name.as_str()));
+    let large = CATALOGUE
+        .iter()
+        .filter(|e| DEFAULT.contains(&e.name.as_str()));
     insta::assert_snapshot!(table(large));
 }
 

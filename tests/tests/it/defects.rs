@@ -128,7 +128,7 @@ fn cause(defect: &Defect) -> String {
     let cause = defect
         .explanation
         .or_else(of_scenario)
-.map(str::to_owned)
+        .map(str::to_owned)
         .or_else(of_other_model);
     cause.expect(defect.scenario)
 }
@@ -169,16 +169,18 @@ fn every_defect_goes_through_the_model_the_explorer_and_the_implementation() {
         .iter()
         .filter(|defect| defect.scenario == "uncommitted-load");
     let causes = in_readme.take(1).chain(DEFECTS.iter()).map(cause);
-    let output =
-        Command::new("node")
-            .arg("first_screen.js")
-            .args(explorers.iter().zip(causes).flat_map(|(explorer, cause)| {
-                [explorer.opened["url"].as_str().expect("a URL").to_owned(), cause]
-            }))
-            .env("CHROMIUM", chromium)
-            .current_dir(root().join("tests/browser"))
-            .output()
-            .expect("Node.js runs");
+    let output = Command::new("node")
+        .arg("first_screen.js")
+        .args(explorers.iter().zip(causes).flat_map(|(explorer, cause)| {
+            [
+                explorer.opened["url"].as_str().expect("a URL").to_owned(),
+                cause,
+            ]
+        }))
+        .env("CHROMIUM", chromium)
+        .current_dir(root().join("tests/browser"))
+        .output()
+        .expect("Node.js runs");
     assert!(output.status.success(), "{}", stderr(&output));
 }
 

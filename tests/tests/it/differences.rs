@@ -94,7 +94,7 @@ fn without_verification_both_sides_check_a_commits_member_before_its_epoch() {
 #[test]
 fn the_limits_are_the_known_violations_of_our_rules() {
     let ours = SCENARIOS.iter().filter(|scenario| {
-        let mut targets = Target::all(*scenario, RulesArg::Fencepost);
+        let mut targets = Target::all(scenario, RulesArg::Fencepost);
         let is_ours = scenario.profile == Profile::Default || scenario.entry().is_none();
         is_ours && targets.any(|target| !target.known_violations().is_empty())
     });

@@ -41,10 +41,9 @@ fn kafkas_field_names_find_rules_mutants_and_conditions() {
 fn a_default_scenario_lacks_a_variant_only_if_it_is_large() {
     let _cores = cpu::reserve(1);
     let covered = Vec::from_iter(overflow::all().map(|entry| overflow::original(&entry.name)));
-    for entry in scenario::CATALOGUE
-        .iter()
-        .filter(|entry| entry.profile == Profile::Default && !covered.contains(&entry.name.as_str()))
-    {
+    for entry in scenario::CATALOGUE.iter().filter(|entry| {
+        entry.profile == Profile::Default && !covered.contains(&entry.name.as_str())
+    }) {
         let report = json(&fencepost(&[
             "coverage",
             &entry.name,
@@ -101,11 +100,7 @@ enum Follow {
 const COMPLETION_FIX: &str = "log.refused_completion_clears_pending=off";
 
 /// Runs a scenario with an arbitrary client in lockstep, and returns the rows that were compared at the overflow.
-fn rows_compared_at_overflow(
-    entry: &Entry,
-    rules: RuleSet,
-    follow: Follow,
-) -> BTreeSet<Cell> {
+fn rows_compared_at_overflow(entry: &Entry, rules: RuleSet, follow: Follow) -> BTreeSet<Cell> {
     let settings = deviations(entry, rules)
         .into_iter()
         .filter(|deviation| deviation.rule != COMPLETION_FIX)

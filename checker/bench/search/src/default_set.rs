@@ -47,7 +47,9 @@ fn models() -> Vec<Combined> {
     let entries = entries.filter(|entry| entry.profile == Profile::Default);
     let runs = entries.flat_map(|entry| select::runs_of(entry, RulesArg::All));
     let holding = runs.filter(|run| select::known_violations(run).is_empty());
-    holding.map(|run| Combined(run::world(&run, None))).collect()
+    holding
+        .map(|run| Combined(run::world(&run, None)))
+        .collect()
 }
 
 /// Searches all of them, two at a time.

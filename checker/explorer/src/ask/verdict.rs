@@ -82,7 +82,7 @@ fn counterexample(found: &Counterexample, comparison: &Comparison) -> Result<Mar
     Ok(html! {
         h3 { (property_names([id.name()])) }
         @if let Some(cause) = comparison.cause(found, &replay.execution) { p { "Cause: " (cause) "." } }
-        p { a.open href={ (address::page(&target)) "?at=" (id.name()) (fragment) } {
+        p { a.open href={ (address::page(target)) "?at=" (id.name()) (fragment) } {
             "Open the counterexample (" (replay.choices.len()) " steps)"
         } }
         pre { (text::brief(&replay.execution, Some(id))) }

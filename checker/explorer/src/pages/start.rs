@@ -5,9 +5,7 @@ use crate::saved::Listed;
 use crate::tour::STOPS;
 use fencepost_model::address::{self, encode};
 use fencepost_model::defects::{DEFECTS, HARMS, SUMMARIES, Summary};
-use fencepost_model::model::{
-    Expected, MUTANTS, Mutant, MutantPlan, SCENARIOS, Scenario, Target,
-};
+use fencepost_model::model::{Expected, MUTANTS, Mutant, MutantPlan, SCENARIOS, Scenario, Target};
 use fencepost_model::program;
 use fencepost_model::traces::Cause;
 use fencepost_spec::properties::{PROPERTIES, Row};
@@ -110,7 +108,8 @@ fn causes(entry: &Scenario) -> BTreeMap<String, Vec<&'static str>> {
     let mut causes: BTreeMap<String, Vec<_>> = BTreeMap::new();
     for set in entry.rule_sets() {
         let mut known = entry.known_violations(set).into_iter();
-        if let Some(cause) = known.find_map(|id| Cause::known(&Target::new(entry.clone(), set), id)) {
+        if let Some(cause) = known.find_map(|id| Cause::known(&Target::new(entry.clone(), set), id))
+        {
             causes
                 .entry(cause.to_string())
                 .or_default()
@@ -205,8 +204,9 @@ fn property_row(row: &Row) -> Markup {
             .map(move |(set, _)| (entry, *set, entry.known_violations(*set)))
     });
     // A crowd is too large to search for a counterexample.
-    let broken =
-        runs.filter(|(entry, _, broken)| broken.contains(&row.id) && !CROWDS.contains(&entry.name.as_str()));
+    let broken = runs.filter(|(entry, _, broken)| {
+        broken.contains(&row.id) && !CROWDS.contains(&entry.name.as_str())
+    });
     html! {
         tr {
             th scope="row" { (label(row.id)) }

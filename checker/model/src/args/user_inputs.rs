@@ -48,10 +48,7 @@ impl UserInputs {
     }
 
     /// The same run with the rule overrides applied.
-    pub fn changed(
-        (entry, rules): (Entry, RuleSet),
-        settings: &[Setting],
-    ) -> (Entry, RuleSet) {
+    pub fn changed((entry, rules): (Entry, RuleSet), settings: &[Setting]) -> (Entry, RuleSet) {
         (entry.with_settings(settings), rules)
     }
 

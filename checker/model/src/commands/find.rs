@@ -213,7 +213,7 @@ fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
     );
     // A defect's own condition need not name a property.
     let property = run.sought.or(Defect::found_in(trace).map(|it| it.property));
-    if let Some(cause) = property.and_then(|id| Cause::of(&target, id, run)) {
+    if let Some(cause) = property.and_then(|id| Cause::of(target, id, run)) {
         text += &text::cause(&cause);
     }
     text += &match verbose {

@@ -49,7 +49,7 @@ impl Model for ConsumerGroup {
 
     /// A commit that fix F8 would have rejected.
     fn is_known_cause(&self, from: &State, action: &Action, to: &State) -> bool {
-        Self::clone(self).fixed().differs(from, action, to)
+        self.fixed().differs(from, action, to)
     }
 
     fn bounds(&self) -> Bounds {

@@ -60,9 +60,7 @@ pub fn built_in(name: &str) -> Option<Scenario> {
 pub fn scenario(name: &str) -> Result<Scenario, Failure> {
     match built_in(name) {
         Some(scenario) => Ok(scenario),
-        None if name.contains(':') || select::is_known(name) => {
-            Ok(select::scenario(name)?.into())
-        }
+        None if name.contains(':') || select::is_known(name) => Ok(select::scenario(name)?.into()),
         None => Err(select::no_scenario(
             name,
             SCENARIOS.iter().map(|it| it.name.as_str()),
@@ -103,7 +101,10 @@ pub fn named_targets(
 fn some_targets(scenario: &Scenario, rules: RulesArg) -> Result<Vec<Target>, Failure> {
     let targets = Vec::from_iter(Target::all(scenario, rules));
     match targets.is_empty() {
-        true => Err(select::not_under_these(&scenario.name, scenario.rule_sets())),
+        true => Err(select::not_under_these(
+            &scenario.name,
+            scenario.rule_sets(),
+        )),
         false => Ok(targets),
     }
 }

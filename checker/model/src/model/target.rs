@@ -102,7 +102,10 @@ impl Target {
                 self.scenario.name,
                 self.scenario.kind.name()
             ))),
-            _ => Ok(Self { mutant, ..self.clone() }),
+            _ => Ok(Self {
+                mutant,
+                ..self.clone()
+            }),
         }
     }
 

@@ -82,7 +82,7 @@ impl CandidateRuns {
             if !orders.is_empty() {
                 let (found, contested) =
                     fencepost_runs::protocol::contested(&world, &orders, &options);
-                candidate.digest = Some(found.digest).filter(|_| at < searched);
+                candidate.digest = (at < searched).then_some(found.digest);
                 candidate.complete &= found.incomplete.is_none();
                 candidate.contested = contested;
             }
@@ -127,7 +127,10 @@ impl CandidateRuns {
 }
 
 fn runs_of(entry: &Entry) -> impl Iterator<Item = Run> {
-    entry.runs.iter().map(move |(rules, _)| (entry.clone(), *rules))
+    entry
+        .runs
+        .iter()
+        .map(move |(rules, _)| (entry.clone(), *rules))
 }
 
 /// The runs that only catalogued mutants use.

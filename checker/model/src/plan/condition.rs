@@ -95,8 +95,8 @@ impl Plan {
         for target in targets.iter().filter(|it| applies(condition, it)) {
             plan.push(condition, target, target, Stage::States);
             plan.assumed.push(target.clone());
-            if condition.names_liveness_property() && may_retry_for_ever(&target) {
-                plan.skip(&target, "endless retries were not searched");
+            if condition.names_liveness_property() && may_retry_for_ever(target) {
+                plan.skip(target, "endless retries were not searched");
             }
         }
         plan

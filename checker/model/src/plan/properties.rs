@@ -78,7 +78,11 @@ fn on_cycles(target: &Target) -> Option<Target> {
 }
 
 /// Runs all searches of a target, breadth first and in memory.
-pub fn check(written: &Target, target: &Target, options: &Options) -> Result<Vec<Checked>, Failure> {
+pub fn check(
+    written: &Target,
+    target: &Target,
+    options: &Options,
+) -> Result<Vec<Checked>, Failure> {
     let method = Method::IN_MEMORY;
     let searches = searches(written, target, &method);
     searches.iter().map(|it| it.run(&method, options)).collect()
@@ -126,19 +130,19 @@ impl Search {
         // Further searches are exhaustive, so they would exceed a limit that this one has reached.
         let is_complete = searched.stats.incomplete.is_none();
         let more = is_complete.then_some(options);
-        let comparison = Comparison::of(&target, &self.baseline, &mut searched, more)?;
+        let comparison = Comparison::of(target, &self.baseline, &mut searched, more)?;
         if method.reports_details && method.engine == Engine::Stateright {
             // With its reductions, our engine covers at least as much in as many states.
             let mut options = options.clone();
             options.max_states = Some(searched.stats.generated + 1);
-            searched.observed.idle = idle::search(&target, &options)?;
-        } else if searched.observed.idle.is_none() && !target.fair && idle::is_possible(&target) {
+            searched.observed.idle = idle::search(target, &options)?;
+        } else if searched.observed.idle.is_none() && !target.fair && idle::is_possible(target) {
             // A resumed search does not record who acts.
             let mut options = options.clone();
             if !is_complete {
                 options.max_states = Some(idle::FIRST_PASS);
             }
-            searched.observed.idle = idle::search(&target, &options)?;
+            searched.observed.idle = idle::search(target, &options)?;
         }
         let mut missing = self.required.clone();
         missing.retain(|id| searched.trace(*id).is_none());

@@ -145,7 +145,8 @@ fn nothing_is_excluded_when_the_model_drops_late_messages() {
     let (protocol, mut random) = (correct(Tv1), Random::from_seed(0));
     let rules = "rules: fencepost-tv1;rule: assume.no_late_coordinator_request=on;rule: assume.no_late_write=on;rule: assume.no_late_marker=on";
     for entry in assumptions::scenarios(Tv1).filter(|it| it.name != "operator") {
-        let ordered = scenarios::named(&format!("like: {};{rules}", entry.name)).expect(&entry.name);
+        let ordered =
+            scenarios::named(&format!("like: {};{rules}", entry.name)).expect(&entry.name);
         let model = System::of(&ordered, RuleSet::Tv1);
         for _ in 0..10 {
             let (mut state, mut image) = (model.initial(), 0);

@@ -20,12 +20,12 @@ pub(super) struct Tables {
     pub actions: Arc<Interner<Action>>,
 }
 
-#[derive(PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub(super) struct Indexed {
     /// The sum that the state itself hashes, so that both have the same fingerprint.
     pub hash: Wrapping<u128>,
     /// The numbers of the components, then those of the messages in the order of the network.
-    pub ids: SmallVec<[Id; INLINE]>,
+    pub ids: SmallVec<Id, INLINE>,
 }
 
 impl Hash for Indexed {
@@ -35,22 +35,14 @@ impl Hash for Indexed {
     }
 }
 
-impl Clone for Indexed {
-    fn clone(&self) -> Self {
-        Self {
-            hash: self.hash,
-            ids: SmallVec::from_slice(&self.ids),
-        }
-    }
-}
-
 impl Indexed {
     /// Sets the numbers to `ids`, followed by `spare` arbitrary ones.
     #[inline(always)]
     pub(super) fn overwrite(&mut self, ids: &[Id], spare: usize) -> &mut [Id] {
         let len = ids.len() + spare;
         if len <= INLINE {
-            self.ids = SmallVec::from_buf_and_len([0; INLINE], len);
+            self.ids = SmallVec::from([0; INLINE]);
+            self.ids.truncate(len);
         } else {
             self.ids.resize(len, 0);
         }

@@ -92,7 +92,7 @@ fn changed_steps(
         let at = actions.iter().position(|action| {
             let [original, changed] = runs.each_mut().map(|(state, model)| {
                 *state = model.take(state, action)?;
-                Some((model.violated(state), &state.world))
+                Some((model.violated(state), state.without_latent_faults()))
             });
             original != changed
         })?;

@@ -239,12 +239,7 @@ impl Comparison {
     }
 
     /// The divergence at a walk's end, if there is one, as a trace of this scenario.
-    pub fn divergence(
-        &self,
-        walk: &Walk,
-        entry: &Entry,
-        rules: RuleSet,
-    ) -> Option<Divergence> {
+    pub fn divergence(&self, walk: &Walk, entry: &Entry, rules: RuleSet) -> Option<Divergence> {
         let place = Location {
             entry: entry.clone(),
             rules,

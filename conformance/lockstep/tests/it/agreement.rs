@@ -60,9 +60,13 @@ fn fault_pairs_of_a_group_agree_on_random_walks() {
         "group.member-expiry.static-replacement",
     ];
     let entries = names.map(|name| pairs::named(name).remove(0));
-    let runs = entries
-        .into_iter()
-        .flat_map(|entry| entry.runs.clone().into_iter().map(move |(rules, _)| (entry.clone(), rules)));
+    let runs = entries.into_iter().flat_map(|entry| {
+        entry
+            .runs
+            .clone()
+            .into_iter()
+            .map(move |(rules, _)| (entry.clone(), rules))
+    });
     match sample_runs(runs, 3_000) {
         Ok(steps) => assert_eq!(steps, 24_000),
         Err(divergence) => panic!("{divergence}"),
@@ -140,7 +144,13 @@ fn every_exclusion_applies_in_some_scenario() {
     ];
     let more = more.into_iter().map(|it| named(it).expect("a scenario"));
     let runs: Vec<_> = more
-        .flat_map(|entry| entry.runs.clone().into_iter().map(move |(rules, _)| (entry.clone(), rules)))
+        .flat_map(|entry| {
+            entry
+                .runs
+                .clone()
+                .into_iter()
+                .map(move |(rules, _)| (entry.clone(), rules))
+        })
         .collect();
     let found = run_all(&runs, bounded, &|_| {});
     let mutation = run(MUTATION, bounded);

@@ -48,7 +48,13 @@ fn the_faults_agree_on_random_walks_beside_every_other() {
     let texts = others.map(|fault| format!("{MEMBER};faults: {all}election 2, {}", fault.name()));
     let texts = texts.chain([format!("{MEMBER};faults: {all}election 2;rules: upgrade")]);
     let entries = texts.map(|text| named(&text).expect(&text));
-    let runs = entries.flat_map(|entry| entry.runs.clone().into_iter().map(move |(rules, _)| (entry.clone(), rules)));
+    let runs = entries.flat_map(|entry| {
+        entry
+            .runs
+            .clone()
+            .into_iter()
+            .map(move |(rules, _)| (entry.clone(), rules))
+    });
     if let Err(divergence) = sample_runs(runs, 600) {
         panic!("{divergence}");
     }

@@ -312,7 +312,8 @@ impl<'a> Parser<'a> {
 
     fn hexadecimal(&mut self) -> Option<u32> {
         let digits = if self.eat("{") {
-            Some(self.take_while(usize::MAX, u8::is_ascii_hexdigit)).filter(|_| self.eat("}"))
+            let digits = self.take_while(usize::MAX, u8::is_ascii_hexdigit);
+            self.eat("}").then_some(digits)
         } else {
             Some(self.take_while(2, u8::is_ascii_hexdigit)).filter(|it| it.len() == 2)
         };

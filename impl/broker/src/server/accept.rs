@@ -186,7 +186,7 @@ async fn accept(
 ) {
     let warnings = RateLimit::new(1, Duration::from_secs(10));
     let endings = Arc::new(RateLimit::new(10, Duration::from_secs(1)));
-    for number in 0.. {
+    for number in 0..=u64::MAX {
         if let Some(resume) = quotas.paused_until() {
             tokio::time::sleep_until(resume.into()).await;
         }

@@ -163,7 +163,7 @@ impl GroupCoordinator {
         let topics = self.topics.clone().unwrap_or_default();
         let classic = group.to_classic(leaving, &topics, now)?;
         let fits = classic.members.len() <= config.classic_max_size;
-        Some(classic).filter(|_| config.migration.downgrades() && fits)
+        (config.migration.downgrades() && fits).then_some(classic)
     }
 
     /// Converts a KIP-848 group to a classic one, and starts a rebalance.

@@ -332,8 +332,11 @@ pub(super) fn on_trunk(scenario: &str) -> Option<&'static [Id]> {
 
 /// The cause of the known violations of the built-in scenario that `entry` extends, or of which it is a copy.
 pub fn cause(entry: &Entry, rules: RuleSet) -> Option<Cause> {
-    let is_copy = || built_in(&entry.name).is_some_and(|it| it.scenario(rules) == entry.scenario(rules));
-    let name = entry.origin().or_else(|| is_copy().then_some(entry.name.as_str()))?;
+    let is_copy =
+        || built_in(&entry.name).is_some_and(|it| it.scenario(rules) == entry.scenario(rules));
+    let name = entry
+        .origin()
+        .or_else(|| is_copy().then_some(entry.name.as_str()))?;
     if let Some(cause) = overflow_cause(name, rules) {
         return Some(cause);
     }

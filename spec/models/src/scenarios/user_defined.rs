@@ -4,9 +4,7 @@ use super::fixes::{self, waiver};
 use super::known_violations::{on_fencepost, on_trunk};
 use super::lookup::built_in;
 use fencepost_spec::properties::Id;
-use fencepost_spec::scenario::{
-    Entry, Purpose, RuleSet, SEPARATOR, TRUNK, TV2_FIXED, Variant,
-};
+use fencepost_spec::scenario::{Entry, Purpose, RuleSet, SEPARATOR, TRUNK, TV2_FIXED, Variant};
 use fencepost_spec::system::{Budgets, Fault};
 use fencepost_spec::trace::Unreadable;
 use fencepost_spec::types::ShortList;
@@ -206,6 +204,7 @@ impl Edit for Entry {
     }
 
     fn with_line(&self, line: &str) -> Self {
-        named(&format!("{}{SEPARATOR}{line}", self.text_without(&[]))).unwrap_or_else(|_| self.clone())
+        named(&format!("{}{SEPARATOR}{line}", self.text_without(&[])))
+            .unwrap_or_else(|_| self.clone())
     }
 }

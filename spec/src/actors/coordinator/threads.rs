@@ -12,7 +12,6 @@ use super::{
     reject_then, respond,
 };
 use crate::actors::{Context, Out, Step};
-use crate::protocol::coverage::Cell;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{
     AppendTxnRecordResponse, EndTxn, InitProducerId, Message, RequestKind,
@@ -253,10 +252,9 @@ impl Coordinator {
                 self.slot(id).pending = held;
                 self.throw();
                 out.messages.clear();
-                out.cell = out.cell.map(|cell| Cell {
-                    answer: error,
-                    ..cell
-                });
+                if let Some(cell) = &mut out.cell {
+                    cell.answer = error;
+                }
                 respond(out, request.correlation, RequestKind::EndTxn, error);
             }
             (Some(_), TransactionResult::Abort) => {

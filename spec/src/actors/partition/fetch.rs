@@ -63,7 +63,7 @@ pub fn read_committed_view<'a>(
     records: impl Iterator<Item = &'a Record>,
     listed: &[AbortedTxn],
 ) -> List<Record, 6> {
-    let mut waiting: List<AbortedTxn, 2> = List::from_slice(listed);
+    let mut waiting: List<AbortedTxn, 2> = List::from(listed);
     waiting.sort_short_by_key(|a| a.first);
     let mut aborting: List<ProducerId, 2> = List::new();
     let mut delivered = List::new();

@@ -83,6 +83,10 @@ fn on_generated_scenarios() {
 #[ignore = "takes minutes"]
 fn on_many_scenarios() {
     let (seed, cases) = nightly(2_000);
-    for_all(seed, cases, |text| compare_runs(text.entry().as_ref(), 10_000));
-    for_all_small(seed, cases, |text| compare_runs(text.entry().as_ref(), 50_000));
+    for_all(seed, cases, |text| {
+        compare_runs(text.entry().as_ref(), 10_000)
+    });
+    for_all_small(seed, cases, |text| {
+        compare_runs(text.entry().as_ref(), 50_000)
+    });
 }

@@ -261,7 +261,7 @@ impl FactGenerator<'_> {
                 *pick(self.random, ErrorCode::ALL),
             ),
         };
-        let request = Some(request).filter(|_| chance(self.random, 60));
+        let request = chance(self.random, 60).then_some(request);
         let is_of_broker = request
             .as_ref()
             .is_some_and(|it| requests[7..].contains(&&it[..]));

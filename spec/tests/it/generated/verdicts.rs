@@ -92,7 +92,10 @@ fn nothing_is_violated_without_faults(effort: Effort) {
     for_all(effort.seed, effort.cases, |text| {
         let mut entry = text.with("faults: none");
         // librdkafka needs no fault for Early abort, nor for Zombie abort beside a TV2 instance.
-        if entry.as_ref().is_some_and(|it| it.clients().include(Client::Librdkafka)) {
+        if entry
+            .as_ref()
+            .is_some_and(|it| it.clients().include(Client::Librdkafka))
+        {
             let repairs =
                 "rule: repair.abort_waits_for_registration=on;rule: repair.retry_needs_tv2=on";
             entry = text.with(&format!("faults: none;{repairs}"));

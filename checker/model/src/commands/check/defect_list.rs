@@ -25,7 +25,7 @@ pub(super) fn of(args: &Check, report: &Report) -> String {
     let mut out = list(&defects, args.verbose);
     // With no defect to name, the table's violations would be left without any cause.
     if args.verbose || defects.is_empty() {
-        let is_own = |it: &&Violation| Subject::of(args, &it.target()) == Subject::Fencepost;
+        let is_own = |it: &&Violation| Subject::of(args, it.target()) == Subject::Fencepost;
         let (own, mut others): (Vec<_>, Vec<_>) = known.into_iter().partition(is_own);
         others.retain(|violation| violation.defect.is_none());
         out += &by_scenario("Other known violations", &others);
@@ -76,7 +76,7 @@ fn is_repaired(defect: &Summary) -> bool {
 fn grouped_by_cause<'a>(known: &[&'a Violation]) -> BTreeMap<String, Vec<&'a Violation>> {
     let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for violation in known {
-        let cause = Cause::known(&violation.target(), violation.found.property);
+        let cause = Cause::known(violation.target(), violation.found.property);
         let cause = cause.map(|it| it.to_string()).unwrap_or_default();
         groups.entry(cause).or_default().push(*violation);
     }

@@ -79,7 +79,9 @@ fn with_repaired(
     defects: impl Iterator<Item = &'static Summary>,
 ) -> Result<Vec<(&'static Summary, Id)>, Failure> {
     let repairs = defects.filter_map(|defect| defect.first_result().signs.repairs.first());
-    let target = repairs.fold(run.target.clone(), |target, repair| target.with_lines(repair));
+    let target = repairs.fold(run.target.clone(), |target, repair| {
+        target.with_lines(repair)
+    });
     let threads = args.limits.thread_count();
     let options = run::options(&target.title(), &args.limits, threads, false);
     let mut found = Vec::new();

@@ -425,7 +425,7 @@ impl Violation {
             self.explore = format!("{program} explore {name}");
         }
         if let Ok(replay) = replay(&self.found.trace) {
-            self.url = address::url(&address::end_of(&self.target(), &replay.choices));
+            self.url = address::url(&address::end_of(self.target(), &replay.choices));
         }
     }
 

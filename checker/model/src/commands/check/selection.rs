@@ -85,7 +85,10 @@ impl Selection {
         match self.examples.first().filter(|_| targets.is_empty()) {
             Some(example) => {
                 let scenario = example.target().scenario;
-                Err(select::not_under_these(&scenario.name, scenario.rule_sets()))
+                Err(select::not_under_these(
+                    &scenario.name,
+                    scenario.rule_sets(),
+                ))
             }
             None => Ok(targets),
         }

@@ -55,7 +55,7 @@ pub(super) fn of(args: &Check, report: &Report, outcome: &Outcome) -> Result<Str
             !it.is_new(),
             it.requested.unwrap_or(usize::MAX),
             !it.kills_mutant(),
-            Defect::rank(&it.target(), it.found.property),
+            Defect::rank(it.target(), it.found.property),
             // An application only observes the consequences of these, which other properties describe.
             matches!(it.found.property, Id::S4 | Id::S9),
             // Harm to data comes before an error.

@@ -44,7 +44,10 @@ mod tests {
     fn allocation(flags: &str, profile: Profile, runs: usize) -> (usize, usize) {
         let args = Check::from_flags(flags);
         let entry = CATALOGUE.iter().find(|entry| entry.profile == profile);
-        let run = (entry.expect("each profile has a scenario").clone(), RuleSet::Tv2);
+        let run = (
+            entry.expect("each profile has a scenario").clone(),
+            RuleSet::Tv2,
+        );
         let allocation = ThreadAllocation::of(&args, &vec![run.into(); runs]);
         (allocation.at_once, allocation.threads_each)
     }

@@ -27,7 +27,8 @@ fn larger_fault_combinations_are_built_on_demand() {
 /// Every run that has been searched.
 fn searched() -> impl Iterator<Item = (FaultCombination, RuleSet, &'static found::Found)> {
     scenarios().flat_map(|entry| {
-        let combination = FaultCombination::of(&entry).expect("the scenario is a fault combination");
+        let combination =
+            FaultCombination::of(&entry).expect("the scenario is a fault combination");
         entry.runs.into_iter().map(move |(rules, _)| {
             let found = found::recorded(combination, rules);
             (
