@@ -1,6 +1,7 @@
 //! A blocking HTTP server for one local user: a thread and a connection for each request.
 //!
-//! An asynchronous one would make the first build of the model checker wait for its runtime.
+//! An asynchronous one would make the first build of the model checker wait for its runtime. `tiny_http` limits neither the size of a
+//! request's head nor how long a client may stall, and cannot tell a streamed search that its client has gone.
 
 use http::header::{self, HeaderName, HeaderValue};
 use http::{Method, StatusCode};

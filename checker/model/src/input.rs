@@ -12,6 +12,9 @@ use std::sync::OnceLock;
 /// Standard input, cached because a file may be read twice.
 static STDIN: OnceLock<Vec<u8>> = OnceLock::new();
 
+const NO_MARK: &str =
+    "it is binary, or UTF-16 without a byte order mark; expected it saved as UTF-8";
+
 /// Legacy code pages are indistinguishable, so none is guessed.
 const NO_TEXT: &str = "it is neither UTF-8 nor UTF-16; expected it saved as UTF-8";
 
@@ -64,6 +67,9 @@ fn decoded(mut file: Box<dyn BufRead>) -> io::Result<Box<dyn BufRead>> {
     let start = file.fill_buf()?;
     if let Some(why) = binary_hint(start) {
         return Err(io::Error::new(ErrorKind::InvalidData, why));
+    }
+    if let [0, ..] | [_, 0, ..] = start {
+        return Err(io::Error::new(ErrorKind::InvalidData, NO_MARK));
     }
     let (encoding, mark_length) = Encoding::for_bom(start).unwrap_or((UTF_8, 0));
     file.consume(mark_length);
@@ -134,6 +140,8 @@ mod tests {
     fn invalid_encodings_are_rejected_and_an_empty_file_is_accepted() {
         assert!(saved(b"story: \xff").is_err());
         assert!(saved(b"\xff\xfe\x00\xd8").is_err());
+        let unmarked = saved(b"P\0:\0").expect_err("no mark").to_string();
+        assert!(unmarked.contains("byte order mark"), "{unmarked}");
         assert_eq!(saved(b"").ok().as_deref(), Some(""));
     }
 }

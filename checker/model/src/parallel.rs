@@ -1,4 +1,4 @@
-//! Runs independent jobs on several threads, and reports their results in order.
+//! Runs independent jobs on several threads, and reports their results in order. rayon would give the results only at the end.
 
 use crate::progress;
 use std::collections::BTreeMap;

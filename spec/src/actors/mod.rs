@@ -8,7 +8,7 @@
 //!
 //! Handlers do what Apache Kafka 4.4.0 does. Each departure from that is a call into the folder's `deviations.rs`: `bug::` is an
 //! injected bug, `repair::` is a repair of one of Kafka's defects, and `trunk::` is a change after 4.4.0. To read Kafka's behaviour,
-//! take each such call as false, or skip it.
+//! take each such call as false, or skip it. Handlers themselves read only Kafka's settings and the order of its checks, which mutants permute.
 //!
 //! Three things belong to the model, not to Kafka. A field named `ghost` records a fact that only the properties read. A `Correlation`
 //! stands for the connection and correlation ID of a request. [`Step::NotEnabled`] leaves a message in flight.

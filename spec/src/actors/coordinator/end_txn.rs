@@ -15,7 +15,9 @@
 //! | PrepareCommit | P, 32767 | Q, at epoch 0 | P | `prepare_tv2` |
 //! | CompleteCommit | Q, 0 | | P | `completed`, in `transitions.rs` |
 //!
-//! `retry_on_overflow` then recognizes a request with P and 32766.
+//! A retry still carries P and 32766. The completion is a pending transition from the first marker on, so the guards return
+//! CONCURRENT_TRANSACTIONS. Afterwards `retry_on_overflow` recognizes the retry, and the table returns Q and 0, or INVALID_TXN_STATE if
+//! it asks for the other result.
 
 use super::deviations::{bug, repair, trunk};
 use super::{Coordinator, Prepared, Slot, Then, TransactionMetadata, TransactionState, conclude};
@@ -51,52 +53,6 @@ impl Coordinator {
                 };
                 self.begin_end(ctx, request, &metadata, (row, then), out);
                 Step::Handled
-            }
-        }
-    }
-
-    /// The abort of a fencing thread whose PrepareEpochFence is no longer pending. Kafka passes the epoch of that fence to the
-    /// handler of EndTxn. Returns the error for the thread's caller, unless `then` responds.
-    pub(crate) fn abort_after_lost_fence(
-        &mut self,
-        ctx: &Context<'_>,
-        (id, fence): (TransactionalId, Identity),
-        then: Then,
-        out: &mut Out,
-    ) -> Option<ErrorCode> {
-        let slot = *self.slot(id);
-        let Some(metadata) = slot.metadata else {
-            return Some(ErrorCode::InvalidProducerIdMapping);
-        };
-        // Under TV1 the coordinator's own abort may carry an epoch above the stored one.
-        let is_ahead = ctx.version == TransactionVersion::Tv1
-            && fence.producer_epoch > metadata.producer_epoch;
-        let epoch = if is_ahead {
-            metadata.producer_epoch
-        } else {
-            fence.producer_epoch
-        };
-        let request = EndTxn {
-            // Only a response would read it.
-            correlation: Correlation {
-                producer: ProducerIndex(0),
-                number: 0,
-                attempt: 0,
-            },
-            transactional_id: id,
-            identity: Identity::new(fence.producer_id, epoch),
-            result: TransactionResult::Abort,
-            version: ctx.version,
-            ghost: Ghost::NONE,
-        };
-        match end_txn_row(ctx, &request, &slot) {
-            EndTxnRow::Refuse(error) => Some(error),
-            EndTxnRow::AlreadyDone => Some(ErrorCode::ConcurrentTransactions),
-            row @ (EndTxnRow::Begin | EndTxnRow::BeginEmpty) => {
-                // Nothing stores the higher epoch, so `sendTxnMarkersCallback` finds another one and sends no marker.
-                let then = if is_ahead { Then::Nothing } else { then };
-                self.begin_end(ctx, &request, &metadata, (row, then), out);
-                is_ahead.then_some(ErrorCode::ProducerFenced)
             }
         }
     }
@@ -160,11 +116,58 @@ impl Coordinator {
             version: TransactionVersion::Tv2,
         }
     }
+
+    /// The abort of a fencing thread whose PrepareEpochFence is no longer pending. Kafka passes the epoch of that fence to the
+    /// handler of EndTxn. Returns the error for the thread's caller, unless `then` responds.
+    pub(crate) fn abort_after_lost_fence(
+        &mut self,
+        ctx: &Context<'_>,
+        (id, fence): (TransactionalId, Identity),
+        then: Then,
+        out: &mut Out,
+    ) -> Option<ErrorCode> {
+        let slot = *self.slot(id);
+        let Some(metadata) = slot.metadata else {
+            return Some(ErrorCode::InvalidProducerIdMapping);
+        };
+        // Under TV1 the coordinator's own abort may carry an epoch above the stored one.
+        let is_ahead = ctx.version == TransactionVersion::Tv1
+            && fence.producer_epoch > metadata.producer_epoch;
+        let epoch = if is_ahead {
+            metadata.producer_epoch
+        } else {
+            fence.producer_epoch
+        };
+        let request = EndTxn {
+            // Only a response would read it.
+            correlation: Correlation {
+                producer: ProducerIndex(0),
+                number: 0,
+                attempt: 0,
+            },
+            transactional_id: id,
+            identity: Identity::new(fence.producer_id, epoch),
+            result: TransactionResult::Abort,
+            version: ctx.version,
+            ghost: Ghost::NONE,
+        };
+        match end_txn_row(ctx, &request, &slot) {
+            EndTxnRow::Refuse(error) => Some(error),
+            EndTxnRow::AlreadyDone => Some(ErrorCode::ConcurrentTransactions),
+            row @ (EndTxnRow::Begin | EndTxnRow::BeginEmpty) => {
+                // Nothing stores the higher epoch, so `sendTxnMarkersCallback` finds another one and sends no marker.
+                let then = if is_ahead { Then::Nothing } else { then };
+                self.begin_end(ctx, &request, &metadata, (row, then), out);
+                is_ahead.then_some(ErrorCode::ProducerFenced)
+            }
+        }
+    }
 }
 
 /// Checks the guards in order, then looks up the decision table.
 fn end_txn_row(ctx: &Context<'_>, request: &EndTxn, slot: &Slot) -> EndTxnRow {
-    // Kafka's order for TV1 is mapping, producer ID, epoch, pending transition. TV2 checks for a pending transition second.
+    // Kafka's order for TV1: MappingExists, SameProducerId, CurrentEpoch, NoPendingTransition.
+    // For TV2: MappingExists, NoPendingTransition, SameProducerId, CurrentEpoch.
     let guards = match request.version {
         TransactionVersion::Tv1 => &ctx.rules.end_txn.guards_tv1,
         TransactionVersion::Tv2 => &ctx.rules.end_txn.guards_tv2,
@@ -287,7 +290,8 @@ pub(super) fn is_retry(metadata: &TransactionMetadata, identity: Identity) -> bo
     retry_on_epoch_bump(metadata, identity) || retry_on_overflow(metadata, identity)
 }
 
-/// What a request is checked against: the stored producer ID and epoch, or the next ones of a kept transaction (KIP-939).
+/// What a request is checked against: the stored producer ID and epoch, or the next ones of a transaction that a new instance has
+/// kept (KIP-939). An overflow also sets `next`, but keeps nothing.
 fn last_issued(metadata: &TransactionMetadata) -> Identity {
     match metadata.next {
         Some(next) if metadata.is_kept() => next,

@@ -269,7 +269,7 @@ impl Coordinator {
     }
 }
 
-/// Sends the error or immediate response that a decision table selected.
+/// Sends the error or immediate response that a decision table selected. Without `identity`, its producer ID and epoch are -1.
 fn conclude(
     request: RequestKind,
     correlation: Correlation,

@@ -158,6 +158,7 @@ pub(super) mod repair {
     }
 
     /// The verification guard is not compared: for any write, or for those of TV2, whose epoch bump makes it unnecessary.
+    /// Under TV1, waiving it is a bug (KAFKA-14884).
     pub(crate) fn waives_guard(rules: &ProtocolRules, version: TransactionVersion) -> bool {
         !rules.produce.compare_guard
             || (rules.repair.guard_only_for_tv1 && version == TransactionVersion::Tv2)

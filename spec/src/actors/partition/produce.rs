@@ -51,6 +51,7 @@ impl Partition {
         version: TransactionVersion,
     ) -> bool {
         let on = match version {
+            // Kafka's `transaction.partition.verification.enable`.
             TransactionVersion::Tv1 => ctx.rules.verification,
             TransactionVersion::Tv2 => true,
         };
@@ -84,6 +85,7 @@ impl Partition {
     ) -> Step {
         let error =
             self.append_rejection(&ctx.rules.precedence.produce, ctx, (request, guard_stands));
+        // The check for a duplicate ends the checks with NONE.
         if error == Some(ErrorCode::None)
             && let Some(offset) = self.duplicate(ctx, request)
         {
