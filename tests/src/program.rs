@@ -56,9 +56,9 @@ fn cargo() -> Command {
 
 fn profile_directory() -> PathBuf {
     let test = std::env::current_exe().expect("a test has a path");
-    let profile = test.ancestors().nth(2);
+    let profile = test.ancestors().nth(5);
     profile
-        .expect("a test lies in target/PROFILE/deps")
+        .expect("a test lies in target/PROFILE/build/PACKAGE/HASH/out")
         .to_owned()
 }
 
@@ -82,9 +82,10 @@ mod tests {
 
     #[test]
     fn no_build_script_sees_a_watched_variable_of_this_package() {
-        let scripts = fs::read_dir(profile_directory().join("build")).unwrap();
-        let outputs: String = scripts
-            .filter_map(|it| fs::read_to_string(it.unwrap().path().join("output")).ok())
+        let packages = fs::read_dir(profile_directory().join("build")).unwrap();
+        let units = packages.flat_map(|it| fs::read_dir(it.unwrap().path()).unwrap());
+        let outputs: String = units
+            .filter_map(|it| fs::read_to_string(it.unwrap().path().join("run/stdout")).ok())
             .collect();
         let names_package = |value: String| {
             value.contains(env!("CARGO_PKG_NAME")) || value == env!("CARGO_MANIFEST_DIR")
