@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Installs runtimes and tools that are absent. Sourced by the other scripts, from the repository's root.
-# Rust and Go must be there already: Debian's versions are too old.
+# Installs tools that are absent. Sourced by the other scripts, from the repository's root.
+# Rust, Go, Java, Maven, Python and Node.js must be there already: Debian's versions are too old.
 
 tools=${XDG_CACHE_HOME:-$HOME/.cache}/fencepost/tools
 
@@ -28,14 +28,15 @@ apt_install() {
 }
 
 need_java() {
-    has javac || apt_install default-jdk-headless
-    has mvn || apt_install maven
+    tests/clients/install --runtimes java >&2
+}
+
+need_python() {
+    tests/clients/install --runtimes python >&2
 }
 
 need_runtimes() {
-    need_java
-    has npm || apt_install nodejs npm
-    python3 -c 'import ensurepip' 2>/dev/null || apt_install python3-venv
+    tests/clients/install --runtimes java python node >&2
 }
 
 need_browser() {

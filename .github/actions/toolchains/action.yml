@@ -1,5 +1,5 @@
 name: Toolchains
-description: Installs Rust and Go, and restores the caches. The scripts in .ci/ install everything else.
+description: Installs the languages' toolchains, and restores the caches. The scripts in .ci/ install everything else.
 runs:
   using: composite
   steps:
@@ -19,6 +19,23 @@ runs:
       with:
         go-version-file: tests/clients/franz-go/go.mod
         cache-dependency-path: tests/clients/**/go.sum
+    - uses: actions/setup-java@v5
+      with:
+        distribution: temurin
+        java-version: "25"
+    - name: Install Maven
+      shell: bash
+      run: |
+        version=3.10.3
+        curl -fsSL "https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/$version/apache-maven-$version-bin.tar.gz" |
+          tar -xz -C "$RUNNER_TEMP"
+        echo "$RUNNER_TEMP/apache-maven-$version/bin" >>"$GITHUB_PATH"
+    - uses: actions/setup-python@v6
+      with:
+        python-version-file: .python-version
+    - uses: actions/setup-node@v6
+      with:
+        node-version: "26"
     - uses: actions/cache@v5
       with:
         path: |

@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 
 /// With its version, because Maven would otherwise choose one, and report any failed download as an unknown plugin prefix.
 const BUILD_CLASSPATH: &str =
-    "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath";
+    "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath";
 const QUOTED_LINES: usize = 20;
 
 /// A tool of the JDK in `JAVA_HOME`, or else one on the `PATH`. Maven and Kafka's scripts choose in the same way.
@@ -37,7 +37,7 @@ pub fn spawn(command: &mut Command) -> io::Result<Child> {
         let remedy = if program.ends_with("mvn") {
             "Install Maven"
         } else {
-            "Install JDK 17 or later, or set JAVA_HOME to one"
+            "Install JDK 25 or later, or set JAVA_HOME to one"
         };
         let message = format!("cannot run {}: {error}. {remedy}", program.display());
         io::Error::new(error.kind(), message)

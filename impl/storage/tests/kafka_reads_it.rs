@@ -25,7 +25,7 @@ use uuid::Uuid;
 const KAFKA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/kafka");
 /// With its version, because Maven would otherwise choose one.
 const BUILD_CLASSPATH: &str =
-    "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath";
+    "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath";
 
 /// Where Kafka's jars are; none where the tools to find them are missing. Found once for all tests.
 fn classpath() -> Option<&'static str> {

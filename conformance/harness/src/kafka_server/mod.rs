@@ -1,7 +1,7 @@
 //! Starts Apache Kafka, the reference implementation for tests.
 //!
 //! It runs in KRaft mode on free loopback ports, in a temporary directory. Maven resolves the classpath
-//! (`conformance/harness/kafka/pom.xml`) for JDK 17. Nodes can be killed, restarted and paused.
+//! (`conformance/harness/kafka/pom.xml`) for JDK 25. Nodes can be killed, restarted and paused.
 
 mod classpath;
 mod node;
