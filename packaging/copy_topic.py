@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Copies a topic's committed records from a restored backup into an empty topic, and prints each group's new offsets.
 
-It creates a missing topic with the original's partition count and configs. It needs confluent-kafka.
+It creates a missing topic with the original's partition count and configs. It needs Python 3.14 and confluent-kafka.
 """
 
 import argparse
@@ -64,7 +64,7 @@ class Topic:
         configs: dict[str, ConfigEntry] = self.admin.describe_configs([resource])[resource].result(TIMEOUT_S)
         return configs
 
-    def create_like(self, original: "Topic") -> None:
+    def create_like(self, original: Topic) -> None:
         overrides = {
             name: entry.value or ""
             for name, entry in original.configs().items()

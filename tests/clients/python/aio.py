@@ -1,7 +1,5 @@
 """aiokafka. Its event loop has a thread, so that members keep their place in the group between two calls."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Awaitable, Coroutine, Iterator

@@ -1,7 +1,5 @@
 """The interface that the steps use. Each client's program implements it."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 from typing import Literal, NamedTuple, Protocol
 

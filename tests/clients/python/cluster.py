@@ -1,7 +1,5 @@
 """What the steps share: topics and ids that no other run has, and reading."""
 
-from __future__ import annotations
-
 import secrets
 from contextlib import closing
 

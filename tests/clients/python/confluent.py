@@ -1,7 +1,5 @@
 """confluent-kafka, which is librdkafka."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager, nullcontext, suppress
 from typing import Any
 

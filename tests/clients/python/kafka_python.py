@@ -1,7 +1,5 @@
 """kafka-python."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager, nullcontext
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The steps, for every Python client: `main` runs them and prints a line a step."""
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

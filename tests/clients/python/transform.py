@@ -1,7 +1,5 @@
 """Consume, transform, produce: two members of a group copy a topic, and the second joins in the middle."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable
