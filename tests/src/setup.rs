@@ -71,6 +71,8 @@ pub fn java(name: &str, main: &str) -> Command {
     let classes = folder().join(name);
     let mut command = Command::new("java");
     command
+        // The compression libraries and RocksDB use JNI, which the JVM otherwise warns about.
+        .arg("--enable-native-access=ALL-UNNAMED")
         .args(["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp"])
         .arg(format!("{0}:{0}/lib/*", classes.display()))
         .arg(main);
