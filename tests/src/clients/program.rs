@@ -28,19 +28,19 @@ pub struct Client {
 pub const CLIENTS: [Client; 8] = [
     client("kafka-clients 4.4.0", Runtime::Java("4.4.0")),
     client("kafka-clients 3.7.2", Runtime::Java("3.7.2")),
-    client("franz-go 1.22.3", Runtime::Go),
-    client("confluent-kafka 2.16.1", Runtime::Python("confluent.py")),
-    client("aiokafka 0.14.0", Runtime::Python("aio.py")),
-    client("kafka-python 3.0.12", Runtime::Python("kafka_python.py")),
+    client("franz-go 1.22.6", Runtime::Go),
+    client("confluent-kafka 2.16.2", Runtime::Python("confluent.py")),
+    client("aiokafka 0.15.0", Runtime::Python("aio.py")),
+    client("kafka-python 3.0.13", Runtime::Python("kafka_python.py")),
     client("kafkajs 2.2.4", Runtime::JavaScript),
     client("krafka 0.28.1", Runtime::Rust),
 ];
 
 /// Its program has only the steps `commit`, `abort`, `transform` and `recover`, and runs one at a time.
-pub const SARAMA: Client = client("sarama 1.62.0", Runtime::Sarama);
+pub const SARAMA: Client = client("sarama 1.63.0", Runtime::Sarama);
 
 /// Its program has no steps, only a [`Remote`](super::Remote) producer.
-pub const PLATFORMATIC: Client = client("@platformatic/kafka 1.35.0", Runtime::Platformatic);
+pub const PLATFORMATIC: Client = client("@platformatic/kafka 2.20.0", Runtime::Platformatic);
 
 /// Its program has only a [`Remote`](super::Remote) producer, which shares a pool of connections with a consumer.
 pub const KAFKA_GO: Client = client("kafka-go 0.4.51", Runtime::KafkaGo);

@@ -13,7 +13,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from confluent_kafka import Consumer, Producer, TopicPartition  # type: ignore[import-untyped]
+from confluent_kafka import Consumer, Producer, TopicPartition
 
 CLIENT = {"bootstrap.servers": sys.argv[1]}
 upstream = Producer({**CLIENT})
