@@ -56,9 +56,7 @@ func fence(c cluster) {
 	successor := c.producer("fence")
 	defer successor.Close()
 	refused(c.send(zombie, topic, "zombie again"))
-	// A failed transaction must be aborted first; the second attempt releases it.
 	refused(zombie.EndTransaction(c, kgo.TryAbort))
-	check(zombie.EndTransaction(c, kgo.TryAbort))
 	refused(zombie.BeginTransaction())
 	c.transaction(successor, kgo.TryCommit, topic, "successor")
 	c.read(topic, committed, "successor")
@@ -82,7 +80,7 @@ func abortAndContinue(c cluster) {
 	defer producer.Close()
 	check(producer.BeginTransaction())
 	if c.send(producer, topic, "first") != nil || producer.EndTransaction(c, kgo.TryCommit) != nil {
-		// If the first attempt fails, the second releases the transaction.
+		// An abort whose outcome is unknown may be repeated. A fatal error is returned again.
 		if producer.EndTransaction(c, kgo.TryAbort) != nil {
 			check(producer.EndTransaction(c, kgo.TryAbort))
 		}
