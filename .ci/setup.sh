@@ -65,12 +65,13 @@ need_tool() {
     fi
     case $1 in
     actionlint) GOBIN=$prefix/bin go install "github.com/rhysd/actionlint/cmd/actionlint@v$2" ;;
-    *) cargo install --locked --root "$prefix" "$1@$2" ;;
+    # It runs for seconds, so optimizing it would only lengthen the build.
+    *) CARGO_PROFILE_DEV_DEBUG=false cargo install --debug --locked --root "$prefix" "$1@$2" ;;
     esac
 }
 
 need_cargo_deny() {
-    need_tool cargo-deny 0.19.0
+    need_tool cargo-deny 0.22.3
 }
 
 # Puts the LLVM tools that read rustc's coverage format on PATH.
