@@ -65,7 +65,7 @@ need_tool() {
     fi
     case $1 in
     actionlint) GOBIN=$prefix/bin go install "github.com/rhysd/actionlint/cmd/actionlint@v$2" ;;
-    # It runs for seconds, so optimizing it would only lengthen the build.
+    # These tools mostly wait for cargo, so optimizing them would only lengthen the build.
     *) CARGO_PROFILE_DEV_DEBUG=false cargo install --debug --locked --root "$prefix" "$1@$2" ;;
     esac
 }
