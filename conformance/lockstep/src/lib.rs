@@ -20,11 +20,11 @@
 //! use fencepost_spec::scenario::RuleSet;
 //! use fencepost_spec_models::scenarios::named;
 //!
-//! let run = run_case(named("rotation")?, RuleSet::Tv2, Options::default());
+//! let run = run_case(&named("rotation")?, RuleSet::Tv2, Options::default());
 //! assert!(run.is_ok());
 //!
 //! let changed = named("like: rotation;rule: overflow.retry_by_prev_producer_id=off")?;
-//! let divergence = run_case(changed, RuleSet::Tv2, Options::default()).divergence;
+//! let divergence = run_case(&changed, RuleSet::Tv2, Options::default()).divergence;
 //! println!("{}", divergence.expect("the implementation accepts the retry"));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
