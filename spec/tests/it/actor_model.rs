@@ -292,13 +292,13 @@ fn every_rule_of_the_environment_reaches_the_same_states() {
 }
 
 #[test]
-fn a_guard_order_with_a_needless_fatal_error_violates_s7() {
-    let mut model = world("rotation-deleted-topic", RuleSet::Tv2);
+fn a_guard_order_with_a_needless_fatal_error_reaches_the_same_states() {
+    let text = "P: id 0, fetch offset, commit offset, 1 input;faults: timer, rebalance";
+    let mut model = world(text, RuleSet::Tv2);
     let mut swaps = Precedence::swaps().into_iter();
-    let swap = swaps.find(|it| it.to_string().starts_with("add.guards=same_producer_id,"));
+    let swap = swaps.find(|it| it.to_string().starts_with("group.guards=current_epoch,"));
     model.rules.precedence = swap.expect("a swap").precedence;
-    let system = ActorSystem::from_system(&model).checking(Id::S7.bit());
-    assert_eq!(check(&system, Some(LARGE_LIMIT)).violated(), [Id::S7]);
+    assert_same_states(text, &model);
 }
 
 #[test]
