@@ -10,8 +10,9 @@
 //! injected bug, `repair::` is a repair of one of Kafka's defects, and `trunk::` is a change after 4.4.0. To read Kafka's behaviour,
 //! take each such call as false, or skip it. Handlers themselves read only Kafka's settings and the order of its checks, which mutants permute.
 //!
-//! Three things belong to the model, not to Kafka. A field named `ghost` records a fact that only the properties read. A `Correlation`
+//! Four things belong to the model, not to Kafka. A field named `ghost` records a fact that only the properties read. A `Correlation`
 //! stands for the connection and correlation ID of a request. [`Step::NotEnabled`] leaves a message in flight.
+//! With [`Context::blocking`], `arrival.rs` does that to a request instead of sending its retriable error.
 
 mod actor;
 mod arrival;
