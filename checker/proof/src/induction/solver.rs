@@ -36,11 +36,12 @@ pub enum SolverError {
 }
 
 fn explain(output: &str) -> String {
-    // Depending on the command and the tactic that it interrupts, z3's timer gives either reason.
-    if output.contains("timeout") || output.contains("canceled") {
+    // z3's timer cancels a command, or leaves the reason to the tactic that it interrupts, such as "incomplete quantifiers".
+    let signs = ["timeout", "canceled", ":reason-unknown"];
+    if signs.iter().any(|sign| output.contains(sign)) {
         let seconds = TIMEOUT_MS / 1000;
         return format!(
-            "the SMT solver timed out after {seconds} s. Try again on a less busy machine, or with a newer z3"
+            "the SMT solver timed out after {seconds} s, or gave up: `{output}`. Try again on a less busy machine, or with a newer z3"
         );
     }
     format!("the SMT solver printed `{output}`")
