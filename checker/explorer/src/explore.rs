@@ -14,7 +14,6 @@ use fencepost_model::output::{print_json, print_text};
 use fencepost_model::traces::{NotEnabled, Trace, replay};
 use fencepost_model::{actor_model, address, names, select, warnings};
 use fencepost_spec::properties::Id;
-use fencepost_spec_models::trace_file::Expect;
 use serde::Serialize;
 use std::path::PathBuf;
 
@@ -155,12 +154,7 @@ impl Subject {
             Self::Trace(trace) => Some(trace),
             Self::Defect(defect) => Some(Example::Defect(defect).trace()?),
             Self::Scenario(target, Some(property)) => Some(counterexample(&target, property)?),
-            Self::Scenario(target, None) => Some(Trace {
-                description: String::new(),
-                target,
-                expect: Expect::Holds,
-                lines: Vec::new(),
-            }),
+            Self::Scenario(target, None) => Some(Trace::empty(target)),
         })
     }
 }

@@ -62,13 +62,20 @@ pub(crate) struct Server {
 
 impl Server {
     /// Opens the actor model at a counterexample of `property` or, without one, at those of the `expected` properties that a
-    /// brief search finds.
+    /// brief search finds. A model without stateright actors is opened itself.
     pub(crate) fn of_scenario(
         listener: TcpListener,
         target: &Target,
         property: Option<Id>,
         expected: &[Id],
     ) -> Result<Self, Failure> {
+        if target.entry().is_none() {
+            let trace = match property.or(expected.first().copied()) {
+                Some(id) => crate::counterexample::counterexample(target, id)?,
+                None => Trace::empty(target.clone()),
+            };
+            return Self::of_trace(listener, &trace, &replay(&trace)?);
+        }
         let system = actor_model::system(target)?;
         // The actors have no liveness properties.
         if let Some(id) = property.filter(|id| !actor_model::is_checked(*id)) {

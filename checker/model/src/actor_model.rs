@@ -14,7 +14,7 @@ use stateright::Model as _;
 use std::time::Instant;
 
 /// The default limit of generated states. Without reductions, some default scenarios do not fit in memory.
-pub const MAX_GENERATED: usize = 3_000_000;
+pub const MAX_GENERATED: usize = 20_000_000;
 
 /// Whether stateright's checker can check the property.
 pub fn is_checked(property: Id) -> bool {

@@ -1,5 +1,6 @@
 //! The bounds that a verdict holds for.
 
+use fencepost_spec::actors::consumer::Subscription;
 use fencepost_spec::actors::producer::{Item, Workload};
 use fencepost_spec::scenario::{Granularity, Scenario, Seed};
 use fencepost_spec::types::ProducerIndex;
@@ -70,7 +71,8 @@ impl Bounds {
         let readers: Vec<_> = scenario
             .consumers
             .iter()
-            .map(|(p, level)| format!("p{} {level:?}", p.0))
+            .filter(|it| it.member.is_none())
+            .map(reader)
             .collect();
         let granularity = match scenario.granularity {
             Granularity::E0 => "E0",
@@ -281,6 +283,14 @@ impl Bounds {
     }
 }
 
+fn reader(subscription: &Subscription) -> String {
+    let text = format!("p{} {:?}", subscription.partition.0, subscription.isolation);
+    match subscription.seeks {
+        0 => text,
+        seeks => format!("{text} with {}", count(seeks, "seek")),
+    }
+}
+
 fn producer((i, workload): (usize, &Workload)) -> String {
     let name = ProducerIndex(i as u8);
     let items: Vec<_> = workload
@@ -289,6 +299,7 @@ fn producer((i, workload): (usize, &Workload)) -> String {
         .map(|item| match item {
             Item::Send(p) => format!("send to p{}", p.0),
             Item::FetchOffset => "fetch the offset".to_owned(),
+            Item::Poll(p) => format!("poll p{}", p.0),
             Item::CommitOffset => "commit an offset".to_owned(),
         })
         .collect();

@@ -33,12 +33,7 @@ pub fn find_cycle(
     let mut liveness = fairness::<QueryModel<System>>()
         .stepping(|query, from, action, to| query.step(from, &action, to));
     if !may_rest {
-        let is_fetch = |action: &Action| {
-            matches!(
-                action,
-                Action::TakeBound(_) | Action::TakeData(_) | Action::TakeAborted(_)
-            )
-        };
+        let is_fetch = |action: &Action| matches!(action, Action::Consume(..));
         liveness = liveness
             .fair("any step", Strength::Weak, |_, _, _| true)
             .fair("a consumer fetches", Strength::Weak, move |_, _, action| {

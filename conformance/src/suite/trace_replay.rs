@@ -202,9 +202,7 @@ fn command(action: &Action) -> Result<Option<TraceRequest>, &'static str> {
         | Action::ResendBatch(..)
         | Action::GiveUp(..)
         | Action::CrashProducer(_)
-        | Action::TakeBound(_)
-        | Action::TakeData(_)
-        | Action::TakeAborted(_) => Ok(None),
+        | Action::Consume(..) => Ok(None),
         Action::ArbitraryRequest { .. } => {
             Err("the model does not record the response to an arbitrary client's request")
         }

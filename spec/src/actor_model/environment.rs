@@ -27,7 +27,6 @@ pub(super) fn protocol_action(action: &SystemAction) -> Option<Action> {
         ActorModelAction::Timeout(_, timer) => Some(timer.0),
         ActorModelAction::Deliver { msg, .. } => match msg.0 {
             Input::Action(action) => Some(action),
-            Input::Fetch { consumer, .. } => Some(Action::TakeBound(consumer)),
             _ => None,
         },
         _ => None,
@@ -167,15 +166,11 @@ fn monitor_delivery(
     let ActorModelAction::Deliver { dst, msg, .. } = action else {
         return;
     };
-    let system = &model.cfg.model;
-    match (model.cfg.address(*dst), &msg.0) {
-        (Address::Producer(producer), Input::Action(Action::Deliver { message, .. })) => {
-            system.monitor_delivered_response(last, producer, message, next);
-        }
-        (Address::Consumer(consumer), Input::FetchResponse { from, to, records }) => {
-            system.check_delivery(next, consumer, (*from, *to), records);
-        }
-        (_, _) => {}
+    if let Address::Producer(producer) = model.cfg.address(*dst)
+        && let Input::Action(Action::Deliver { message, .. }) = &msg.0
+    {
+        let system = &model.cfg.model;
+        system.monitor_delivered_response(last, producer, message, next);
     }
 }
 

@@ -1,6 +1,6 @@
 //! The one [`Actor`](actor::Actor) type that stateright allows a model. It turns a step's output into stateright's commands.
 
-use super::node_state::{Kind, NodeState, send_fetch};
+use super::node_state::NodeState;
 use super::packet::{Packet, Timer};
 use super::topology::Topology;
 use crate::actors::{Address, Input, Out, Step};
@@ -92,14 +92,8 @@ impl actor::Actor for Node {
     }
 
     fn on_start(&self, _: Id, _: &Option<()>, o: &mut actor::Out<Self>) -> NodeState {
-        let (state, mut out) = (
-            NodeState::initial(&self.topology.model, self.address),
-            Out::default(),
-        );
-        if let Kind::Consumer(index, consumer) = &state.actor {
-            send_fetch(*index, consumer, &mut out);
-        }
-        self.enter(state, out, o)
+        let state = NodeState::initial(&self.topology.model, self.address);
+        self.enter(state, Out::default(), o)
     }
 
     fn on_msg(

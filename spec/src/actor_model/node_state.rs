@@ -8,10 +8,8 @@ use crate::actors::partition::Partition;
 use crate::actors::producer::Producer;
 use crate::actors::{Actor, Address, Input, Out, Step};
 use crate::protocol::types::{BrokerId, CoordinatorEpoch, TransactionVersion};
-use crate::system::Action::{self, TakeAborted, TakeBound, TakeData};
-use crate::system::{Part, System};
+use crate::system::{Action, Part, System};
 use crate::trace::FactList;
-use std::collections::BTreeMap;
 use std::fmt;
 
 /// The state of a [`Node`](super::Node). Its `Debug` output lists the main fields, in the words of a trace.
@@ -30,7 +28,6 @@ pub(super) enum Kind {
     Coordinator(Part<Coordinator>),
     Log(Part<TransactionLog>),
     Leader(Box<Leader>),
-    /// A consumer always has one Fetch outstanding, whose steps its partition's leader takes.
     Consumer(u8, Part<Consumer>),
     Manager,
     Controller,
@@ -38,13 +35,11 @@ pub(super) enum Kind {
     ArbitraryClient,
 }
 
-/// A partition's leader, with the actors that it hosts.
+/// A partition's leader, with the group coordinator if it hosts that.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Leader {
     pub partition: Part<Partition>,
     pub group: Option<Part<Group>>,
-    /// The fetches in progress, by consumer.
-    pub fetches: BTreeMap<u8, Part<Consumer>>,
 }
 
 impl NodeState {
@@ -59,7 +54,6 @@ impl NodeState {
             Address::Partition(p) => Kind::Leader(Box::new(Leader {
                 partition: start.partitions[usize::from(p.0)].clone(),
                 group: start.group.filter(|_| system.is_offsets(p)),
-                fetches: BTreeMap::new(),
             })),
             Address::Consumer(i) => Kind::Consumer(i, start.consumers[usize::from(i)].clone()),
             Address::Manager => Kind::Manager,
@@ -107,14 +101,14 @@ impl NodeState {
                 if let Some(group) = &leader.group {
                     group.timers(&ctx, budgets, &mut arm);
                 }
-                for (consumer, fetch) in &leader.fetches {
-                    fetch.timers(&system.consumer_context(*consumer), budgets, &mut arm);
-                }
+            }
+            Kind::Consumer(index, consumer) => {
+                consumer.timers(&system.consumer_context(*index), budgets, arm)
             }
             Kind::Manager => self.manager.timers(&(), budgets, arm),
             Kind::Controller => self.version.timers(&scenario.brokers, budgets, arm),
             // The environment supplies the arbitrary requests, because they use the producer IDs and epochs that other actors hold.
-            Kind::Consumer(..) | Kind::ArbitraryClient => {}
+            Kind::ArbitraryClient => {}
         }
         timers
     }
@@ -129,6 +123,7 @@ impl NodeState {
                 self.manager = Manager {
                     prepared,
                     decision: result,
+                    ghost_prepared: None,
                 };
                 Step::Handled
             }
@@ -143,11 +138,9 @@ impl NodeState {
             (Kind::Leader(leader), _) => leader.step(system, self.version, input, out),
             (Kind::Manager, _) => self.manager.step(&(), (), input, out),
             (Kind::Controller, _) => self.version.step(&system.scenario.brokers, (), input, out),
-            (Kind::Consumer(index, consumer), &Input::FetchResponse { to, .. }) => {
-                consumer.position = to;
-                send_fetch(*index, consumer, out)
+            (Kind::Consumer(index, consumer), _) => {
+                consumer.step(&system.consumer_context(*index), (), input, out)
             }
-            (Kind::Consumer(..), _) => Step::NotEnabled,
             (Kind::ArbitraryClient, &Input::Action(request @ Action::ArbitraryRequest { .. })) => {
                 match system.recipient(&request) {
                     Some(recipient) => out.signal(recipient, Input::ArbitraryRequest(request)),
@@ -167,21 +160,11 @@ impl NodeState {
             Kind::Leader(leader) => {
                 leader.partition.seal();
                 leader.group.iter_mut().for_each(Part::seal);
-                leader.fetches.values_mut().for_each(Part::seal);
             }
             Kind::Consumer(_, consumer) => consumer.seal(),
             Kind::Manager | Kind::Controller | Kind::ArbitraryClient => {}
         }
     }
-}
-
-pub(super) fn send_fetch(index: u8, consumer: &Consumer, out: &mut Out) -> Step {
-    let request = Input::Fetch {
-        consumer: index,
-        offset: consumer.position,
-        isolation: consumer.isolation,
-    };
-    out.signal(Address::Partition(consumer.partition), request)
 }
 
 impl Leader {
@@ -193,41 +176,9 @@ impl Leader {
         out: &mut Out,
     ) -> Step {
         let ctx = system.leader_context(self.partition.index, version);
-        match (input, &mut self.group) {
-            (
-                &Input::Fetch {
-                    consumer,
-                    offset,
-                    isolation,
-                },
-                _,
-            ) => {
-                let mut fetch = Consumer::new(self.partition.index, isolation);
-                fetch.position = offset;
-                self.fetches.insert(consumer, fetch.into());
-                self.step(system, version, &Input::Action(TakeBound(consumer)), out)
-            }
-            (
-                Input::Action(TakeBound(consumer) | TakeData(consumer) | TakeAborted(consumer)),
-                _,
-            ) => {
-                let Some(fetch) = self.fetches.get_mut(consumer) else {
-                    return Step::NotEnabled;
-                };
-                let step = fetch.step(
-                    &system.consumer_context(*consumer),
-                    &self.partition,
-                    input,
-                    out,
-                );
-                // The response ends the fetch.
-                if out.signal.is_some() {
-                    self.fetches.remove(consumer);
-                }
-                step
-            }
-            (_, Some(group)) => group.step(&ctx, &mut self.partition, input, out),
-            (_, None) => self.partition.step(&ctx, (), input, out),
+        match &mut self.group {
+            Some(group) => group.step(&ctx, &mut self.partition, input, out),
+            None => self.partition.step(&ctx, (), input, out),
         }
     }
 }
@@ -251,13 +202,8 @@ impl fmt::Debug for NodeState {
                     let stale = group.deposed.as_ref().map(|it| it.group.committed.0);
                     facts.some("group", "deposed coordinator's committed offset", stale);
                 }
-                for (consumer, fetch) in &leader.fetches {
-                    facts.consumer(usize::from(*consumer), fetch);
-                }
             }
-            Kind::Consumer(index, consumer) => {
-                facts.add(format!("reader/{index}"), "position", consumer.position.0)
-            }
+            Kind::Consumer(index, consumer) => facts.consumer(usize::from(*index), consumer),
             Kind::Manager => {
                 facts.some("manager", "prepared", self.manager.prepared);
                 facts.some("manager", "decision", self.manager.decision);

@@ -1,6 +1,7 @@
 //! The message and timer types of the actors. Their `Debug` output is what stateright's Explorer shows.
 
 use crate::actors::Input;
+use crate::protocol::fetch::{ConsumerStep, FetchStage};
 use crate::system::Action;
 use crate::trace::Line;
 use itertools::Itertools;
@@ -17,7 +18,7 @@ pub struct Timer(pub(super) Action);
 impl Packet {
     /// Whether it is a signal, which completes its sender's step, and so is delivered before any other step.
     pub(super) fn is_synchronous(&self) -> bool {
-        !matches!(self.0, Input::Action(_) | Input::Fetch { .. })
+        !matches!(self.0, Input::Action(_))
     }
 }
 
@@ -38,13 +39,24 @@ impl fmt::Debug for Packet {
             Input::Action(action) | Input::ArbitraryRequest(action) => {
                 f.write_str(&Line::from(action).label())
             }
-            Input::Fetch {
-                offset, isolation, ..
-            } => write!(f, "Fetch {isolation:?} from {}", offset.0),
-            Input::FetchResponse { to, records, .. } => {
-                let offsets = records.iter().map(|it| it.offset.0).format(",");
-                write!(f, "Fetch response {{{offsets}}}, next {}", to.0)
+            Input::Fetch { fetch, step, .. } => match step {
+                ConsumerStep::ReadBound => {
+                    write!(f, "fetch {:?} offset={}", fetch.isolation, fetch.offset.0)
+                }
+                _ => f.write_str("fetch_continues"),
+            },
+            Input::FetchProgress(fetch) => match fetch.stage {
+                FetchStage::Unbounded => f.write_str("fetch_delayed"),
+                FetchStage::Bounded(bound) => write!(f, "fetch_bounded below={}", bound.upper.0),
+                FetchStage::HasData(end) => write!(f, "fetch_read below={}", end.0),
+            },
+            Input::FetchResponse(response) => {
+                let offsets = response.records.iter().map(|it| it.offset.0).format(",");
+                let aborted = response.aborted.iter().map(|it| it.first.0).format(",");
+                write!(f, "fetch_response {{{offsets}}} aborted_from={{{aborted}}}")
             }
+            Input::Assigned(offset) => write!(f, "assigned offset={}", offset.0),
+            Input::Polled(offset) => write!(f, "polled offset={}", offset.0),
             Input::Elect(broker) => write!(f, "new_leader broker={}", broker.0),
             Input::ElectWithTail(broker, records) => {
                 write!(f, "new_leader broker={} keeps={records}", broker.0)
@@ -68,7 +80,7 @@ impl fmt::Debug for Packet {
             Input::Disconnected(marker) => {
                 write!(f, "disconnected partition=p{}", marker.partition.0)
             }
-            Input::Prepared(identity) => {
+            Input::Prepared(identity, _) => {
                 write!(f, "prepared identity={}", identity.iter().format(""))
             }
             Input::Decision { result, .. } => {

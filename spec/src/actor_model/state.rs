@@ -82,12 +82,7 @@ impl World for SystemState {
     }
 
     fn consumers(&self) -> impl Iterator<Item = &Part<Consumer>> {
-        actors!(self, Kind::Consumer(index, consumer) => (index, consumer)).map(
-            |(index, consumer)| {
-                let fetch = leaders(self).find_map(|leader| leader.fetches.get(index));
-                fetch.unwrap_or(consumer)
-            },
-        )
+        actors!(self, Kind::Consumer(_, consumer) => consumer)
     }
 
     fn manager(&self) -> Manager {

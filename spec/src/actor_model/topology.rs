@@ -1,6 +1,7 @@
 //! The actors of a scenario, and the recipient of each message.
 
 use crate::actors::{Address, Input};
+use crate::protocol::fetch::ConsumerStep;
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
 use crate::system::{Action, Fault, System, delivery_variations, is_to_coordinator_role};
@@ -113,10 +114,11 @@ impl Topology {
     }
 
     /// The actor that takes a step which it cannot arm as a timer, because the step depends on the state of others: an arbitrary
-    /// request, or a timer that a fault varies.
+    /// request, a seek, or a timer that a fault varies.
     pub(super) fn injected_into(&self, action: &Action) -> Option<Address> {
         match action {
             Action::ArbitraryRequest { .. } => Some(Address::ArbitraryClient),
+            Action::Consume(consumer, ConsumerStep::Seek(_)) => Some(Address::Consumer(*consumer)),
             Action::Varied(_) if action.carried().is_none() => self.model.recipient(action),
             _ => None,
         }

@@ -1,8 +1,8 @@
 //! What an actor receives, and how it makes another actor take part in its step.
 
 use crate::protocol::action::Action;
+use crate::protocol::fetch::{ConsumerStep, Fetch, FetchResponse};
 use crate::protocol::message::{AppendTxnRecord, WriteTxnMarkers};
-use crate::protocol::record::Record;
 use crate::protocol::transaction_metadata::TransactionMetadata;
 use crate::protocol::types::*;
 use crate::protocol::variation::{AppendError, LoadError};
@@ -32,18 +32,20 @@ pub(crate) enum Address {
 pub(crate) enum Input {
     /// A delivery, a timer or a fault.
     Action(Action),
-    /// Consumer to partition leader. In the compact system, a consumer reads the partition directly.
+    /// Signal to a partition leader: it takes this step of a consumer's fetch.
     Fetch {
         consumer: u8,
-        offset: Offset,
-        isolation: IsolationLevel,
+        fetch: Fetch,
+        step: ConsumerStep,
     },
-    /// Signal to a consumer: the records in `from..to` that its isolation level lets it deliver.
-    FetchResponse {
-        from: Offset,
-        to: Offset,
-        records: Vec<Record>,
-    },
+    /// Signal to a consumer: how far the leader has got with its fetch.
+    FetchProgress(Fetch),
+    /// Signal to a consumer: the response to its fetch.
+    FetchResponse(Box<FetchResponse>),
+    /// Signal to a group member's consumer: the committed offset that OffsetFetch has returned.
+    Assigned(Offset),
+    /// Signal to a group member's application: its consumer delivers the record at this offset.
+    Polled(Offset),
     /// Signal to the transaction log: this broker leads it at the next epoch.
     Elect(BrokerId),
     /// Signal to a coordinator: it leads the transaction log at this epoch.
@@ -55,7 +57,7 @@ pub(crate) enum Input {
     /// Signal to a coordinator: the connection closed before the response to this marker.
     Disconnected(WriteTxnMarkers),
     /// Signal to the external manager: a producer has prepared its transaction (KIP-939).
-    Prepared(Option<Identity>),
+    Prepared(Option<Identity>, Ghost),
     /// Signal to every producer: the external manager has decided. In the compact system, they share its state.
     Decision {
         prepared: Option<Identity>,

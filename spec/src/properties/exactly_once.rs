@@ -1,7 +1,8 @@
 //! S6: duplicates, order and skipped input.
 
+use super::logs::Logs;
 use crate::actors::partition::{Record, RecordKind, decided};
-use crate::actors::producer::{Item, Workload};
+use crate::actors::producer::{Workload, misuse_of_offsets};
 use crate::protocol::types::*;
 use crate::scenario::seed::Seed;
 use crate::system::{System, World};
@@ -40,32 +41,64 @@ fn processor<'a>(system: &'a System, record: &Record) -> Option<&'a Workload> {
     Some(system.workload(producer)).filter(|it| it.processes_input() && !is_seeded)
 }
 
-/// Whether the committed offset is past an input whose output record is missing or aborted, so it will never be processed.
-pub(super) fn input_is_lost(system: &System, state: &impl World) -> bool {
-    let Some(group) = state.group() else {
-        return false;
-    };
-    let mut processors = system
-        .scenario
-        .workloads
-        .iter()
-        .filter(|it| it.processes_input());
-    let has_output = |it: &Workload| it.items.iter().any(|it| matches!(it, Item::Send(_)));
-    let outputs = || state.partitions().take(system.scenario.partitions.into());
-    // The logs cannot show that an input was processed if it has no output, or its output was deleted.
-    if processors.clone().next().is_none()
-        || !processors.all(has_output)
-        || outputs().any(|p| p.deleted)
-    {
-        return false;
+/// The input record that a record of this partition was made from. A transaction's outputs stand for its input. If it has none, its
+/// offset does, provided that every application reads from the committed offset.
+pub fn input_of(system: &System, partition: PartitionIndex, record: &Record) -> Option<Payload> {
+    let workload = processor(system, record).filter(|_| record.kind == RecordKind::Data)?;
+    if !system.is_offsets(partition) {
+        return Some(record.payload);
     }
-    let stands = |log: &[Record], input: Payload| {
-        log.iter().any(|record| {
-            record.kind == RecordKind::Data
-                && record.payload == input
-                && processor(system, record).is_some()
-                && decided(log, record) != Some(TransactionResult::Abort)
+    is_shown_by_offset(system, workload).then(|| Payload(record.payload.0 - 1))
+}
+
+fn is_shown_by_offset(system: &System, workload: &Workload) -> bool {
+    !workload.has_output() && misuse_of_offsets(&system.scenario.workloads).is_none()
+}
+
+/// Whether two transactions have committed the result of one input record, in any partitions.
+pub(super) fn input_is_committed_twice(system: &System, logs: &Logs<'_>) -> bool {
+    let committed = logs.records().filter(|data| data.is_committed());
+    let results: List<(Payload, Ghost), 6> = committed
+        .filter_map(|data| {
+            let input = input_of(system, data.partition.index, data.record)?;
+            Some((input, data.record.ghost))
+        })
+        .collect();
+    results.iter().any(|(input, transaction)| {
+        let mut others = results.iter().filter(|(_, other)| other != transaction);
+        others.any(|(other_input, _)| other_input == input)
+    })
+}
+
+/// An input record below the committed offset whose result is missing or aborted, so that it will never be processed.
+pub fn lost_input(system: &System, state: &impl World) -> Option<Payload> {
+    let group = state.group()?;
+    let workloads = system.scenario.workloads.iter();
+    let mut processors = workloads.filter(|it| it.processes_input());
+    let polled = processors.clone().next()?.polled_partition();
+    // The logs cannot show that an input was processed if it leaves no record, or that record was deleted.
+    if !processors.all(|it| it.has_output() || is_shown_by_offset(system, it))
+        || state.partitions().any(|partition| partition.deleted)
+    {
+        return None;
+    }
+    // Markers and aborted records of a polled partition are no input.
+    let is_input = |input: &Payload| {
+        polled.map(|it| state.partition(it)).is_none_or(|source| {
+            source.record_at(Offset(input.0)).is_some_and(|record| {
+                record.kind == RecordKind::Data
+                    && decided(&source.log, record) == Some(TransactionResult::Commit)
+            })
         })
     };
-    (0..group.committed.0).any(|input| !outputs().any(|p| stands(&p.log, Payload(input))))
+    let has_result = |input: &Payload| {
+        state.partitions().any(|partition| {
+            partition.log.iter().any(|record| {
+                input_of(system, partition.index, record) == Some(*input)
+                    && decided(&partition.log, record) != Some(TransactionResult::Abort)
+            })
+        })
+    };
+    let passed = (0..group.committed.0).map(Payload);
+    passed.filter(is_input).find(|input| !has_result(input))
 }

@@ -122,9 +122,7 @@ pub fn fair_class(action: &Action) -> Option<usize> {
         | Action::ExpireMember
         | Action::ReplaceStaticMember(_)
         | Action::ExpireOffsets
-        | Action::TakeBound(_)
-        | Action::TakeData(_)
-        | Action::TakeAborted(_)
+        | Action::Consume(..)
         | Action::Upgrade
         | Action::OperatorMarker(_)
         | Action::Varied(_) => None,

@@ -1,6 +1,7 @@
 //! Every data record of a state with its outcome, computed once for all invariants.
 
-use crate::actors::partition::{Partition, Record, RecordKind, decided, read_committed_view};
+use crate::actors::consumer::read_committed_view;
+use crate::actors::partition::{Partition, Record, RecordKind, decided};
 use crate::protocol::types::*;
 use crate::system::{System, World};
 

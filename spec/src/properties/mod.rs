@@ -17,9 +17,13 @@ pub use crate::protocol::property_id::{Id, Kind, NAMES, PROPERTIES, Row};
 #[doc(hidden)]
 pub use crate::system::exemptions::excused as is_excused;
 pub use evidence::{Place, evidence};
+#[doc(hidden)]
+pub use exactly_once::{input_of, lost_input};
 pub use invariants::Subject;
 pub(crate) use invariants::invariants;
 #[doc(hidden)]
 pub use invariants::{WITH_LASSOS, Witness, witness};
 #[doc(hidden)]
 pub use outcome::{commit_requested, outcome as known_outcome};
+#[doc(hidden)]
+pub use terminal::stalled_consumer;

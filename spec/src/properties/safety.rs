@@ -1,13 +1,14 @@
 //! The invariants of a single state, one function each. They compare the logs with what the applications requested and were told.
 //!
-//! S5, S10, S12 and S13 constrain steps, and so do parts of some others. `system/monitor.rs` has those.
+//! S5, S10, S12, S13 and S17 constrain steps, and so do parts of some others. `system/monitor.rs` has those.
 
 use super::Id;
-use super::exactly_once::{input_is_lost, out_of_order};
+use super::exactly_once::{input_is_committed_twice, lost_input, out_of_order};
 use super::logs::{DataRecord, Logs, deciding_marker};
 use super::outcome::{commit_requested, outcome};
+use crate::actors::consumer::read_committed_view;
 use crate::actors::coordinator::{Role, TransactionLog, TransactionMetadata};
-use crate::actors::partition::{Partition, Record, RecordKind, decided, read_committed_view};
+use crate::actors::partition::{Partition, Record, RecordKind, decided};
 use crate::actors::producer::{Held, Item, Outcome, Producer};
 use crate::actors::transaction_log::tail::{as_loaded, has_tail};
 use crate::protocol::message::Message;
@@ -31,12 +32,15 @@ pub(super) fn violated_by_logs(system: &System, state: &impl World) -> u32 {
         | check(Id::S6, exactly_once_and_in_order(system, state, logs))
         | check(Id::S7, errors_are_definite(system, state, logs))
         | check(Id::S11, bounded_last_stable_offset(state, logs))
+        | check(Id::S16, one_outcome_with_the_database(system, state, logs))
+        | check(Id::S18, one_transaction_for_each_epoch(system, logs))
 }
 
 /// The invariants that the producers violate.
 pub(super) fn violated_by_producers(system: &System, state: &impl World) -> u32 {
     check(Id::S7, rejections_have_causes(system, state))
         | check(Id::S8, unique_producer_epochs(state))
+        | check(Id::S8, producer_ids_have_one_owner(system, state))
         | check(Id::S14, last_epoch_is_reserved(state))
 }
 
@@ -107,7 +111,7 @@ fn markers_end_their_own_transaction(logs: &Logs<'_>) -> bool {
     })
 }
 
-/// S6: each data partition has its committed records once and in order, and the committed offset skips no input.
+/// S6: each data partition has its committed records once and in order, and each input is processed exactly once.
 fn exactly_once_and_in_order(system: &System, state: &impl World, logs: &Logs<'_>) -> bool {
     let is_in_order = |partition: PartitionIndex| {
         let own = logs
@@ -120,7 +124,8 @@ fn exactly_once_and_in_order(system: &System, state: &impl World, logs: &Logs<'_
     (0..system.scenario.partitions)
         .map(PartitionIndex)
         .all(is_in_order)
-        && !input_is_lost(system, state)
+        && !input_is_committed_twice(system, logs)
+        && lost_input(system, state).is_none()
 }
 
 /// S7: nothing is committed after a definite error.
@@ -157,6 +162,17 @@ fn unique_producer_epochs(state: &impl World) -> bool {
     };
     let mut producers = state.producers().enumerate();
     producers.all(|(at, producer)| is_unique(at, producer))
+}
+
+/// S8: only instances of one transactional ID share a producer ID.
+fn producer_ids_have_one_owner(system: &System, state: &impl World) -> bool {
+    let id_of = |producer: &Producer| system.workload(producer.index).transactional_id;
+    state.producers().enumerate().all(|(at, one)| {
+        let earlier = state.producers().take(at);
+        let others = earlier.filter(|other| id_of(one).is_none() || id_of(one) != id_of(other));
+        let mut theirs = others.flat_map(|other| all_held(other));
+        !theirs.any(|held| all_held(one).any(|mine| mine.producer_id == held.producer_id))
+    })
 }
 
 /// S9: unless a transition is under way, the current coordinator's cache equals the log.
@@ -214,6 +230,33 @@ fn transitions_are_valid(system: &System, state: &impl World) -> bool {
             .and_then(|pending| pending.to.as_ref());
         let transition = slot.metadata.as_ref().zip(to);
         transition.is_none_or(|(from, to)| from == to || system.may_follow(from, to))
+    })
+}
+
+/// S16: the records of the prepared transaction are committed only after the manager's commit, and then none is aborted.
+fn one_outcome_with_the_database(system: &System, state: &impl World, logs: &Logs<'_>) -> bool {
+    let manager = state.manager();
+    let prepared = manager.ghost_prepared;
+    let Some(prepared) = prepared.and_then(|it| it.ghost_reveal(system.scenario.ghost_key)) else {
+        return true;
+    };
+    match manager.decision {
+        Some(TransactionResult::Commit) => !logs.has_aborted(prepared),
+        Some(TransactionResult::Abort) | None => !logs.has_committed(prepared),
+    }
+}
+
+/// S18: in a cluster that has TV2 from the start, records with the same producer ID and epoch belong to one transaction.
+fn one_transaction_for_each_epoch(system: &System, logs: &Logs<'_>) -> bool {
+    let mut of_tv2 = logs.records().filter(|data| {
+        let sender = data.transaction.map(|(producer, _)| producer);
+        sender.is_some_and(|producer| system.uses_only_tv2(producer))
+    });
+    of_tv2.all(|one| {
+        let mut others = logs.records().filter(|it| it.transaction.is_some());
+        !others.any(|it| {
+            it.record.identity == one.record.identity && it.transaction != one.transaction
+        })
     })
 }
 
@@ -282,7 +325,7 @@ fn something_is_missing(
         Item::CommitOffset => state
             .offsets_partition()
             .is_some_and(|p| !is_published(state, p, ghost)),
-        Item::FetchOffset => false,
+        Item::FetchOffset | Item::Poll(_) => false,
     })
 }
 
@@ -322,7 +365,7 @@ fn acked_is_missing(system: &System, state: &impl World, producer: &Producer) ->
             });
             acked && !written && !partition.deleted
         }
-        Item::FetchOffset | Item::CommitOffset => false,
+        Item::FetchOffset | Item::Poll(_) | Item::CommitOffset => false,
     })
 }
 

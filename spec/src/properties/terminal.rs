@@ -21,6 +21,9 @@ pub(crate) fn violated(system: &System, state: &impl World) -> u32 {
     if offsets_are_stuck(state) {
         broken |= Id::L3.bit();
     }
+    if stalled_consumer(system, state).is_some() {
+        broken |= Id::L5.bit();
+    }
     for producer in state.producers() {
         if !may_rest(system, state, producer) {
             broken |= Id::L4.bit();
@@ -101,7 +104,24 @@ fn may_rest(system: &System, state: &impl World, producer: &Producer) -> bool {
             .is_some();
     let waits_for_input = producer.request == Some(RequestKind::OffsetFetch)
         && state.group().is_some_and(|g| g.member != producer.index);
-    producer.is_finished() || waits_for_crash || waits_for_input
+    // L5 requires that its consumer has nothing left to deliver.
+    let waits_for_record = producer.is_polling(system.workload(producer.index));
+    producer.is_finished() || waits_for_crash || waits_for_input || waits_for_record
+}
+
+/// L5: a consumer that has not passed everything that it may read, although its application waits for records.
+pub fn stalled_consumer(system: &System, state: &impl World) -> Option<u8> {
+    let mut consumers = (0..).zip(state.consumers().zip(&system.scenario.consumers));
+    let stalled = consumers.find(|(_, (consumer, subscription))| {
+        let partition = state.partition(consumer.partition);
+        let end = match consumer.isolation {
+            IsolationLevel::ReadCommitted => partition.last_stable_offset(),
+            IsolationLevel::ReadUncommitted => partition.high_watermark,
+        };
+        let is_polled = |member| state.producer(member).is_polling(system.workload(member));
+        consumer.position < end && !partition.deleted && subscription.member.is_none_or(is_polled)
+    });
+    stalled.map(|(index, _)| index)
 }
 
 /// S1 in a terminal state: an acknowledged commit must be decided and below the last stable offset, unless an older

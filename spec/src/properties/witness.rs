@@ -2,8 +2,9 @@
 //! one. A property without a witness could hold vacuously.
 
 use super::Id;
+use crate::actors::consumer::read_committed_view;
 use crate::actors::coordinator::{Role, TransactionState};
-use crate::actors::partition::{Partition, Record, RecordKind, decided, read_committed_view};
+use crate::actors::partition::{Partition, Record, RecordKind, decided};
 use crate::actors::producer::{Outcome, Phase};
 use crate::protocol::fault::Fault;
 use crate::protocol::message::Message;
@@ -75,6 +76,14 @@ witnesses! {
         "A transactional offset is pending.",
     L4 "smoke" Tv2 second_transaction_begins
         "A producer is in its second transaction.",
+    S16 "two-phase-rotation" Tv2 decision_of_the_manager_is_applied
+        "The external manager has committed a transaction, and a partition has its marker.",
+    S17 "inputs" Tv2 committed_offset_was_fetched
+        "A member continues from an offset that a transaction has committed.",
+    S18 "smoke" Tv2 second_tv2_transaction_writes
+        "Two TV2 transactions of one producer have written records.",
+    L5 "reader" Tv2 only_markers_and_aborts_are_passed
+        "A read_committed consumer has passed a marker, and has had nothing to deliver.",
 }
 
 /// The properties that `state` is a witness of, as a mask of bits.
@@ -255,6 +264,51 @@ fn second_transaction_begins(_: &System, state: &Actors) -> bool {
         .producers
         .iter()
         .any(|p| p.txn >= 1 && p.phase == Phase::InTransaction)
+}
+
+fn decision_of_the_manager_is_applied(_: &System, state: &Actors) -> bool {
+    let mut records = state.partitions.iter().flat_map(|it| verdicts(it));
+    state.manager.decision == Some(TransactionResult::Commit)
+        && records.any(|(record, result)| {
+            Some(record.ghost) == state.manager.ghost_prepared && result.is_some()
+        })
+}
+
+fn committed_offset_was_fetched(world: &System, state: &Actors) -> bool {
+    let committed = state.group.as_ref().map(|group| group.committed);
+    state.producers.iter().any(|producer| {
+        let script = world.workload(producer.index);
+        // A member that keeps its position may have advanced it without the group.
+        let has_fetched = producer.txn == 0 || !script.keeps_position();
+        producer.generation.is_some()
+            && has_fetched
+            && producer.position > Payload(0)
+            && Some(producer.position) == committed
+    })
+}
+
+fn second_tv2_transaction_writes(world: &System, state: &Actors) -> bool {
+    let records = state.partitions.iter().flat_map(|it| verdicts(it));
+    let owners = records.filter_map(|(it, _)| it.ghost.ghost_reveal(world.scenario.ghost_key));
+    let owners = Vec::from_iter(owners.filter(|(producer, _)| world.uses_only_tv2(*producer)));
+    let has_earlier = |(producer, txn): &(ProducerIndex, u8)| {
+        owners.iter().any(|it| it.0 == *producer && it.1 < *txn)
+    };
+    owners.iter().any(has_earlier)
+}
+
+fn only_markers_and_aborts_are_passed(_: &System, state: &Actors) -> bool {
+    state.consumers.iter().any(|consumer| {
+        let partition = &state.partitions[usize::from(consumer.partition.0)];
+        let is_passed = |record: &Record| record.offset < consumer.position;
+        let mut markers = partition
+            .log
+            .iter()
+            .filter(|it| it.kind != RecordKind::Data);
+        consumer.isolation == IsolationLevel::ReadCommitted
+            && markers.any(is_passed)
+            && !view(partition).iter().any(is_passed)
+    })
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! The steps of the actors.
 
 use crate::protocol::fault::Fault;
+use crate::protocol::fetch::ConsumerStep;
 use crate::protocol::message::{AppendTxnRecord, MarkerResponse, Message, WriteTxnMarkers};
 use crate::protocol::types::*;
 use crate::protocol::variation::Variation;
@@ -109,12 +110,8 @@ pub enum Action {
     ReplaceStaticMember(ProducerIndex),
     /// The group's offsets expire.
     ExpireOffsets,
-    /// A consumer's fetch computes its upper bound.
-    TakeBound(u8),
-    /// A consumer's fetch reads its data.
-    TakeData(u8),
-    /// A consumer's fetch reads the aborted transactions, and the consumer delivers the records.
-    TakeAborted(u8),
+    /// A step of the consumer with this number.
+    Consume(u8, ConsumerStep),
     /// The finalized `transaction.version` becomes 2.
     Upgrade,
     /// An operator writes an abort marker for a producer's open transaction.
@@ -250,9 +247,7 @@ impl Action {
             | Self::FollowerFetch(..)
             | Self::Materialise
             | Self::CompleteRebalance(..)
-            | Self::TakeBound(..)
-            | Self::TakeData(..)
-            | Self::TakeAborted(..) => return None,
+            | Self::Consume(..) => return None,
         })
     }
 }

@@ -6,6 +6,7 @@ pub mod coverage;
 pub(crate) mod end_txn_cell;
 pub mod error_code;
 pub(crate) mod fault;
+pub(crate) mod fetch;
 pub(crate) mod guard;
 pub mod message;
 pub(crate) mod property_id;

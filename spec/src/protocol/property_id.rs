@@ -97,13 +97,13 @@ properties! {
         "Once a newer instance of a transactional ID has its producer ID and epoch, no record or offset of an older instance is appended."
         "KIP-98, Zombie fencing",
     S6 Safety "exactly once and in order"
-        "In each partition every committed record appears once, in the order in which it was sent; no input is skipped."
+        "In each partition every committed record appears once, in the order in which it was sent. No input is skipped, and none is committed by two transactions, whichever partitions their outputs go to."
         "KIP-98, Idempotent producer guarantees; KIP-447",
     S7 Safety "accurate responses"
         "A definite error means that the transaction is not committed, and a producer that was not fenced never receives a fatal error or an unjustified rejection."
         "KIP-98; KIP-360; KIP-588; KIP-1050",
     S8 Safety "unique producer epochs"
-        "A producer ID and epoch are never issued to two instances, and an epoch never decreases or overflows."
+        "A producer ID and epoch are never issued to two instances, nor a producer ID to two transactional IDs, and an epoch never decreases or overflows."
         "KIP-98; KIP-360",
     S9 Safety "state matches the log"
         "In-memory state equals the result of replaying the log."
@@ -138,4 +138,16 @@ properties! {
     S15 Safety "no handler throws"
         "No request handler, callback or timer of the coordinator throws an exception."
         "KAFKA-5357; KAFKA-5416; KAFKA-9749",
+    S16 Safety "one outcome with the database"
+        "Kafka commits a prepared two-phase transaction only after the external transaction manager has, and never aborts one that the manager commits."
+        "KIP-939, Motivation",
+    S17 Safety "stable offsets"
+        "OffsetFetch returns the committed offset that was written last, and none while a transactional offset is pending."
+        "KIP-447",
+    S18 Safety "one transaction for each epoch"
+        "Under TV2, no two transactions write with the same producer ID and epoch."
+        "KIP-890, Bump epoch on each transaction",
+    L5 Liveness "a consumer makes progress"
+        "A consumer reaches the last stable offset, or under read_uncommitted the high watermark, even if it has nothing to deliver on the way."
+        "KIP-98; KAFKA-12980",
 }

@@ -190,6 +190,26 @@ rules! {
         aborted_list_when_delayed: bool = true, "KAFKA-5376";
         /// The aborted transactions cover the whole fetched range.
         aborted_list_full_range: bool = true, "KIP-98";
+        /// The aborted transactions include those that began before the fetch offset.
+        aborted_list_has_earlier: bool = true, "KIP-98";
+    }
+
+    /// The consumer.
+    consumer: ConsumerRules {
+        /// A read_committed consumer drops the records of the aborted transactions that a response lists.
+        filters_aborted: bool = true, "KIP-98";
+        /// A commit marker does not end an aborted transaction of its producer.
+        commit_marker_ends_no_abort: bool = true, "KIP-98";
+        /// An abort marker without a listed transaction does not end a later one.
+        unlisted_marker_ends_no_abort: bool = true, "KIP-98";
+        /// An abort marker without a listed transaction is no error.
+        accepts_unlisted_marker: bool = true, "KIP-98";
+        /// Each response and each seek replaces the aborted transactions that the consumer knows of.
+        rebuilds_filter: bool = true, "KIP-98";
+        /// The position advances even if a response has nothing to deliver.
+        position_passes_filtered: bool = true, "KAFKA-12980";
+        /// A seek or a rewind discards the fetch in progress.
+        seek_discards_fetch: bool = true, "KIP-447";
     }
 
     /// The offsets partition.
@@ -198,6 +218,8 @@ rules! {
         ack_after_apply: bool = true, "KAFKA-17507";
         /// Pending transactional offsets are keyed by producer ID alone.
         staged_by_producer_id: bool = true, "KIP-98";
+        /// Of two transactions' offsets, the group keeps the one that was written last, whichever commits last.
+        offsets_in_log_order: bool = true, "KIP-98";
         /// TxnOffsetCommit is verified with the transaction coordinator.
         verify_staging: bool = true, "KAFKA-15449";
         /// TxnOffsetCommit is validated and appended atomically.
@@ -292,6 +314,8 @@ rules! {
         connection_fence: bool = false, "KAFKA-17754";
         /// A partition without state for a producer appends none of its batches before an earlier one that is still in flight.
         first_batch_goes_first: bool = false, "KAFKA-14359";
+        /// A producer sends no batch while the fifth before it is unacknowledged, so that a partition recognizes every retry.
+        batches_stay_in_window: bool = false, "KAFKA-18905";
         /// A TV1 producer also bumps its epoch if a batch fails after the application has begun to end the transaction.
         late_failure_bumps: bool = false, "KIP-360";
         /// librdkafka's abort waits until the coordinator has added the partitions that the producer has asked for.
@@ -344,6 +368,10 @@ rules! {
         older_coordinator: bool = false, "KAFKA-21181";
         /// A topic may be deleted at any time, and a client then cannot add its partition to a transaction.
         early_topic_deletion: bool = false, "KAFKA-20077";
+        /// The responses to a producer's batches may arrive in any order, as if each had its own connection.
+        reordered_responses: bool = false, "KIP-98";
+        /// The external transaction manager may commit a transaction that a recovering instance has found undecided, and aborted.
+        commit_after_recovery: bool = false, "KIP-939";
     }
 }
 

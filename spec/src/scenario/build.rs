@@ -1,6 +1,7 @@
 //! Scenario builders: a plain base scenario and its modifiers.
 
 use super::{Granularity, Scenario};
+use crate::actors::consumer::Subscription;
 use crate::actors::partition::Pace;
 use crate::actors::producer::{Item, Workload};
 use crate::protocol::fault::{Budgets, Fault};
@@ -135,9 +136,10 @@ impl Scenario {
         }
     }
 
-    /// The same with a stepwise consumer of partition 0.
+    /// The same with a consumer of partition 0.
     pub fn consumer(mut self, level: IsolationLevel) -> Self {
-        self.consumers.push((PartitionIndex(0), level));
+        self.consumers
+            .push(Subscription::new(PartitionIndex(0), level));
         self
     }
 

@@ -101,6 +101,12 @@ const FILES: &[(Profile, &str, &str)] = files![
     Default "librdkafka-late-write",
     Default "librdkafka-early-abort",
     Default "java-abort",
+    Default "reader-seek",
+    Default "reader-interleaved",
+    Default "reader-empty-abort",
+    Default "poll",
+    Default "poll-rebalance",
+    Default "offsets-two-writers",
 ];
 
 /// Every named scenario.

@@ -27,6 +27,7 @@ pub use variant::{TRUNK, TV2_FIXED, Variant};
 #[doc(hidden)]
 pub const CROWDS: [&str; 2] = ["crowd", "crowd-wide"];
 
+use crate::actors::consumer::Subscription;
 use crate::actors::partition::Pace;
 use crate::actors::producer::Workload;
 use crate::protocol::fault::{Budgets, Fault};
@@ -61,8 +62,8 @@ pub struct Scenario {
     pub partitions: u8,
     /// Whether there is an offsets partition with a group.
     pub offsets: bool,
-    /// Stepwise consumers.
-    pub consumers: Vec<(PartitionIndex, IsolationLevel)>,
+    /// The consumers: those that read on their own, then one for each application that polls.
+    pub consumers: Vec<Subscription>,
     /// The budget of each fault.
     pub budgets: Budgets,
     /// Which requests may be sent again; `None` for all.
@@ -99,6 +100,34 @@ impl Scenario {
     pub fn has_takeover(&self) -> bool {
         matches!(self.seed, Seed::TakenOver { .. })
             || self.workloads.iter().any(|it| it.takes_over.is_some())
+    }
+
+    /// The consumer that this producer's application polls.
+    #[inline]
+    pub(crate) fn consumer_of(&self, member: ProducerIndex) -> Option<u8> {
+        let mut consumers = self.consumers.iter();
+        let position = consumers.position(|it| it.member == Some(member));
+        position.map(|it| it as u8)
+    }
+
+    /// How many producers, from P on, can own the group's input. Those after the last one that polls only supply it.
+    #[inline]
+    pub(crate) fn members(&self) -> u8 {
+        let last_polling = self.consumers.last().and_then(|it| it.member);
+        last_polling.map_or(self.workloads.len() as u8, |last| last.0 + 1)
+    }
+
+    /// Gives each application that polls its consumer.
+    fn subscribe_members(&mut self) {
+        self.consumers.retain(|it| it.member.is_none());
+        for (member, workload) in (0..).map(ProducerIndex).zip(&self.workloads) {
+            if let Some(partition) = workload.polled_partition() {
+                self.consumers.push(Subscription {
+                    member: Some(member),
+                    ..Subscription::new(partition, IsolationLevel::ReadCommitted)
+                });
+            }
+        }
     }
 
     /// What the fault needs and this scenario lacks.

@@ -4,6 +4,7 @@ use super::{Actors, System};
 use crate::actors::producer::{Item, Outcome, Phase};
 use crate::protocol::action::Action;
 use crate::protocol::fault::Fault;
+use crate::protocol::fetch::ConsumerStep;
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
 use crate::scenario::seed::Seed;
@@ -52,7 +53,7 @@ impl Activity {
     pub fn of(action: &Action, next: &Actors) -> Self {
         let event = match *action {
             Action::Start(producer) => Some(Event::Started(producer)),
-            Action::TakeAborted(consumer) => Some(Event::Fetched(consumer)),
+            Action::Consume(consumer, ConsumerStep::Respond(_)) => Some(Event::Fetched(consumer)),
             Action::Deliver { message, .. } => match message {
                 Message::Produce(it) => Some(Event::Wrote(it.correlation.producer)),
                 Message::TxnOffsetCommit(it) => Some(Event::Wrote(it.correlation.producer)),
@@ -174,6 +175,9 @@ impl Activity {
                 return None;
             }
             _ if !workload.writes() || workload.transactions == 0 => ": its script sends nothing",
+            _ if workload.polled_partition().is_some() => {
+                ": it needs a committed record to poll, and P owns the input until a rebalance"
+            }
             (true, 0) => ": it fetches the offset, but has no `1 input`",
             (true, _) => ": P owns the input until a rebalance",
             (false, _) => "",

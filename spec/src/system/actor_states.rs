@@ -34,7 +34,7 @@ pub struct Actors {
     pub partitions: List<Part<Partition>, 2>,
     /// The group, where there is an offsets partition.
     pub group: Option<Part<Group>>,
-    /// Stepwise consumers.
+    /// The consumers.
     pub consumers: List<Part<Consumer>, 2>,
     /// The external transaction manager.
     pub manager: Manager,
@@ -114,7 +114,7 @@ impl Actors {
             consumers: scenario
                 .consumers
                 .iter()
-                .map(|(p, level)| Consumer::new(*p, *level).into())
+                .map(|subscription| Consumer::new(subscription).into())
                 .collect(),
             manager: Manager::default(),
             network: Tracked::default(),
@@ -186,6 +186,7 @@ impl Actors {
                 );
                 self.producers[0].crash_before_start();
                 self.manager.prepared = Some(ongoing);
+                self.manager.ghost_prepared = Some(ghost);
             }
         }
     }

@@ -3,17 +3,13 @@
 use super::exemptions::spent;
 use super::{System, World, WorldMut};
 use crate::actors::coordinator::{Coordinator, Role};
-use crate::actors::partition::{ParkedRequest, RecordKind};
-use crate::actors::producer::{InFlight, Phase, Producer};
+use crate::actors::partition::ParkedRequest;
+use crate::actors::producer::{Outcome, Phase, Producer};
 use crate::protocol::action::Action::{self, *};
-use crate::protocol::error_code::ErrorCode;
 use crate::protocol::fault::Fault;
-use crate::protocol::message::{
-    AddPartitionsToTxn, Correlation, EndTxn, Message, Produce, RequestKind,
-};
+use crate::protocol::message::{AddPartitionsToTxn, EndTxn, Message, Produce, RequestKind};
 use crate::protocol::types::*;
 use crate::rules::Client;
-use itertools::Itertools;
 
 impl System {
     /// Whether the assumptions allow `action`. The fault budgets and the actor's own conditions are not checked.
@@ -45,6 +41,15 @@ impl System {
             GiveUp(producer, _) if self.rules.assume.no_late_write => {
                 self.rules.clients.of(producer) == Client::Flushing
                     || !awaits_verification(state, producer)
+            }
+            // An earlier response would wait in the consumer's buffer, and a later one can be cut at the same offset.
+            Consume(consumer, _) => {
+                let subscription = self.scenario.consumers.get(usize::from(consumer));
+                let member = subscription.and_then(|it| it.member);
+                member.is_none_or(|it| state.producer(it).is_polling(self.workload(it)))
+            }
+            ManagerDecides(TransactionResult::Commit) => {
+                self.rules.allow.commit_after_recovery || !self.is_presumed_aborted(state)
             }
             Elect(broker) => state.log().leader != broker,
             // A deposed coordinator's crash or clock changes nothing that its resignation does not.
@@ -100,6 +105,25 @@ impl System {
     /// Whether requests for the coordinator wait instead of getting this broker's NOT_COORDINATOR.
     pub(super) fn holds_requests(&self, coordinator: &Coordinator) -> bool {
         self.scenario.blocking && coordinator.role == Role::Follower
+    }
+
+    /// Whether a later instance has found the prepared transaction without a decision, and is aborting it. KIP-939 needs the database
+    /// to reject the old instance's commit from then on.
+    fn is_presumed_aborted(&self, state: &impl World) -> bool {
+        let prepared = state.manager().ghost_prepared;
+        let Some((owner, _)) = prepared.and_then(|it| it.ghost_reveal(self.scenario.ghost_key))
+        else {
+            return false;
+        };
+        let id = self.workload(owner).transactional_id;
+        state.producers().any(|later| {
+            later.index > owner
+                && self.workload(later.index).transactional_id == id
+                && matches!(
+                    later.takeover,
+                    Outcome::AbortRequested | Outcome::AbortAcknowledged
+                )
+        })
     }
 
     /// Whether the instance that `producer` succeeds, if any, has crashed.
@@ -242,48 +266,6 @@ fn known_coordinator(state: &impl World, message: &Message) -> CoordinatorEpoch 
     }
 }
 
-/// Whether the acknowledgement of a transactional batch would pass an OUT_OF_ORDER_SEQUENCE_NUMBER for a later one.
-///
-/// Kafka handles one request of a connection at a time and responds in order, so an error for a sequence gap reaches the client
-/// while the earlier batch is still unacknowledged, and the client retries. An error with another cause then recurs.
-#[inline]
-pub(super) fn overtakes_sequence_error(state: &impl World, response: &Message) -> bool {
-    let Message::ProduceResponse {
-        correlation,
-        identity,
-        partition,
-        sequence,
-        error: ErrorCode::None,
-    } = *response
-    else {
-        return false;
-    };
-    let Some(producer) = state.find_producer(correlation.producer) else {
-        return false;
-    };
-    let batches = producer
-        .in_flight
-        .iter()
-        .filter(|b| b.transactional && b.partition == partition && b.identity == identity);
-    batches
-        .skip_while(|b| b.sequence != sequence)
-        .skip(1)
-        // Such a batch is rejected at every retry, which would hold the acknowledgement back for ever.
-        .filter(|later| !has_lost_its_sequence(state, later))
-        .any(|later| {
-            state.network().contains(&Message::ProduceResponse {
-                correlation: Correlation {
-                    attempt: later.attempt,
-                    ..correlation
-                },
-                identity,
-                partition,
-                sequence: later.sequence,
-                error: ErrorCode::OutOfOrderSequenceNumber,
-            })
-        })
-}
-
 /// Whether a fenced instance waits in OffsetFetch for the pending offsets of the instance that has fenced it.
 fn awaits_successor(state: &impl World, id: TransactionalId, producer: &Producer) -> bool {
     let current = state.logged(id).map(|metadata| metadata.identity());
@@ -293,14 +275,4 @@ fn awaits_successor(state: &impl World, id: TransactionalId, producer: &Producer
             let mut pending = group.staged.iter();
             group.member == producer.index && pending.any(|offset| Some(offset.identity) == current)
         })
-}
-
-/// Whether an abandoned batch with another value was written under this batch's sequence number.
-fn has_lost_its_sequence(state: &impl World, batch: &InFlight) -> bool {
-    let log = &state.partition(batch.partition).log;
-    log.iter().any(|record| {
-        record.kind == RecordKind::Data
-            && (record.identity, record.sequence) == (batch.identity, batch.sequence)
-            && record.payload != batch.payload
-    })
 }

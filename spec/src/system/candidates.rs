@@ -8,8 +8,9 @@ use crate::actors::Actor;
 use crate::actors::coordinator::{Coordinator, Role};
 use crate::protocol::action::Action;
 use crate::protocol::fault::{Budgets, Fault};
+use crate::protocol::fetch::ConsumerStep;
 use crate::protocol::message::Message;
-use crate::protocol::types::{BrokerId, Identity, PartitionIndex, ProducerIndex, TransactionalId};
+use crate::protocol::types::*;
 use crate::protocol::variation::{AppendError, LoadError, MarkerError, Pause, Variation};
 use crate::scenario::Granularity;
 use itertools::Itertools;
@@ -171,10 +172,13 @@ impl System {
             let ctx = self.leader_context(self.offsets_index(), world.version());
             group.timers(&ctx, budgets, &mut *offer);
         }
-        for consumer in 0..self.scenario.consumers.len() as u8 {
-            offer(Action::TakeBound(consumer));
-            offer(Action::TakeData(consumer));
-            offer(Action::TakeAborted(consumer));
+        for (index, consumer) in (0..).zip(world.consumers()) {
+            consumer.timers(&self.consumer_context(index), budgets, &mut *offer);
+            if consumer.seeks_left > 0 {
+                for offset in 0..=world.partition(consumer.partition).high_watermark.0 {
+                    offer(Action::Consume(index, ConsumerStep::Seek(Offset(offset))));
+                }
+            }
         }
         if budgets.has(Fault::Upgrade) {
             offer(Action::Upgrade);

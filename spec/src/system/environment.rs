@@ -3,7 +3,6 @@
 //!
 //! Under an `assume.*` rule the network loses a message that would be late. An `allow.*` rule lifts an assumption.
 
-use super::assumptions::overtakes_sequence_error;
 use super::late_messages::Late;
 use super::{System, World, WorldMut};
 use crate::actors::coordinator::Work;
@@ -29,7 +28,7 @@ impl System {
     #[inline]
     pub(crate) fn admit(&self, world: &impl World, action: &Action) -> Option<Admission> {
         if let Deliver { message, .. } = action
-            && overtakes_sequence_error(world, message)
+            && self.overtakes_response(world, message)
         {
             return None;
         }

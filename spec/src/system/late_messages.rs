@@ -2,8 +2,8 @@
 
 use super::{System, World};
 use crate::actors::partition::{ParkedRequest, Partition, RecordKind};
-use crate::actors::producer::{Outcome, Producer};
-use crate::protocol::message::{Correlation, Message, TxnOffsetCommit};
+use crate::actors::producer::{Outcome, Phase};
+use crate::protocol::message::{Correlation, InitProducerId, Message, TxnOffsetCommit};
 use crate::protocol::types::TransactionVersion::Tv1;
 use crate::protocol::types::{Ghost, Identity, TransactionResult};
 
@@ -28,16 +28,7 @@ impl System {
                 && sender(request.correlation).is_some_and(|it| !it.ghost_gave_up)
         };
         let is_covered = match (*message, awaiting_write(state, message)) {
-            // Its sender has had the response to another copy.
-            (Message::InitProducerId(request), _) => {
-                let has_response = |producer: &Producer| {
-                    let is_awaited =
-                        producer.request.is_some() && producer.number == request.correlation.number;
-                    producer.identity.is_some() && !is_awaited
-                };
-                return request.transactional_id.is_some()
-                    && sender(request.correlation).is_some_and(|it| has_response(it));
-            }
+            (Message::InitProducerId(request), _) => return is_superseded(state, &request),
             (Message::EndTxn(request), _) => request.version == Tv1,
             (Message::AddPartitionsToTxn(_) | Message::AddOffsetsToTxn(_), _) => true,
             (Message::Produce(request), _) => {
@@ -123,6 +114,19 @@ impl System {
         };
         is_late.then_some(kind)
     }
+}
+
+/// Whether another InitProducerId has retired this one's connection, and its sender will not retry it there.
+fn is_superseded(state: &impl World, request: &InitProducerId) -> bool {
+    let sender = state.find_producer(request.correlation.producer);
+    let (Some(id), Some(sender)) = (request.transactional_id, sender) else {
+        return false;
+    };
+    if sender.identity.is_none() {
+        return sender.phase == Phase::Crashed && state.ghost_newest(id).is_some();
+    }
+    // It has had the response to another copy.
+    sender.request.is_none() || sender.number != request.correlation.number
 }
 
 /// Whether a partition has the abort marker of this transaction. The abort has then retired the connections of its writes.

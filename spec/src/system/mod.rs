@@ -15,6 +15,7 @@ mod assumptions;
 mod callback;
 mod candidates;
 mod components;
+mod delivery;
 mod digest;
 pub mod encoding;
 mod environment;
@@ -28,7 +29,9 @@ mod pause_order;
 mod precedence;
 mod producer_ids;
 mod rejection;
+mod response_order;
 mod routing;
+mod stable_offsets;
 mod state;
 mod stated_assumptions;
 mod step;
@@ -48,11 +51,13 @@ pub use callback::Callback;
 pub use candidates::Source;
 pub(crate) use candidates::delivery_variations;
 pub use components::{Accesses, Component, Shared};
+pub use delivery::Delivery;
 pub(crate) use environment::Admission;
 pub use late_messages::Late;
 pub use part::Part;
 pub(crate) use pause_order::PauseOrder;
 pub use routing::is_to_coordinator_role;
+pub use stable_offsets::stable_offset;
 pub use state::State;
 pub use tracked::Tracked;
 pub use world::World;
@@ -120,15 +125,16 @@ impl System {
             broker: self.context(version),
             is_offsets: self.is_offsets(partition),
             has_stale_routing: self.scenario.stale_routing,
-            members: self.scenario.workloads.len() as u8,
+            members: self.scenario.members(),
         }
     }
 
-    /// What a step of a consumer's fetch reads.
+    /// What a step of a consumer reads.
     pub(crate) fn consumer_context(&self, index: u8) -> ConsumerContext<'_> {
         ConsumerContext {
-            rules: &self.rules.fetch,
+            rules: &self.rules.consumer,
             index,
+            member: self.scenario.consumers[usize::from(index)].member,
         }
     }
 
@@ -160,6 +166,7 @@ impl System {
             },
             workload: self.workload(producer),
             offsets: self.offsets_index(),
+            consumer: self.scenario.consumer_of(producer),
             tagged: self.scenario.granularity == Granularity::E2,
             ghost_key: self.scenario.ghost_key,
             prepared: manager
@@ -167,6 +174,12 @@ impl System {
                 .map(|identity| (identity, manager.decision)),
             resend_only: self.scenario.resend_only,
         }
+    }
+
+    /// Whether every transaction of this producer is under TV2.
+    pub fn uses_only_tv2(&self, producer: ProducerIndex) -> bool {
+        self.rules.transaction_version == TransactionVersion::Tv2
+            && self.rules.clients.of(producer) != Client::Librdkafka
     }
 
     /// What this producer's application does.

@@ -5,9 +5,10 @@ use super::exemptions::spent;
 use super::rejection::Rejection;
 use super::{System, World, WorldMut};
 use crate::actors::coordinator::{Stage, Then, TransactionMetadata, TransactionState};
-use crate::actors::partition::{Partition, ProducerEntry, Record, RecordKind, decided};
+use crate::actors::partition::{Partition, ProducerEntry, RecordKind};
 use crate::protocol::action::Action;
 use crate::protocol::fault::Fault;
+use crate::protocol::fetch::ConsumerStep;
 use crate::protocol::message::Message;
 use crate::protocol::property_id::Id;
 use crate::protocol::types::*;
@@ -30,6 +31,7 @@ impl System {
             Some(action) => {
                 self.violated_by_step(before, action, after)
                     | self.violated_by_precedence(before, action, sent)
+                    | self.violated_by_offset_fetch(before, action)
             }
             None => self.violated_by_thread(before, after),
         };
@@ -56,6 +58,9 @@ impl System {
                 if slot.metadata.is_some_and(|m| m.two_phase) {
                     broken |= Id::S13.bit();
                 }
+            }
+            Action::Consume(consumer, ConsumerStep::Respond(limit)) => {
+                broken |= self.violated_by_delivery(before, *consumer, *limit);
             }
             Action::Materialise if publishes_anothers(before, after) => broken |= Id::S4.bit(),
             Action::Recover(p) if self.recovery_differs(after, *p) => broken |= Id::S9.bit(),
@@ -273,45 +278,6 @@ impl System {
     fn served(&self, partition: &Partition) -> Option<(Offset, Offset)> {
         let bound = partition.upper_bound(&self.rules.fetch, IsolationLevel::ReadCommitted)?;
         Some((partition.last_stable_offset(), bound.upper))
-    }
-
-    /// S2, S1, S10: checks the records delivered to a stepwise consumer against the outcomes in the log.
-    pub(crate) fn check_delivery(
-        &self,
-        state: &mut impl WorldMut,
-        consumer: u8,
-        (from, upper): (Offset, Offset),
-        delivered: &[Record],
-    ) {
-        let consumer = state
-            .consumers()
-            .nth(consumer.into())
-            .expect("a consumer of the scenario");
-        let (partition, isolation) = (state.partition(consumer.partition), consumer.isolation);
-        let mut broken = 0;
-        if upper > partition.high_watermark && !partition.deleted {
-            broken |= Id::S11.bit();
-        }
-        let in_range =
-            |r: &&Record| r.kind == RecordKind::Data && r.offset >= from && r.offset < upper;
-        for record in partition.log.iter().filter(in_range) {
-            let given = delivered.iter().any(|d| d.offset == record.offset);
-            let verdict = decided(&partition.log, record);
-            broken |= match (isolation, verdict, given) {
-                (IsolationLevel::ReadCommitted, Some(TransactionResult::Commit), false) => {
-                    Id::S1.bit()
-                }
-                (IsolationLevel::ReadCommitted, Some(TransactionResult::Abort), true) => {
-                    Id::S2.bit()
-                }
-                (IsolationLevel::ReadCommitted, None, true) => Id::S2.bit(),
-                (IsolationLevel::ReadUncommitted, _, false) => Id::S1.bit(),
-                (IsolationLevel::ReadCommitted, _, _) | (IsolationLevel::ReadUncommitted, _, _) => {
-                    0
-                }
-            };
-        }
-        state.violate(broken);
     }
 }
 

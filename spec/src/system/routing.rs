@@ -66,9 +66,7 @@ impl System {
             | ReplaceStaticMember(_)
             | ExpireOffsets => Address::Partition(self.offsets_index()),
 
-            TakeBound(consumer) | TakeData(consumer) | TakeAborted(consumer) => {
-                Address::Consumer(consumer)
-            }
+            Consume(consumer, _) => Address::Consumer(consumer),
             ManagerDecides(_) => Address::Manager,
             Elect(_) | Upgrade => Address::Controller,
             Varied(_) => return self.recipient(&action.ordinary()),

@@ -1,7 +1,7 @@
 //! The assumptions and reductions of a run, as sentences.
 
 use super::System;
-use crate::actors::producer::Workload;
+use crate::actors::producer::{Item, Workload};
 use crate::protocol::fault::Fault;
 use crate::protocol::types::{ProducerIndex, TransactionVersion};
 use crate::rules::Client;
@@ -71,6 +71,9 @@ impl System {
         }
         let scenario = &self.scenario;
         let has = |fault| scenario.budgets.left(fault) > 0;
+        let scripts = || scenario.workloads.iter();
+        let pipelines = scripts().any(|it| it.max_in_flight > 1);
+        let restarts = has(Fault::FailOver) || has(Fault::Restart) || has(Fault::Promotion);
         let assumptions = [
             (
                 scenario.blocking,
@@ -114,8 +117,66 @@ impl System {
                 ),
             ),
             (
-                scenario.workloads.iter().any(|it| it.max_in_flight > 1),
+                pipelines,
                 "A producer's batches for one partition arrive in order, except for retries, because they share a connection, whose requests Kafka's `SocketServer` handles one at a time.",
+            ),
+            (
+                pipelines && !self.rules.allow.reordered_responses,
+                liftable!(
+                    "The responses to those batches keep their order too, unless a batch is retried or its leader changes. An acknowledgement never overtakes the error for a gap that its batch has closed",
+                    "rule: allow.reordered_responses=on"
+                ),
+            ),
+            (
+                scenario.granularity == Granularity::E0
+                    && (has(Fault::ResendBatch) || has(Fault::GiveUp)),
+                "A producer accepts the response to any copy of a batch. Kafka's closes the old connection first, so it gets only the last one.",
+            ),
+            (
+                scenario.ids > 0
+                    && (has(Fault::ResendBatch) || has(Fault::ResendRequest) && scenario.offsets),
+                "The verification responses for two copies of a write may swap, which they cannot in Kafka.",
+            ),
+            (
+                has(Fault::GiveUp) && scripts().any(|it| it.items.contains(&Item::CommitOffset)),
+                "A producer may also give up a TxnOffsetCommit. Kafka's retries instead, so that request stands for the delayed copy of a retried one.",
+            ),
+            (
+                has(Fault::GiveUp) && (self.uses(Client::Java) || self.uses(Client::Librdkafka)),
+                "A batch expires during an abort, but never during a commit. In an abort it stops the producer if it was retried, and otherwise frees its sequence number.",
+            ),
+            (
+                restarts && (scenario.pace.replica_behind || !scenario.consumers.is_empty()),
+                "A new leader knows the high watermark at once, and which markers are above it. Kafka's may briefly report a lower offset (KIP-207).",
+            ),
+            (
+                scenario
+                    .consumers
+                    .iter()
+                    .any(|it| it.member.is_none() && it.seeks == 0),
+                liftable!(
+                    "A consumer fetches from offset 0, and never seeks",
+                    "reader: p0, 1 seek"
+                ),
+            ),
+            (
+                scripts().any(|it| it.inputs > 0),
+                liftable!(
+                    "The input records are committed from the start, and no consumer fetches them",
+                    "poll p0"
+                ),
+            ),
+            (
+                has(Fault::PausedHandler),
+                "A thread pauses only where the transaction coordinator releases a lock. Partition leaders and the group coordinator are not interrupted.",
+            ),
+            (
+                has(Fault::UnexpectedError),
+                "A failed load has read no record, or only a fenced instance's first one. After KAFKA_STORAGE_ERROR the coordinator's epoch may continue, although Kafka normally elects another.",
+            ),
+            (
+                has(Fault::ArbitraryClient) || has(Fault::OperatorMarker),
+                "Once a partition has rejected a marker as outdated, its coordinator drops the transaction's other markers. Kafka drops only those of the same response.",
             ),
             (
                 has(Fault::Eviction) && self.rules.storage.evict_only_when_quiet,
@@ -169,6 +230,13 @@ impl System {
             (
                 scenario.workloads.iter().any(|it| it.two_phase),
                 "The external transaction manager records one prepared transaction, and makes one decision, as KIP-939 requires.",
+            ),
+            (
+                scenario.has_takeover() && !self.rules.allow.commit_after_recovery,
+                liftable!(
+                    "The manager commits no transaction that a recovering instance has found undecided, and so aborts",
+                    "rule: allow.commit_after_recovery=on"
+                ),
             ),
         ];
         let applicable = assumptions.into_iter().filter(|(applies, _)| *applies);

@@ -273,15 +273,10 @@ impl System {
     }
 
     fn run_consumer(&self, index: u8, input: &Input, world: &mut Actors, out: &mut Out) -> Step {
-        if let Input::FetchResponse { from, to, records } = input {
-            self.check_delivery(world, index, (*from, *to), records);
-            return Step::Handled;
-        }
-        let Some(fetch) = world.consumers.get_mut(usize::from(index)) else {
+        let Some(consumer) = world.consumers.get_mut(usize::from(index)) else {
             return Step::NotEnabled;
         };
-        let partition = &world.partitions[usize::from(fetch.partition.0)];
-        fetch.step(&self.consumer_context(index), partition, input, out)
+        consumer.step(&self.consumer_context(index), (), input, out)
     }
 }
 

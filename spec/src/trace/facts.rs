@@ -290,14 +290,17 @@ impl FactList {
 
     pub(crate) fn consumer(&mut self, i: usize, r: &Consumer) {
         let name = format!("reader/{i}");
-        let stage = match r.stage {
-            FetchStage::Idle => "idle".to_owned(),
-            FetchStage::Parked => "delayed".to_owned(),
-            FetchStage::Bounded { bound, .. } => format!("bounded at offset {}", bound.upper.0),
-            FetchStage::HasData { upper, .. } => format!("read up to offset {}", upper.0),
+        let stage = match r.fetch.map(|fetch| fetch.stage) {
+            None => "idle".to_owned(),
+            Some(FetchStage::Unbounded) => "delayed".to_owned(),
+            Some(FetchStage::Bounded(bound)) => format!("bounded at offset {}", bound.upper.0),
+            Some(FetchStage::HasData(end)) => format!("read up to offset {}", end.0),
         };
         self.add(&name, "fetch", stage);
-        self.add(&name, "position", r.position.0);
+        self.some(&name, "position", r.is_assigned.then_some(r.position.0));
+        for producer_id in &r.filter.aborting {
+            self.add(&name, "drops records of producer ID", producer_id.0);
+        }
     }
 
     /// Messages in flight, each with its number of copies.

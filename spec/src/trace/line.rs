@@ -2,6 +2,7 @@
 
 use crate::actors::coordinator::TransactionMetadata;
 use crate::protocol::action::Action;
+use crate::protocol::fetch::ConsumerStep;
 use crate::protocol::message::*;
 use crate::protocol::types::*;
 use crate::protocol::variation::Variation;
@@ -185,9 +186,14 @@ impl From<&Action> for Line {
                 Self::new("group", "complete_rebalance").with("member", p)
             }
             Action::ExpireOffsets => Self::new("group", "expire_offsets"),
-            Action::TakeBound(i) => Self::new(format!("reader/{i}"), "take_bound"),
-            Action::TakeData(i) => Self::new(format!("reader/{i}"), "take_data"),
-            Action::TakeAborted(i) => Self::new(format!("reader/{i}"), "take_aborted"),
+            Action::Consume(index, step) => {
+                let line = Self::new(format!("reader/{index}"), action.verb().word);
+                match step {
+                    ConsumerStep::ReadBound | ConsumerStep::ReadData => line,
+                    ConsumerStep::Respond(limit) => line.with_some("below", limit.map(|it| it.0)),
+                    ConsumerStep::Seek(offset) => line.with("offset", offset.0),
+                }
+            }
             Action::Upgrade => Self::new("cluster", "upgrade"),
             Action::OperatorMarker(p) => Self::new(partition(*p), "operator_marker"),
             Action::Varied(variation) => {

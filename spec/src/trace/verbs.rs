@@ -4,6 +4,7 @@ use super::vocabulary::ActorKind::{self, *};
 use super::vocabulary::{VERBS, Verb};
 use crate::protocol::action::Action;
 use crate::protocol::fault::Fault;
+use crate::protocol::fetch::ConsumerStep;
 use crate::protocol::message::Message;
 
 /// The position of a verb in [`VERBS`], computed at compile time.
@@ -82,9 +83,10 @@ impl Action {
             Self::ExpireMember => const { at(Group, "expire_member") },
             Self::ReplaceStaticMember(_) => const { at(Group, "replace_static_member") },
             Self::ExpireOffsets => const { at(Group, "expire_offsets") },
-            Self::TakeBound(_) => const { at(Consumer, "take_bound") },
-            Self::TakeData(_) => const { at(Consumer, "take_data") },
-            Self::TakeAborted(_) => const { at(Consumer, "take_aborted") },
+            Self::Consume(_, ConsumerStep::ReadBound) => const { at(Consumer, "take_bound") },
+            Self::Consume(_, ConsumerStep::ReadData) => const { at(Consumer, "take_data") },
+            Self::Consume(_, ConsumerStep::Respond(_)) => const { at(Consumer, "take_aborted") },
+            Self::Consume(_, ConsumerStep::Seek(_)) => const { at(Consumer, "seek") },
             Self::Upgrade => const { at(Cluster, "upgrade") },
             Self::OperatorMarker(_) => const { at(Partition, "operator_marker") },
             Self::Varied(_) => self.ordinary().verb_number(),

@@ -22,7 +22,7 @@ pub enum ActorKind {
     Partition,
     /// `group`: the group coordinator.
     Group,
-    /// `reader/N`: a stepwise consumer.
+    /// `reader/N`: a consumer.
     Consumer,
     /// `manager`: the external transaction manager (KIP-939).
     Manager,
@@ -345,8 +345,9 @@ pub const VERBS: &[Verb] = &[
         Consumer,
         "take_aborted",
         "receives the Fetch response with the aborted transactions",
-        &[],
+        &[may("below", Number)],
     ),
+    verb(Consumer, "seek", "seeks", &[must("offset", Number)]),
     verb(
         Manager,
         "decide",

@@ -2,10 +2,10 @@
 
 use super::{page, path_under, property, rules};
 use crate::tour::{self, STOPS};
+use fencepost_model::address;
 use fencepost_model::defects::Defect;
 use fencepost_model::model::Target;
 use fencepost_model::traces::Trace;
-use fencepost_model::{actor_model, address};
 use fencepost_spec::properties::Id;
 use maud::{Markup, html};
 
@@ -100,13 +100,11 @@ fn tools(model: &Target, violated: Option<Id>) -> Markup {
         p.tools {
             span { "Download: " a #download-html download { "HTML page" } " · " a #download-trace download { "trace file" } }
             a #ask href=(path_under("/ask", model)) title="Edit the scenario, change a rule or state a condition" { "Edit and search" }
-            @if model.scenario.entry().is_some() {
-                span {
-                    a #stateright href=(stateright) title="This scenario's actor model in stateright's own Explorer" { "stateright" }
-                    @if let Some(id) = violated.filter(|id| actor_model::is_checked(*id)) {
-                        " " a #stateright-at href={ (stateright) "?at=" (id.name()) }
-                            title="The shortest counterexample in stateright's own Explorer" { "(at " (id.name()) ")" }
-                    }
+            span {
+                a #stateright href=(stateright) title="This scenario in stateright's own Explorer" { "stateright" }
+                @if let Some(id) = violated {
+                    " " a #stateright-at href={ (stateright) "?at=" (id.name()) }
+                        title="The shortest counterexample in stateright's own Explorer" { "(at " (id.name()) ")" }
                 }
             }
         }

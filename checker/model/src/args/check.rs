@@ -47,7 +47,7 @@ pub enum Engine {
     /// Fencepost's: fast, with shortest counterexamples and liveness.
     Fencepost,
     /// stateright's, on the actor model and without reductions: safety only. --max-states counts generated states, by default
-    /// 3,000,000.
+    /// 20,000,000.
     Stateright,
 }
 

@@ -2,7 +2,8 @@
 
 use super::history::{Evidence, Harm, Write};
 use crate::notation::{Meaning, Names};
-use fencepost_spec::actors::partition::{Partition, Record, read_committed_view};
+use fencepost_spec::actors::consumer::read_committed_view;
+use fencepost_spec::actors::partition::{Partition, Record};
 use fencepost_spec::actors::producer::{Item, Outcome, Producer};
 use fencepost_spec::properties::commit_requested;
 use fencepost_spec::scenario::Seed;
@@ -432,22 +433,4 @@ pub(super) fn duplicate(run: &Evidence<'_>) -> Option<Harm> {
         }
     }
     None
-}
-
-/// S6, for input that is never processed.
-pub(super) fn skipped_input(run: &Evidence<'_>) -> Option<Harm> {
-    let committed = run.last.group.as_ref()?.committed.0;
-    let has_output = |input| {
-        run.writes().any(|write| {
-            !write.is_consumer_offset()
-                && is_output(run, write.record)
-                && write.record.payload.0 == input
-                && write.result != Some(Abort)
-        })
-    };
-    let input = (0..committed).find(|input| !has_output(*input))?;
-    Some(Harm::new(format!(
-        "The group has committed offset {committed}, but the output for input record {input} is \
-         aborted or missing. No member will process that record again, so it is lost."
-    )))
 }

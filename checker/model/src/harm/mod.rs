@@ -5,7 +5,9 @@
 
 mod brokers;
 mod consumers;
+mod fetches;
 mod history;
+mod input;
 mod producers;
 mod progress;
 
@@ -17,12 +19,15 @@ use fencepost_spec::properties::Id;
 /// The harm in the protocol model, or in one that wraps it.
 pub(crate) fn of_protocol(property: Id, run: &Evidence<'_>) -> Option<Harm> {
     match property {
-        Id::S1 => consumers::lost_commit(run),
+        Id::S1 => fetches::skipped_record(run).or_else(|| consumers::lost_commit(run)),
         Id::S2 => consumers::aborted_read(run),
         Id::S3 => consumers::split_transaction(run),
         Id::S4 => consumers::foreign_marker(run),
         Id::S5 => producers::zombie_write(run),
-        Id::S6 => consumers::duplicate(run).or_else(|| consumers::skipped_input(run)),
+        Id::S6 => consumers::duplicate(run)
+            .or_else(|| input::processed_twice(run))
+            .or_else(|| input::skipped(run))
+            .or_else(|| fetches::unwanted_record(run)),
         Id::S7 => producers::wrong_error(run),
         Id::S8 => producers::reused_epoch(run),
         Id::S9 => brokers::memory_differs(run),
@@ -32,9 +37,13 @@ pub(crate) fn of_protocol(property: Id, run: &Evidence<'_>) -> Option<Harm> {
         Id::S13 => Some(brokers::two_phase_timeout()),
         Id::S14 => producers::reserved_epoch(run),
         Id::S15 => brokers::exception(run),
+        Id::S16 => producers::contradicts_database(run),
+        Id::S17 => input::unstable_offset(run),
+        Id::S18 => producers::shared_epoch(run),
         Id::L1 => progress::hanging_transaction(run),
         Id::L2 => progress::stuck_coordinator(run),
         Id::L3 => progress::stuck_offset(run),
         Id::L4 => progress::stuck_producer(run),
+        Id::L5 => fetches::stalled_consumer(run),
     }
 }

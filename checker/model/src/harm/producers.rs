@@ -8,7 +8,9 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Message, RequestKind};
 use fencepost_spec::properties::is_excused;
 use fencepost_spec::system::Fault;
+use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use fencepost_spec::types::{Identity, ProducerEpoch, ProducerIndex, TransactionResult};
+use itertools::Itertools;
 
 /// S5.
 pub(super) fn zombie_write(run: &Evidence<'_>) -> Option<Harm> {
@@ -174,12 +176,72 @@ pub(super) fn reused_epoch(run: &Evidence<'_>) -> Option<Harm> {
             }
         }
     }
-    let producer = producers.iter().find(|producer| producer.ghost_went_back)?;
+    let Some(producer) = producers.iter().find(|producer| producer.ghost_went_back) else {
+        return shared_producer_id(run);
+    };
     Some(Harm::new(format!(
         "{} has been set back to {}. Brokers can take its new requests for outdated ones, and its \
          delayed requests for new ones.",
         producer.index, producer.identity?
     )))
+}
+
+fn shared_producer_id(run: &Evidence<'_>) -> Option<Harm> {
+    let id_of = |producer: &Producer| run.workload(producer.index).transactional_id;
+    let mut pairs = run.last.producers.iter().array_combinations();
+    pairs.find_map(|[one, other]| {
+        let theirs = epochs(run, other);
+        let is_shared = |own: &Held| theirs.iter().any(|it| it.producer_id == own.producer_id);
+        let shared = epochs(run, one).into_iter().find(is_shared)?;
+        (id_of(one).is_none() || id_of(one) != id_of(other)).then(|| {
+            Harm::new(format!(
+                "{} and {} have both been given producer ID {}, but share no transactional ID. A marker \
+                 of one can end the other's transaction, and the higher epoch fences the lower.",
+                one.index, other.index, shared.producer_id.0
+            ))
+        })
+    })
+}
+
+/// S16.
+pub(super) fn contradicts_database(run: &Evidence<'_>) -> Option<Harm> {
+    let manager = run.last.manager;
+    let prepared = manager.ghost_prepared?;
+    let (wrong, outcomes) = match manager.decision {
+        Some(Commit) => (Abort, "The database has committed, but Kafka has aborted"),
+        Some(Abort) => (
+            Commit,
+            "The database has rolled back, but Kafka has committed",
+        ),
+        None => (
+            Commit,
+            "The database can still roll back, but Kafka has committed",
+        ),
+    };
+    let mut own = run.writes().filter(|write| write.record.ghost == prepared);
+    let write = own.find(|write| write.result == Some(wrong))?;
+    let text = format!(
+        "{outcomes} the {} in {}. The two systems disagree, and two-phase commit cannot repair that.",
+        write.name(),
+        run.world.transaction(prepared)
+    );
+    Some(Harm::to(&[prepared], text))
+}
+
+/// S18.
+pub(super) fn shared_epoch(run: &Evidence<'_>) -> Option<Harm> {
+    let records = run.writes().map(|write| write.record);
+    let records = Vec::from_iter(records.filter(|it| run.owner(it.ghost).is_some()));
+    let mut pairs = records.iter().array_combinations();
+    let [one, other] =
+        pairs.find(|[one, other]| one.identity == other.identity && one.ghost != other.ghost)?;
+    let text = format!(
+        "{} and {} have both written as {}. Brokers cannot tell them apart, so a late request or marker of one can act on the other.",
+        run.world.transaction(one.ghost),
+        run.world.transaction(other.ghost),
+        one.identity
+    );
+    Some(Harm::to(&[one.ghost, other.ghost], text))
 }
 
 /// S14.

@@ -112,7 +112,8 @@ pub(super) fn stuck_producer(run: &Evidence<'_>) -> Option<Harm> {
                 .group
                 .as_ref()
                 .is_some_and(|group| group.member != producer.index);
-        !producer.is_finished() && producer.phase != Phase::Unstarted && !has_no_input
+        let is_idle = has_no_input || producer.is_polling(run.workload(producer.index));
+        !producer.is_finished() && producer.phase != Phase::Unstarted && !is_idle
     })?;
     let name = producer.index;
     if producer.request.is_none() && producer.in_flight.is_empty() {

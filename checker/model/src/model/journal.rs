@@ -8,6 +8,7 @@ use crate::bounds::Bounds;
 use crate::harm::{self, Harm, History};
 use crate::modes::Codec;
 use crate::notation::{self, Actor, Event, Meaning, Names, Row};
+use fencepost_spec::actors::consumer::ConsumerStep;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use fencepost_spec::properties::{Id, Place, evidence};
@@ -144,9 +145,10 @@ impl Model for Node {
     fn headline(&self, action: &Action) -> Row {
         match action {
             Action::Step(step) => notation::headline(&self.system, step),
-            Action::Fetch(consumer) => {
-                notation::headline(&self.system, &system::Action::TakeBound(*consumer))
-            }
+            Action::Fetch(consumer) => notation::headline(
+                &self.system,
+                &system::Action::Consume(*consumer, ConsumerStep::ReadBound),
+            ),
             Action::ReserveProducerIds | Action::Write(_) => Row::at(
                 Actor::named("broker"),
                 action.description(),
@@ -213,7 +215,7 @@ pub(super) fn journal_event(
     durable: &str,
 ) -> Event {
     // The broker holds responses back, so each is drawn in the step that delivers it.
-    let mut event = notation::event(world, headline, [&before.world, &after.world], &[]);
+    let mut event = notation::event(world, headline, None, [&before.world, &after.world], &[]);
     if after.journal.unflushed.len() > before.journal.unflushed.len() {
         for row in &mut event.effects {
             if matches!(row.meaning, Meaning::Appended(..) | Meaning::Logged(_)) {

@@ -137,6 +137,7 @@ impl Model for System {
         notation::event(
             self,
             self.headline(action),
+            Some(action),
             [&before.world, &after.world],
             &sent,
         )

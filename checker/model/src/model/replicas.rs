@@ -116,6 +116,7 @@ impl Model for Replicas {
         let mut event = notation::event(
             &self.system,
             self.headline(action),
+            None,
             [&before.world, &after.world],
             &sent,
         );

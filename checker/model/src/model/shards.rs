@@ -166,6 +166,7 @@ impl Model for Shards {
         let mut event = notation::event(
             &self.system,
             self.headline(action),
+            None,
             [&before.world, &after.world],
             &responses,
         );

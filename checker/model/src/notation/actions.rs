@@ -5,6 +5,7 @@ use super::messages;
 use super::names::{Actor, Names};
 use super::row::Meaning::{self, Internal, Landmark, Routine};
 use super::row::{Event, Row};
+use fencepost_spec::actors::consumer::ConsumerStep;
 use fencepost_spec::message::{Message, WriteTxnMarkers};
 use fencepost_spec::system::{Action, Actors, System, Variation};
 use fencepost_spec::types::{Ghost, IsolationLevel};
@@ -154,23 +155,28 @@ pub(crate) fn headline(world: &System, action: &Action) -> Row {
             Row::at(Actor::Group, verb, Landmark)
         }
 
-        Action::TakeBound(consumer) => {
-            let (index, isolation) = fetched(consumer);
-            let text = match isolation {
+        Action::Consume(consumer, ConsumerStep::ReadBound) => {
+            let index = fetched(consumer).partition;
+            let text = match fetched(consumer).isolation {
                 IsolationLevel::ReadCommitted => "Fetch read_committed",
                 IsolationLevel::ReadUncommitted => "Fetch read_uncommitted",
             };
             Row::message(world.consumer(consumer), partition(index), text, Landmark)
         }
-        Action::TakeData(consumer) => Row::at(
-            partition(fetched(consumer).0),
+        Action::Consume(consumer, ConsumerStep::ReadData) => Row::at(
+            partition(fetched(consumer).partition),
             "reads the records for the Fetch",
             Internal,
         ),
-        Action::TakeAborted(consumer) => Row::at(
-            partition(fetched(consumer).0),
+        Action::Consume(consumer, ConsumerStep::Respond(_)) => Row::at(
+            partition(fetched(consumer).partition),
             "completes the Fetch",
             Internal,
+        ),
+        Action::Consume(consumer, ConsumerStep::Seek(offset)) => Row::at(
+            world.consumer(consumer),
+            format!("seeks to offset {}", offset.0),
+            Landmark,
         ),
     }
 }
@@ -181,9 +187,11 @@ pub(crate) fn delivery(world: &System, message: Message) -> Row {
 }
 
 /// Completes a headline with what the states before and after its step show. `sent` are the messages that leave in the step.
+/// Only the protocol model passes its `action`.
 pub(crate) fn event(
     world: &System,
     mut headline: Row,
+    action: Option<&Action>,
     [before, after]: [&Actors; 2],
     sent: &[Message],
 ) -> Event {
@@ -221,7 +229,7 @@ pub(crate) fn event(
         };
         Some(Row::at(row.sender.unwrap_or(row.actor), text, Internal))
     });
-    let effects = effects(world, [before, after], sent.collect());
+    let effects = effects(world, action, [before, after], sent.collect());
     Event {
         headline: with_reception(headline, before),
         effects,

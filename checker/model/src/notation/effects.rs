@@ -1,21 +1,24 @@
 //! The difference between two states of the protocol model, as rows.
 
+use super::consumers;
 use super::names::{Actor, Names};
 use super::row::Meaning::{self, Internal, Landmark, Routine};
 use super::row::Row;
-use fencepost_spec::actors::consumer::{Consumer, FetchStage};
 use fencepost_spec::actors::coordinator::{Coordinator, Role, Stage, TransactionLog};
 use fencepost_spec::actors::group::Group;
-use fencepost_spec::actors::partition::{
-    Partition, ProducerEntry, Record, RecordKind, decided, read_committed_view,
-};
+use fencepost_spec::actors::partition::{Partition, ProducerEntry, Record, RecordKind, decided};
 use fencepost_spec::actors::producer::{Outcome, Phase, Producer};
 use fencepost_spec::message::RequestKind;
-use fencepost_spec::system::{Actors, System};
-use fencepost_spec::types::{Ghost, IsolationLevel};
+use fencepost_spec::system::{Action, Actors, System};
+use fencepost_spec::types::Ghost;
 
 /// What the brokers store, then the messages in `sent`, then what the applications learn.
-pub(super) fn effects(world: &System, [before, after]: [&Actors; 2], sent: Vec<Row>) -> Vec<Row> {
+pub(super) fn effects(
+    world: &System,
+    action: Option<&Action>,
+    [before, after]: [&Actors; 2],
+    sent: Vec<Row>,
+) -> Vec<Row> {
     let mut effects = Effects {
         world,
         rows: Vec::new(),
@@ -35,19 +38,9 @@ pub(super) fn effects(world: &System, [before, after]: [&Actors; 2], sent: Vec<R
     for (old, new) in before.producers.iter().zip(&after.producers) {
         effects.application(old, new);
     }
-    for (number, (old, new)) in (0..).zip(before.consumers.iter().zip(&after.consumers)) {
-        if new.stage != old.stage {
-            effects.fetch_progress(number, new);
-        }
-        if new.position > old.position {
-            effects.fetch(
-                number,
-                old,
-                new,
-                &after.partitions[usize::from(new.partition.0)],
-            );
-        }
-    }
+    effects
+        .rows
+        .extend(consumers::effects(world, action, [before, after]));
     effects.rows
 }
 
@@ -374,69 +367,6 @@ impl Effects<'_> {
         }
         if new.phase == Phase::Fatal && old.phase != Phase::Fatal {
             self.add(&actor, "stops with a fatal error", Landmark);
-        }
-    }
-
-    fn fetch_progress(&mut self, number: u8, consumer: &Consumer) {
-        let end = match consumer.stage {
-            FetchStage::Bounded { bound, .. } => bound.upper,
-            FetchStage::HasData { upper, .. } => upper,
-            FetchStage::Idle | FetchStage::Parked => return,
-        };
-        let text = format!(
-            "will return the offsets below {} to {}",
-            end.0,
-            self.world.consumer(number)
-        );
-        self.add(&self.world.partition(consumer.partition), text, Internal);
-    }
-
-    fn fetch(&mut self, number: u8, old: &Consumer, new: &Consumer, partition: &Partition) {
-        let mut aborted = partition.aborted_in(old.position, new.position);
-        if new.isolation == IsolationLevel::ReadUncommitted {
-            aborted.clear();
-        }
-        // In the journal model, the consumer has no fetch in progress: the broker has held a complete response.
-        let delivered = old
-            .clone()
-            .read_aborted(partition, &self.world.rules.fetch)
-            .unwrap_or_else(|| {
-                let records = partition.log.iter();
-                read_committed_view(
-                    records.filter(|record| (old.position..new.position).contains(&record.offset)),
-                    &aborted,
-                )
-            });
-        let mut text = match (old.position.0, new.position.0 - 1) {
-            (first, last) if first == last => format!("offset {first}"),
-            (first, last) => format!("offsets {first} to {last}"),
-        };
-        for transaction in aborted {
-            // A mutant may omit it from the response.
-            if !delivered
-                .iter()
-                .any(|record| record.offset == transaction.first)
-            {
-                text += &format!(
-                    ", aborted: producer ID {} from offset {}",
-                    transaction.producer_id.0, transaction.first.0
-                );
-            }
-        }
-        let consumer = self.world.consumer(number);
-        let meaning = Meaning::Fetched(partition.index, delivered.to_vec());
-        self.rows.push(Row::message(
-            self.world.partition(partition.index),
-            consumer.clone(),
-            text,
-            meaning,
-        ));
-        for record in delivered {
-            self.add(
-                &consumer,
-                format!("delivers offset {}", record.offset.0),
-                Landmark,
-            );
         }
     }
 }

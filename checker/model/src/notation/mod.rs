@@ -5,6 +5,7 @@
 //! steps reads only the meaning.
 
 mod actions;
+mod consumers;
 mod effects;
 mod messages;
 mod names;

@@ -32,6 +32,16 @@ impl Trace {
         }
     }
 
+    /// The trace without steps, which stays in the initial state.
+    pub fn empty(target: Target) -> Self {
+        Self {
+            description: String::new(),
+            target,
+            expect: Expect::Holds,
+            lines: Vec::new(),
+        }
+    }
+
     /// The description of a trace that satisfies a condition.
     pub fn description_for(condition: &fencepost_spec_models::query::Condition) -> String {
         format!("A run in which {condition}.")

@@ -64,7 +64,7 @@ pub(super) fn sends(
             Item::CommitOffset if !items[..at].contains(item) => {
                 Some((at, PartitionIndex(world.scenario.partitions)))
             }
-            Item::CommitOffset | Item::FetchOffset => None,
+            Item::CommitOffset | Item::FetchOffset | Item::Poll(_) => None,
         })
 }
 
@@ -81,7 +81,7 @@ pub(super) fn of_record(
     let mut items = sends(world, index).filter_map(|(item, to)| (to == partition).then_some(item));
     let is_offset = partition.0 == world.scenario.partitions;
     // The records of one input have equal payloads.
-    let item = if is_offset || world.scenario.workloads[usize::from(index.0)].inputs > 0 {
+    let item = if is_offset || world.scenario.workloads[usize::from(index.0)].processes_input() {
         // Under TV1 the sequence continues from the previous transaction.
         let mut log = state.partitions[usize::from(partition.0)].log.iter();
         let first = log.find(|it| it.ghost == record.ghost && is_tv1(world));

@@ -140,6 +140,7 @@ fn read_header(file: &mut File) -> io::Result<Option<(Format, String)>> {
         Some([2]) => Format::V2,
         Some([3]) => Format::V3,
         Some([4]) => Format::V4,
+        Some([5]) => Format::V5,
         _ => return Ok(None),
     };
     let label = read_frame(file)?.and_then(|label| String::from_utf8(label).ok());

@@ -22,13 +22,15 @@ pub(super) enum Format {
     V2 = 2,
     /// 64-bit state numbers and packed links. Only read.
     V3 = 3,
-    /// The layout of format 3. The models hash their states differently since, so only this format's digests must match.
+    /// The layout of format 3. Only read.
     V4 = 4,
+    /// The layout of format 3. The models hash their states differently since, so only this format's digests must match.
+    V5 = 5,
 }
 
 impl Format {
     /// The one that is written. Add another whenever a release changes the digests of unchanged states.
-    pub(super) const NEWEST: Self = Self::V4;
+    pub(super) const NEWEST: Self = Self::V5;
 }
 
 /// A level that was completely found but not yet expanded, and the totals at that time.
@@ -126,7 +128,7 @@ fn decode_links(bytes: &mut Bytes<'_>) -> Option<PackedLinks> {
                 ))
             })
             .collect(),
-        Format::V3 | Format::V4 => Some(PackedLinks(bytes.take(length)?.into())),
+        Format::V3 | Format::V4 | Format::V5 => Some(PackedLinks(bytes.take(length)?.into())),
     }
 }
 
@@ -174,7 +176,7 @@ impl<'a> Bytes<'a> {
     fn state(&mut self) -> Option<u64> {
         match self.1 {
             Format::V2 => self.u32().map(u64::from),
-            Format::V3 | Format::V4 => self.u64(),
+            Format::V3 | Format::V4 | Format::V5 => self.u64(),
         }
     }
 

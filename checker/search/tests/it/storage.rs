@@ -183,10 +183,11 @@ fn a_spilled_visited_set_changes_nothing_even_across_a_resume() {
 }
 
 /// A checkpoint of each format, oldest first. Each has a side of 12, and was stopped at depth 13. Never regenerate them.
-const SAMPLES: [&[u8]; 3] = [
+const SAMPLES: [&[u8]; 4] = [
     include_bytes!("../checkpoints/format-2/search.checkpoint"),
     include_bytes!("../checkpoints/format-3/search.checkpoint"),
     include_bytes!("../checkpoints/format-4/search.checkpoint"),
+    include_bytes!("../checkpoints/format-5/search.checkpoint"),
 ];
 
 #[test]
@@ -210,7 +211,7 @@ fn checkpoints_of_every_released_format_resume() {
         ));
         assert_eq!(fs::read(&file).unwrap(), sample);
         assert_eq!(resume(12, Some(1)).unwrap().depth, 13);
-        assert_eq!(fs::read(&file).unwrap(), SAMPLES[2]);
+        assert_eq!(fs::read(&file).unwrap(), SAMPLES[3]);
         assert_same(&resume(12, None).unwrap(), &plain);
         // The file is now complete, so a depth limit no longer matters.
         assert_same(&resume(12, Some(1)).unwrap(), &plain);
@@ -225,7 +226,11 @@ fn rehashed() -> Checks<Triangle> {
 #[test]
 fn an_earlier_format_resumes_with_other_digests_only_if_its_counts_match() {
     let plain = run_bfs(&Triangle { side: 12 }, &rehashed(), &threads(1));
-    for (sample, keep) in [(SAMPLES[0], None), (SAMPLES[1], Some(3))] {
+    for (sample, keep) in [
+        (SAMPLES[0], None),
+        (SAMPLES[1], Some(3)),
+        (SAMPLES[2], None),
+    ] {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("search.checkpoint");
         fs::write(&file, sample).unwrap();

@@ -34,6 +34,7 @@ pub(crate) use limits::{LAST_PRODUCER_ID, LOST_MEMBERSHIP, adaptation};
 pub use offsets::Offsets;
 pub use outbox::{Outbox, Write};
 pub(crate) use production::Machine;
+pub(crate) use production::has_own_clients;
 pub use production::{Excluded, Production, StepOutput};
 pub use reads::Read;
 pub(crate) use reads::compare_read;

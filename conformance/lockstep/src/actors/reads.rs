@@ -4,9 +4,9 @@ use super::replica::abstract_batch;
 use super::{Difference, Production, StepFrame};
 use crate::map;
 use fencepost::batch::RecordBatch;
-use fencepost_spec::actors::consumer::{Consumer, FetchStage};
+use fencepost_spec::actors::consumer::{ConsumerStep, FetchStage};
 use fencepost_spec::actors::partition::Record;
-use fencepost_spec::system::Action;
+use fencepost_spec::system::{Action, System};
 use fencepost_spec::types::*;
 use std::fmt::Debug;
 
@@ -24,14 +24,15 @@ pub struct Read {
 /// # Errors
 /// [`Difference`] if production cannot take the step.
 pub(crate) fn compare_read(
+    system: &System,
     production: &Production,
     frame: &StepFrame<'_>,
     action: &Action,
 ) -> Result<Option<Read>, Difference> {
-    let (Action::TakeBound(i) | Action::TakeData(i) | Action::TakeAborted(i)) = *action else {
+    let Action::Consume(index, step) = *action else {
         return Ok(None);
     };
-    let reader = &frame.before.consumers[usize::from(i)];
+    let reader = &frame.before.consumers[usize::from(index)];
     let at = usize::from(reader.partition.0);
     let model = &frame.before.partitions[at];
     let replica = &production.replicas()[at];
@@ -46,9 +47,9 @@ pub(crate) fn compare_read(
             isolation,
         )
     };
-    let mut after = reader.clone();
-    let read = match (*action, reader.stage) {
-        (Action::TakeBound(_), _) => {
+    let read = match (step, reader.fetch.map(|fetch| fetch.stage)) {
+        (ConsumerStep::Seek(_), _) => return Ok(None),
+        (ConsumerStep::ReadBound, _) => {
             let mut bound = map::spec_offset(replica.core()?.fetch_bound(isolation))?;
             if reader.isolation == IsolationLevel::ReadCommitted {
                 // Production has applied its whole log.
@@ -57,18 +58,27 @@ pub(crate) fn compare_read(
             let expected = model.upper_bound(rules, reader.isolation);
             Read::of(expected.map(|bound| bound.upper), Some(bound))
         }
-        (Action::TakeData(_), FetchStage::Bounded { bound, .. }) => {
-            after.read_data(model, rules);
+        (ConsumerStep::ReadData, Some(FetchStage::Bounded(bound))) => {
+            let fetch = reader.fetch.and_then(|it| model.read_data(rules, it));
             let end = map::spec_offset(consume(bound.upper)?.position)?;
-            Read::of(end_of_data(&after), Some(end))
+            Read::of(fetch.map(|it| it.stage), Some(FetchStage::HasData(end)))
         }
-        (Action::TakeAborted(_), FetchStage::HasData { upper, .. }) => {
-            let consumed = consume(upper)?;
-            let delivered = after.read_aborted(model, rules).map(without_ghosts);
-            let position = map::spec_offset(consumed.position)?;
+        (ConsumerStep::Respond(limit), Some(FetchStage::HasData(end))) => {
+            let consumed = consume(limit.unwrap_or(end))?;
+            let mut delivered = records(&consumed.batches)?;
+            let mut position = map::spec_offset(consumed.position)?;
+            // A group member's application takes one record, and seeks to the next.
+            if frame.scenario.consumers[usize::from(index)]
+                .member
+                .is_some()
+            {
+                delivered.truncate(1);
+                position = delivered.first().map_or(position, |it| it.offset.next());
+            }
+            let expected = system.delivery(frame.before, index, limit);
             Read::of(
-                (delivered, after.position),
-                (Some(records(&consumed.batches)?), position),
+                expected.map(|it| (without_ghosts(it.records), it.passed.end)),
+                Some((delivered, position)),
             )
         }
         (_, _) => {
@@ -86,13 +96,6 @@ impl Read {
             model: format!("{model:?}"),
             production: format!("{production:?}"),
         }
-    }
-}
-
-fn end_of_data(reader: &Consumer) -> Option<Offset> {
-    match reader.stage {
-        FetchStage::HasData { upper, .. } => Some(upper),
-        FetchStage::Idle | FetchStage::Parked | FetchStage::Bounded { .. } => None,
     }
 }
 

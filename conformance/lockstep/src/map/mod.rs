@@ -25,7 +25,7 @@ pub use input::{
     write_txn_marker,
 };
 pub use metadata::{abstract_metadata, version_of};
-pub(crate) use normal::{applied_group, applied_normal_group};
+pub(crate) use normal::{applied_group, normal_group};
 pub use normal::{normal_coordinator, normal_partition};
 pub use record::{RecordForm, log_record, read_log_record, record_forms};
 pub use response::{coordinator_response, group_response, partition_response};

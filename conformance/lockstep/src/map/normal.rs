@@ -82,13 +82,6 @@ pub fn normal_partition(partition: &Partition, offsets: bool) -> Partition {
 }
 
 /// A group after every marker that is in its log: the implementation applies a marker in the step that appends it.
-fn with_markers_applied(group: &Group, ctx: &Context<'_>) -> Group {
-    let mut group = group.clone();
-    let mut out = Out::default();
-    while group.apply_marker_by_epoch(ctx, &mut out) == Step::Handled {}
-    group
-}
-
 /// The group of a state after every marker, each of which decides the offset that precedes it in the log.
 pub(crate) fn applied_group(state: &Actors, ctx: &Context<'_>) -> Option<Group> {
     let mut group = Group::clone(state.group.as_ref()?);
@@ -98,12 +91,8 @@ pub(crate) fn applied_group(state: &Actors, ctx: &Context<'_>) -> Option<Group> 
     Some(group)
 }
 
-/// A group with every marker applied, and without ghost variables.
-pub(crate) fn applied_normal_group(group: &Group, ctx: &Context<'_>) -> Group {
-    without_ghosts(with_markers_applied(group, ctx))
-}
-
-fn without_ghosts(mut group: Group) -> Group {
+/// A group without ghost variables.
+pub(crate) fn normal_group(mut group: Group) -> Group {
     // Production has no deposed group coordinator that responds.
     group.deposed = None;
     group.ghost_published.clear();

@@ -105,7 +105,7 @@ impl<'a> StepCache<'a> {
             .fold(0, |footprint, at| footprint | 1 << at);
         // A fetch only reads its partition.
         let consumer = match action {
-            Action::TakeBound(at) | Action::TakeData(at) | Action::TakeAborted(at) => {
+            Action::Consume(at, _) => {
                 let consumer = &before.consumers[usize::from(*at)];
                 footprint |= 1 << (before.coordinators.len() + usize::from(consumer.partition.0));
                 Some(consumer)

@@ -343,9 +343,7 @@ fn class(action: &Action) -> Class {
         | Action::Recover(_)
         | Action::Materialise
         | Action::CompleteRebalance(_)
-        | Action::TakeBound(_)
-        | Action::TakeData(_)
-        | Action::TakeAborted(_) => Class::Progress,
+        | Action::Consume(..) => Class::Progress,
         Action::FailAppend(_)
         | Action::FailVerification(_)
         | Action::LoseMarker(_)

@@ -2,15 +2,16 @@
 
 use super::Comparison;
 use super::messages::{consume, same_messages};
+use crate::actors::has_own_clients;
 use crate::actors::{ClientOutput, Excluded};
 use crate::{Counters, Exclusion, Mismatch};
 use fencepost_spec::actors::{Out, Step};
 use fencepost_spec::system::{Action, State};
 use fencepost_spec::types::ProducerIndex;
 
-const NAMED_CLIENT: Excluded = Excluded {
+const OTHER_CLIENT: Excluded = Excluded {
     what: "Fencepost's own producer",
-    reason: "the scenario names a client library, so the model's producer sends the requests to both sides",
+    reason: "the scenario names a client library or polls a partition, so the model's producer sends the requests to both sides",
 };
 
 impl Comparison {
@@ -37,8 +38,8 @@ impl Comparison {
         }
         let expected = out.messages.to_vec();
         let is_left_out = output.gaps.iter().any(|gap| gap.leaves_out());
-        if self.model.rules.clients.are_named() {
-            tally.exclusions.adapt(NAMED_CLIENT);
+        if !has_own_clients(&self.model.scenario, &self.model.rules) {
+            tally.exclusions.adapt(OTHER_CLIENT);
         } else if self.compares && !is_left_out {
             same_messages(expected, output.messages)?;
         }

@@ -2,7 +2,7 @@
 
 use super::compacted::{align, align_log};
 use crate::actors::{Difference, Production, StepFrame};
-use crate::map::{applied_group, applied_normal_group, normal_coordinator, normal_partition};
+use crate::map::{applied_group, normal_coordinator, normal_group, normal_partition};
 use crate::{Counters, Exclusion, Exclusions, Mismatch};
 use fencepost_spec::actors::Context;
 use fencepost_spec::actors::partition::{Partition, Record};
@@ -26,7 +26,7 @@ pub(crate) fn normal(frame: &StepFrame<'_>, state: &Actors) -> Actors {
             forget_batches(partition);
         }
     }
-    state.group = group.map(|group| applied_normal_group(&group, &ctx).into());
+    state.group = group.map(|group| normal_group(group).into());
     state
 }
 

@@ -5,9 +5,7 @@ use super::Comparison;
 use super::compacted::align;
 use super::compare::{forget_batches, rejected, takes_snapshots};
 use crate::actors::{Difference, Moment, Production, RecoveredPartition, StepFrame, Write};
-use crate::map::{
-    applied_normal_group, normal_coordinator, normal_partition, spec_transactional_id,
-};
+use crate::map::{normal_coordinator, normal_group, normal_partition, spec_transactional_id};
 use crate::{CrashPoints, Mismatch, WriteKind};
 use fencepost::coordinator::LogRecord;
 use fencepost::records::transaction_log::TransactionLogKey;
@@ -217,7 +215,7 @@ fn recovered_partition(
     }
     RecoveredPartition {
         partition: compared(frame, normal_partition(&recovered, is_offsets)),
-        offsets: group.map(|group| without_members(applied_normal_group(&group, &ctx))),
+        offsets: group.map(|group| without_members(normal_group(group))),
     }
 }
 

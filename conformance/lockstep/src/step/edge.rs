@@ -121,7 +121,8 @@ impl Comparison {
             return exclude(LAST_PRODUCER_ID, counters);
         }
         if self.compares
-            && let Some(read) = compare_read(previous, &frame, action).map_err(rejected)?
+            && let Some(read) =
+                compare_read(&self.model, previous, &frame, action).map_err(rejected)?
             && read.model != read.production
         {
             return Err(Mismatch::Value {

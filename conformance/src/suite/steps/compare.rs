@@ -5,7 +5,8 @@ use std::ops::Range;
 use std::time::Duration;
 
 use fencepost_client::{BatchView, Connection, CoordinatorKey, IsolationLevel, TopicPartition};
-use fencepost_spec::actors::partition::{RecordKind, read_committed_view};
+use fencepost_spec::actors::consumer::read_committed_view;
+use fencepost_spec::actors::partition::RecordKind;
 use fencepost_spec::system::State;
 use fencepost_spec::types::{Offset, TransactionResult};
 use kafka_protocol::messages::ApiKey;

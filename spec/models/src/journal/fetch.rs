@@ -3,7 +3,7 @@
 
 use super::rules::FetchRule;
 use super::{Node, Record, State};
-use fencepost_spec::actors::consumer::FetchStage;
+use fencepost_spec::actors::consumer::ConsumerStep::{ReadBound, ReadData, Respond};
 use fencepost_spec::system::Action;
 use fencepost_spec::types::{List, Offset, PartitionIndex};
 
@@ -15,17 +15,9 @@ impl Node {
             return false;
         }
         let before = state.world.consumers[at].position;
-        let Some(bounded) = self.system.take(&state.world, &Action::TakeBound(consumer)) else {
-            return false;
-        };
-        if !matches!(bounded.consumers[at].stage, FetchStage::Bounded { .. }) {
-            return false;
-        }
-        let steps = [Action::TakeData(consumer), Action::TakeAborted(consumer)];
-        let Some(mut taken) = steps
-            .iter()
-            .try_fold(bounded, |world, step| self.system.take(&world, step))
-        else {
+        let steps = [ReadBound, ReadData, Respond(None)];
+        let take = |world, step| self.system.take(&world, &Action::Consume(consumer, step));
+        let Some(mut taken) = steps.into_iter().try_fold(state.world.clone(), take) else {
             return false;
         };
         let position = std::mem::replace(&mut taken.consumers[at].position, before);

@@ -14,9 +14,7 @@ impl Node {
         let mut steps = Vec::new();
         self.system.candidates(&state.world, &mut steps);
         steps.retain(|step| match step {
-            system::Action::TakeBound(_)
-            | system::Action::TakeData(_)
-            | system::Action::TakeAborted(_) => false,
+            system::Action::Consume(..) => false,
             system::Action::Deliver { message, .. } if message.is_response_to_producer() => {
                 state.may_leave(message)
             }

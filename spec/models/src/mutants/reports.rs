@@ -68,7 +68,13 @@ const REPORTS: &[Reports] = &[
     ("B70", &["Redpanda #10669"]),
     ("B72", &["Redpanda #5356"]),
     ("B85", &["KoP #1412"]),
+    ("B86", &["franz-go #1222"]),
     ("B91", &["Redpanda #6284"]),
+    ("B92", &["KafkaJS #1256"]),
+    ("B93", &["kafka-go #1332"]),
+    ("B94", &["brod #659"]),
+    ("B95", &["librdkafka #3369"]),
+    ("B96", &["aiokafka #781", "platformatic/kafka #391"]),
 ];
 
 impl Mutant {

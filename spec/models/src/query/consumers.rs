@@ -1,39 +1,36 @@
 //! Facts about what consumers receive and skip.
 
 use super::condition::{Fact, Txn};
-use fencepost_spec::actors::partition::{
-    Partition, Record, RecordKind, decided, read_committed_view,
-};
+use fencepost_spec::actors::consumer::{ConsumerStep, read_committed_view};
+use fencepost_spec::actors::partition::{Partition, Record, RecordKind, decided};
 use fencepost_spec::system::Action;
-use fencepost_spec::system::{Actors, System};
+use fencepost_spec::system::{Actors, System, World};
 use fencepost_spec::types::{IsolationLevel, Offset};
 use std::ops::Range;
 
 /// The scenario's consumers that a name stands for: `a consumer` is any that is read_committed.
 pub(super) fn named(world: &System, who: Option<u8>) -> impl Iterator<Item = u8> {
     let consumers = (0..).zip(&world.scenario.consumers);
-    consumers.filter_map(move |(n, (_, level))| {
-        who.map_or(*level == IsolationLevel::ReadCommitted, |who| who == n)
-            .then_some(n)
+    consumers.filter_map(move |(n, subscription)| {
+        let is_read_committed = subscription.isolation == IsolationLevel::ReadCommitted;
+        who.map_or(is_read_committed, |who| who == n).then_some(n)
     })
 }
 
 /// Whether the step completes a fetch that makes the fact true.
 pub(super) fn in_fetch(world: &System, from: &Actors, action: &Action, fact: Fact) -> bool {
-    let (Fact::Skipped(who, _) | Fact::Received(who, _), Action::TakeAborted(n)) = (fact, *action)
-    else {
+    let (Fact::Skipped(who, _) | Fact::Received(who, _)) = fact else {
         return false;
     };
-    let mut consumer = from.consumers[usize::from(n)].clone();
-    let (partition, start) = (
-        &from.partitions[usize::from(consumer.partition.0)],
-        consumer.position,
-    );
-    let delivered = consumer
-        .read_aborted(partition, &world.rules.fetch)
-        .unwrap_or_default();
+    let Action::Consume(n, ConsumerStep::Respond(limit)) = *action else {
+        return false;
+    };
+    let Some(delivery) = world.delivery(from, n, limit) else {
+        return false;
+    };
+    let partition = from.partition(from.consumers[usize::from(n)].partition);
     named(world, who).any(|it| it == n)
-        && holds(world, fact, partition, start..consumer.position, &delivered)
+        && holds(world, fact, partition, delivery.passed, &delivery.records)
 }
 
 /// Whether the fact is true of a new read_committed consumer that reads every data partition now.
@@ -105,7 +102,7 @@ fn holds(
     };
     partition.log.iter().any(|record| {
         record.kind == RecordKind::Data
-            && range.contains(&record.offset)
+            && (range.contains(&record.offset) || delivered.contains(record))
             && is_of(world, txn, record)
             && delivered.contains(record) == matches!(fact, Fact::Received(..))
     })

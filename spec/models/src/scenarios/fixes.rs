@@ -41,6 +41,8 @@ const FIXES: &[&str] = &[
     "storage.compact_after_replicas=on",
     // A batch whose old copy may still be written must not be resent under a new epoch and sequence.
     "client.drain_before_bump=on",
+    // KAFKA-18905: a partition must still know the batch that a producer retries.
+    "repair.batches_stay_in_window=on",
     // The sender checks for incomplete batches under the lock of the request queue.
     "client.end_waits_for_registration=on",
     // A repeated bump to the last epoch is recognized as a retry before the handler throws.
@@ -71,7 +73,7 @@ pub(super) fn settings(variant: Variant) -> Vec<Setting> {
 const WAIVERS: [(Fault, &[Id], &str); 3] = [
     (
         Fault::OperatorMarker,
-        &[S1, S3, S6],
+        &[S1, S3, S6, S16],
         "an operator aborts a transaction on one partition, bypassing the coordinator",
     ),
     (
@@ -81,7 +83,7 @@ const WAIVERS: [(Fault, &[Id], &str); 3] = [
     ),
     (
         Fault::ArbitraryClient,
-        &[S1, S2, S3, S4, S5, S6, S7, L1, L2, L3, L4],
+        &[S1, S2, S3, S4, S5, S6, S7, S16, S18, L1, L2, L3, L4],
         "another authorized client sends requests or markers with the producer's ID and epoch",
     ),
 ];
@@ -104,6 +106,11 @@ pub fn waiver(scenario: &Scenario, property: Id) -> Option<&'static str> {
             "a two-phase transaction never times out, so OffsetFetch waits until an instance or an operator ends it (KIP-939)",
         );
     }
+    if property == S16 && may_terminate_by_force(scenario) {
+        return Some(
+            "an InitProducerId without keepPreparedTxn aborts even a prepared transaction, and the coordinator cannot tell a late one from a new instance's (KIP-939)",
+        );
+    }
     let pipelines = |it: &Workload| it.transactional_id.is_none() && it.max_in_flight > 1;
     let may_lose_batch = scenario.pace.replica_behind && has(Fault::FailOver);
     if matches!(property, S6 | S7) && may_lose_batch && scenario.workloads.iter().any(pipelines) {
@@ -124,6 +131,20 @@ pub fn waiver(scenario: &Scenario, property: Id) -> Option<&'static str> {
     let mut waivers = WAIVERS.into_iter();
     let waiver = waivers.find(|(fault, ids, _)| has(*fault) && ids.contains(&property));
     waiver.map(|(.., why)| why)
+}
+
+/// Whether an InitProducerId that keeps nothing can follow a prepare: as a late copy, or from another instance.
+fn may_terminate_by_force(scenario: &Scenario) -> bool {
+    let scripts = || scenario.workloads.iter().enumerate();
+    let may_resend = scenario.budgets.has(Fault::ResendRequest);
+    let mut preparing = scripts().filter(|(_, it)| it.two_phase && it.transactions > 0);
+    preparing.any(|(own, prepares)| {
+        scripts().any(|(other, starts)| {
+            starts.transactional_id == prepares.transactional_id
+                && starts.takes_over.is_none()
+                && (other != own || may_resend)
+        })
+    })
 }
 
 fn may_await_two_phase_offsets(scenario: &Scenario) -> bool {

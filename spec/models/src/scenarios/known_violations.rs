@@ -65,7 +65,7 @@ pub const KNOWN_VIOLATIONS: &[KnownViolation] = &[
     ),
     found(
         "two-phase",
-        "the marker of a taken-over transaction clears the next batch's verification guard (KIP-939, beyond Kafka 4.4.0)",
+        "a delayed InitProducerId aborts a prepared transaction, or the marker of a taken-over one clears the next batch's verification guard (KIP-939, beyond Kafka 4.4.0)",
     ),
     KnownViolation {
         rules: Some(RuleSet::Tv2),
@@ -200,7 +200,7 @@ fn remedy_of_row(scenario: &str, rules: RuleSet) -> Option<&'static str> {
         "compaction-replica" => "rule: storage.compact_after_replicas=on",
         "operator" => "faults: operator-marker 0",
         "idempotent" => "rule: client.drain_before_bump=on",
-        "two-phase" => "rule: repair.guard_only_for_tv1=on",
+        "two-phase" => "rule: repair.guard_only_for_tv1=on;rule: repair.connection_fence=on",
         "bump-retry" if rules == RuleSet::Tv2 => FAILED_COMPLETION,
         "bump-retry" | "upgrade-retry" => LAST_EPOCH,
         // It contains `bump-retry`, and so that scenario's violations.
@@ -323,7 +323,7 @@ pub(super) fn on_trunk(scenario: &str) -> Option<&'static [Id]> {
         return Some(&[]);
     }
     match overflow::original(scenario) {
-        "sender-race" => Some(&[S1, S2, S4]),
+        "sender-race" => Some(&[S1, S2, S4, S18]),
         "late-load" => Some(&[L1, L2, L4]),
         "leaderless" | "bump-retry" | "uncommitted-load" | "uncommitted-add" => Some(&[]),
         _ => None,

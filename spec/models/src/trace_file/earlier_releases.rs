@@ -6,20 +6,50 @@ use fencepost_spec::rules::Setting;
 impl TraceFile {
     /// This trace with the rules that its release implied, if only they make it replay as it expects.
     pub(super) fn with_rules_of_its_release(self) -> Self {
-        let of_producer = self.implied_rules();
-        let with_broker = [of_producer.clone(), self.without_former_options()].concat();
-        if with_broker.is_empty() || self.is_as_expected() {
+        if self.is_as_expected() {
             return self;
         }
+        let of_producer = self.implied_rules();
+        let with_broker = [of_producer.clone(), self.without_former_options()].concat();
+        let mut candidates = vec![of_producer, with_broker];
+        for rule in self.former_behaviour() {
+            let extended = candidates.iter().map(|rules| [rules, &[rule][..]].concat());
+            candidates.extend(Vec::from_iter(extended));
+        }
         let read = |rule| Setting::read(rule).expect("a rule of the model");
-        let released = [of_producer, with_broker].map(|implied| Self {
+        let mut released = candidates.into_iter().map(|implied| Self {
             scenario: self
                 .scenario
                 .with_settings(&Vec::from_iter(implied.into_iter().map(read))),
             ..self.clone()
         });
-        let found = released.into_iter().find(Self::is_as_expected);
+        let found = released.find(Self::is_as_expected);
         found.unwrap_or(self)
+    }
+
+    /// What the model once allowed in this scenario, and now rules out.
+    fn former_behaviour(&self) -> Vec<&'static str> {
+        let scenario = self.system().scenario;
+        let pipelines = scenario.workloads.iter().any(|it| it.max_in_flight > 1);
+        let rules = [
+            (pipelines, "allow.reordered_responses=on"),
+            (scenario.has_takeover(), "allow.commit_after_recovery=on"),
+            (
+                scenario.offsets && scenario.ids > 1,
+                "group.offsets_in_log_order=off",
+            ),
+            // The fence did not stop InitProducerId.
+            (
+                self.scenario.is_on_fencepost(),
+                "repair.connection_fence=off",
+            ),
+        ];
+        let own = self.scenario.settings();
+        let is_set = |rule: &str| own.iter().any(|it| rule.starts_with(it.rule.key));
+        let applying = rules
+            .into_iter()
+            .filter(|(applies, rule)| *applies && !is_set(rule));
+        applying.map(|(_, rule)| rule).collect()
     }
 
     /// `--rules fencepost` lacked these fixes while the broker had them only as an option.

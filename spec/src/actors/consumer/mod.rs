@@ -1,40 +1,46 @@
-//! A consumer whose fetch takes three steps: the upper bound, the data, then the aborted transactions.
+//! A consumer of one partition. It fetches from its position, filters out aborted transactions, and delivers the other records.
 //!
-//! SOURCE: KIP-98; `CompletedFetch` (the consumer tracks aborted transactions by producer ID); KAFKA-5376 and
-//! KAFKA-9807 for races between the steps.
+//! A consumer either reads on its own and may seek, or supplies the input of an application that commits its offsets in
+//! transactions. That application positions it at the group's committed offset.
+//!
+//! SOURCE: KIP-98, KIP-447; `CompletedFetch` and `FetchCollector` of kafka-clients 4.4.0.
 
 mod actor;
 mod deviations;
+mod fetch_response;
+mod filter;
+mod position;
 
-use crate::actors::Step;
-use crate::actors::partition::{Bound, Partition, Record, read_committed_view};
-use crate::protocol::types::*;
-use crate::rules::groups::FetchRules;
+pub use crate::protocol::fetch::{ConsumerStep, Fetch, FetchResponse, FetchStage};
 pub(crate) use actor::ConsumerContext;
-use deviations::bug;
+pub use filter::{AbortFilter, read_committed_view};
+
+use crate::protocol::types::*;
 use serde::{Deserialize, Serialize};
 
-/// The phase of a fetch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum FetchStage {
-    /// Between fetches.
-    Idle,
-    /// No data was available: the fetch is delayed until the bound advances.
-    Parked,
-    /// The bound is computed.
-    Bounded {
-        /// The bound.
-        bound: Bound,
-        /// Whether the fetch was delayed.
-        delayed: bool,
-    },
-    /// The data below `upper` has been read.
-    HasData {
-        /// The end of the data.
-        upper: Offset,
-        /// Whether the fetch was delayed.
-        delayed: bool,
-    },
+/// What a consumer reads, and for whom.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Subscription {
+    /// The partition that it reads.
+    pub partition: PartitionIndex,
+    /// Its isolation level.
+    pub isolation: IsolationLevel,
+    /// How often it may seek. A seek before the first fetch chooses where it starts.
+    pub seeks: u8,
+    /// The group member whose application polls it, if any.
+    pub member: Option<ProducerIndex>,
+}
+
+impl Subscription {
+    /// That of a consumer outside the group, which reads from offset 0.
+    pub fn new(partition: PartitionIndex, isolation: IsolationLevel) -> Self {
+        Self {
+            partition,
+            isolation,
+            seeks: 0,
+            member: None,
+        }
+    }
 }
 
 /// A consumer of one partition.
@@ -44,93 +50,29 @@ pub struct Consumer {
     pub partition: PartitionIndex,
     /// Its isolation level.
     pub isolation: IsolationLevel,
-    /// Everything below was delivered or filtered.
+    /// Whether it has a position. A group member's consumer has none before the first OffsetFetch.
+    pub is_assigned: bool,
+    /// The next offset to deliver or filter out.
     pub position: Offset,
-    /// The phase of its fetch.
-    pub stage: FetchStage,
+    /// How often it may still seek.
+    pub seeks_left: u8,
+    /// Its fetch in progress.
+    pub fetch: Option<Fetch>,
+    /// The aborted transactions that it is inside of, or is approaching.
+    pub filter: AbortFilter,
 }
 
 impl Consumer {
-    /// A consumer at the start of a partition.
-    pub fn new(partition: PartitionIndex, isolation: IsolationLevel) -> Self {
+    /// A consumer that has fetched nothing.
+    pub fn new(subscription: &Subscription) -> Self {
         Self {
-            partition,
-            isolation,
+            partition: subscription.partition,
+            isolation: subscription.isolation,
+            is_assigned: subscription.member.is_none(),
             position: Offset(0),
-            stage: FetchStage::Idle,
+            seeks_left: subscription.seeks,
+            fetch: None,
+            filter: AbortFilter::default(),
         }
-    }
-
-    /// The leader computes the bound of the fetch; a fetch with nothing to return is delayed.
-    pub fn read_bound(&mut self, partition: &Partition, rules: &FetchRules) -> Step {
-        let parked = match self.stage {
-            FetchStage::Idle => false,
-            FetchStage::Parked => true,
-            FetchStage::Bounded { .. } | FetchStage::HasData { .. } => return Step::NotEnabled,
-        };
-        let Some(bound) = partition.upper_bound(rules, self.isolation) else {
-            return Step::NotEnabled;
-        };
-        if bound.upper > self.position {
-            self.stage = FetchStage::Bounded {
-                bound,
-                delayed: parked,
-            };
-            Step::Handled
-        } else if parked {
-            Step::NotEnabled
-        } else {
-            self.stage = FetchStage::Parked;
-            Step::Handled
-        }
-    }
-
-    /// The leader reads the data below the bound.
-    pub fn read_data(&mut self, partition: &Partition, rules: &FetchRules) -> Step {
-        let FetchStage::Bounded { bound, delayed } = self.stage else {
-            return Step::NotEnabled;
-        };
-        if !partition.serves_fetches(rules) {
-            return Step::NotEnabled;
-        }
-        let mut upper = bound.upper.min(partition.log_end);
-        bug::read_bound_again(rules, partition, bound, &mut upper);
-        self.stage = FetchStage::HasData { upper, delayed };
-        Step::Handled
-    }
-
-    /// The leader adds the aborted list; the consumer filters and delivers.
-    pub fn read_aborted(
-        &mut self,
-        partition: &Partition,
-        rules: &FetchRules,
-    ) -> Option<List<Record, 6>> {
-        let FetchStage::HasData { upper, delayed } = self.stage else {
-            return None;
-        };
-        if !partition.serves_fetches(rules) {
-            return None;
-        }
-        let from = self.position;
-        let listed = match self.isolation {
-            IsolationLevel::ReadUncommitted => List::new(),
-            IsolationLevel::ReadCommitted
-                if delayed && bug::delayed_fetch_lists_no_aborts(rules) =>
-            {
-                List::new()
-            }
-            IsolationLevel::ReadCommitted if bug::lists_only_earlier_aborts(rules) => {
-                partition.aborted_in(from, from)
-            }
-            IsolationLevel::ReadCommitted => partition.aborted_in(from, upper),
-        };
-        let data = partition
-            .log
-            .iter()
-            .filter(|r| r.offset >= from && r.offset < upper);
-        let delivered = read_committed_view(data, &listed);
-        self.position = upper.max(from);
-        self.stage = FetchStage::Idle;
-        Some(delivered)
     }
 }

@@ -65,6 +65,11 @@ pub(super) mod bug {
         !rules.staged_by_producer_id && offset.producer_epoch > marker.producer_epoch
     }
 
+    /// A commit marker overwrites an offset that another transaction wrote later.
+    pub(crate) fn keeps_offset_committed_last(rules: &GroupRules) -> bool {
+        !rules.offsets_in_log_order
+    }
+
     // OffsetFetch, expiry and fail-over.
 
     /// OffsetFetch is served before the offsets partition is loaded.

@@ -39,18 +39,17 @@ impl Group {
     /// Replays the offsets partition: transactional offset commits and their markers.
     pub fn load_offsets(&mut self, rules: &GroupRules, partition: &Partition) {
         self.ghost_published.clear();
-        for record in &partition.log {
-            self.replay(rules, record);
+        for (at, record) in partition.log.iter().enumerate() {
+            self.replay(rules, record, &partition.log[..at]);
         }
         if let Some(at) = self.staged.iter().position(Staged::is_tombstone) {
             self.staged.remove(at);
             self.committed = Payload(0);
         }
         self.staged.sort_short();
-        self.ghost_published.sort_short();
     }
 
-    fn replay(&mut self, rules: &GroupRules, record: &Record) {
+    fn replay(&mut self, rules: &GroupRules, record: &Record, applied: &[Record]) {
         match record.kind {
             RecordKind::Emptied => {}
             RecordKind::Data => {
@@ -64,14 +63,14 @@ impl Group {
                 });
             }
             RecordKind::Marker(result) => {
-                let mine = |s: &Staged| s.is_decided_by(rules, record.identity);
-                for staged in self.staged.iter().filter(|s| mine(s)) {
-                    if result == TransactionResult::Commit {
-                        self.committed = staged.offset;
-                        self.ghost_published.push(staged.ghost);
-                    }
+                let is_decided = |staged: &Staged| staged.is_decided_by(rules, record.identity);
+                let Some(at) = self.staged.iter().position(is_decided) else {
+                    return;
+                };
+                let staged = self.staged.remove(at);
+                if result == TransactionResult::Commit {
+                    self.commit(rules, &staged, applied);
                 }
-                self.staged.retain(|s| !mine(s));
             }
         }
     }

@@ -5,13 +5,14 @@
 
 use super::deviations::bug;
 use super::{Group, Staged};
-use crate::actors::partition::{Partition, RecordKind, marker_response};
+use crate::actors::partition::{Partition, Record, RecordKind, decided, marker_response};
 use crate::actors::{Context, Out, Step};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::WriteTxnMarkers;
 use crate::protocol::short_list::ShortList;
 use crate::protocol::types::*;
 use crate::rules::groups::GroupRules;
+use itertools::Itertools;
 
 impl Group {
     /// Handles WriteTxnMarkers: the marker is appended; applying it is a step of its own.
@@ -55,28 +56,18 @@ impl Group {
             let own = self.offset_before_marker(&ctx.rules.group, partition);
             decided = own.into_iter().filter(|it| decided.contains(it)).collect();
         }
-        self.complete(&decided, ctx, out)
+        self.complete(&decided, self.applied_records(partition), ctx, out)
     }
 
-    /// Applies the oldest queued marker. Without the log, only its epoch can tell a duplicate marker from the next
-    /// transaction's, so under TV1 the result may differ from that of [`Self::apply_marker`].
-    #[doc(hidden)]
-    pub fn apply_marker_by_epoch(&mut self, ctx: &Context<'_>, out: &mut Out) -> Step {
-        let mut decided = self.decided_offsets();
-        if let Some(marker) = self.unapplied.first().map(|it| it.identity) {
-            let mut queued = self.unapplied.iter().map(|it| it.identity);
-            let is_superseded = queued.any(|it| {
-                it.producer_id == marker.producer_id && it.producer_epoch > marker.producer_epoch
-            });
-            if is_superseded && !bug::acknowledges_before_applying(&ctx.rules.group) {
-                decided.retain(|it| it.identity.producer_epoch < marker.producer_epoch);
-            }
-        }
-        self.complete(&decided, ctx, out)
+    /// The records before the oldest queued marker. The queued markers are the last ones in the log.
+    fn applied_records<'a>(&self, partition: &'a Partition) -> &'a [Record] {
+        let positions = partition.log.iter().positions(is_marker);
+        let oldest = positions.rev().take(self.unapplied.len()).last();
+        &partition.log[..oldest.unwrap_or(0)]
     }
 
     /// The pending offsets that any queued marker of the oldest marker's producer has decided.
-    pub(crate) fn decided_offsets(&self) -> List<Staged, 2> {
+    fn decided_offsets(&self) -> List<Staged, 2> {
         let producer_id = self.unapplied.first().map(|it| it.identity.producer_id);
         let is_decided = |it: &Staged| it.decided && Some(it.identity.producer_id) == producer_id;
         self.staged.iter().copied().filter(is_decided).collect()
@@ -94,13 +85,8 @@ impl Group {
     /// the order of the log distinguishes a duplicate marker, which decides nothing, from the next transaction's.
     fn offset_before_marker(&self, rules: &GroupRules, partition: &Partition) -> Option<Staged> {
         let marker = self.unapplied.first()?.identity;
-        let mut records = partition.log.iter().rev();
-        // The queued markers are the last ones in the log.
-        let mut markers = records
-            .by_ref()
-            .filter(|it| matches!(it.kind, RecordKind::Marker(_)));
-        markers.nth(self.unapplied.len() - 1)?;
-        let previous = records.find(|it| it.identity.producer_id == marker.producer_id)?;
+        let mut records = self.applied_records(partition).iter();
+        let previous = records.rfind(|it| it.identity.producer_id == marker.producer_id)?;
         let staged = Staged {
             identity: previous.identity,
             offset: previous.payload,
@@ -111,9 +97,10 @@ impl Group {
     }
 
     /// Commits or drops `decided` as the oldest queued marker says, and acknowledges that marker.
-    pub(crate) fn complete(
+    fn complete(
         &mut self,
         decided: &[Staged],
+        applied: &[Record],
         ctx: &Context<'_>,
         out: &mut Out,
     ) -> Step {
@@ -126,15 +113,32 @@ impl Group {
                 self.staged.remove(at);
             }
             if marker.result == TransactionResult::Commit {
-                self.committed = staged.offset;
-                self.ghost_published.push(staged.ghost);
-                self.ghost_published.sort_short();
+                self.commit(&ctx.rules.group, staged, applied);
             }
         }
         if !bug::acknowledges_before_applying(&ctx.rules.group) {
             out.send(marker_response(&marker, ErrorCode::None));
         }
         Step::Handled
+    }
+
+    /// Commits a pending offset, whose marker follows the records `applied`. Like Kafka, which compares their positions in the log, the
+    /// group keeps a committed offset that was written later.
+    pub(super) fn commit(&mut self, rules: &GroupRules, staged: &Staged, applied: &[Record]) {
+        let producer_id = staged.identity.producer_id;
+        let mut later = applied
+            .iter()
+            .rev()
+            .take_while(|record| record.identity.producer_id != producer_id);
+        let is_superseded = later.any(|record| {
+            record.kind == RecordKind::Data
+                && decided(applied, record) == Some(TransactionResult::Commit)
+        });
+        if !is_superseded || bug::keeps_offset_committed_last(rules) {
+            self.committed = staged.offset;
+        }
+        self.ghost_published.push(staged.ghost);
+        self.ghost_published.sort_short();
     }
 
     /// Marks as decided the producer's pending offsets that precede the marker in the log.
@@ -144,4 +148,8 @@ impl Group {
         }
         self.staged.sort_short();
     }
+}
+
+fn is_marker(record: &Record) -> bool {
+    matches!(record.kind, RecordKind::Marker(_))
 }

@@ -19,7 +19,12 @@ impl Actor for Manager {
 
     fn step(&mut self, (): &(), (): (), input: &Input, _: &mut Out) -> Step {
         match *input {
-            Input::Prepared(identity) => self.prepared = self.prepared.or(identity),
+            Input::Prepared(identity, ghost) => {
+                if self.prepared.is_none() {
+                    self.prepared = identity;
+                    self.ghost_prepared = Some(ghost);
+                }
+            }
             Input::Action(ManagerDecides(result)) if self.is_undecided() => {
                 self.decision = Some(result)
             }

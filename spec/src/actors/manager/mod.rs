@@ -2,7 +2,7 @@
 
 mod actor;
 
-use crate::protocol::types::{Identity, TransactionResult};
+use crate::protocol::types::{Ghost, Identity, TransactionResult};
 use serde::{Deserialize, Serialize};
 
 /// The external transaction manager (KIP-939).
@@ -14,4 +14,6 @@ pub struct Manager {
     pub prepared: Option<Identity>,
     /// The decision.
     pub decision: Option<TransactionResult>,
+    /// The transaction that was prepared. Under TV1, others may have the same producer ID and epoch.
+    pub ghost_prepared: Option<Ghost>,
 }

@@ -3,19 +3,8 @@
 //! SOURCE: KIP-98; `ProducerStateManager.completeTxn`, `TransactionIndex`.
 
 use super::{Partition, Record};
+use crate::protocol::fetch::AbortedTxn;
 use crate::protocol::types::*;
-use serde::{Deserialize, Serialize};
-
-/// An entry of the aborted index.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct AbortedTxn {
-    /// The transaction's producer ID.
-    pub producer_id: ProducerId,
-    /// Its first offset here.
-    pub first: Offset,
-    /// Its marker's offset.
-    pub last: Offset,
-}
 
 impl Partition {
     /// A marker has decided the transaction that began at `first`.

@@ -85,6 +85,11 @@ impl Actor for Partition {
             Input::ArbitraryRequest(ArbitraryRequest { ref message, .. }) => {
                 self.receive(ctx, message, out)
             }
+            Input::Fetch {
+                consumer,
+                fetch,
+                step,
+            } => self.handle_fetch(&ctx.rules.fetch, (consumer, fetch), step, out),
 
             // Replication and storage.
             Input::Action(Replicate(_)) => self.replicate(out),

@@ -1,6 +1,7 @@
 //! Where a partition leader can differ from Kafka 4.4.0. Under Kafka's rules, each function returns false or `None`, and changes nothing.
 
 use super::{Partition, Record};
+use crate::protocol::fetch::{AbortedTxn, Bound, Fetch};
 use crate::protocol::message::Produce;
 use crate::protocol::types::*;
 use crate::rules::groups::{FetchRules, StorageRules};
@@ -79,6 +80,36 @@ pub(super) mod bug {
     /// A new leader serves fetches before it has rebuilt its producer state.
     pub(crate) fn serves_during_recovery(rules: &FetchRules) -> bool {
         !rules.serve_after_recovery
+    }
+
+    /// KAFKA-9807: a bound that was the high watermark is read again with the data.
+    pub(crate) fn read_bound_again(
+        rules: &FetchRules,
+        partition: &Partition,
+        bound: Bound,
+        end: &mut Offset,
+    ) {
+        if !rules.single_bound && bound.at_high_watermark {
+            *end = partition.high_watermark;
+        }
+    }
+
+    /// A response omits aborted transactions: all if the fetch was delayed (KAFKA-5376), or those that begin after the fetch offset,
+    /// or those that began before it.
+    pub(crate) fn omit_aborted_transactions(
+        rules: &FetchRules,
+        fetch: Fetch,
+        aborted: &mut List<AbortedTxn, 2>,
+    ) {
+        if !rules.aborted_list_when_delayed && fetch.is_delayed {
+            aborted.clear();
+        }
+        if !rules.aborted_list_full_range {
+            aborted.retain(|txn| txn.first < fetch.offset);
+        }
+        if !rules.aborted_list_has_earlier {
+            aborted.retain(|txn| txn.first >= fetch.offset);
+        }
     }
 
     /// A fetch reads up to the end of the log.

@@ -1,25 +1,97 @@
-//! Fetch: the upper bound, the data below it and the list of aborted transactions, and how a read_committed consumer
-//! filters the data.
+//! Fetch: the leader computes an upper bound, reads the records below it, and lists the aborted transactions among them. It holds no
+//! lock in between.
 //!
-//! SOURCE: KIP-98; KAFKA-9807 (one bound per fetch), KAFKA-5376 (aborted transactions of a delayed fetch).
+//! WHO: consumer to partition leader. SOURCE: KIP-98; KAFKA-9807 (one bound per fetch), KAFKA-5376 (aborted transactions of a
+//! delayed fetch).
 
 use super::deviations::bug;
-use super::{AbortedTxn, Partition, Record, RecordKind};
-use crate::protocol::short_list::ShortList;
+use super::{Partition, Record, RecordKind};
+use crate::actors::{Address, Input, Out, Step};
+use crate::protocol::fetch::*;
 use crate::protocol::types::*;
 use crate::rules::groups::FetchRules;
-use serde::{Deserialize, Serialize};
-
-/// The upper bound of a fetch, and whether no transaction was open when it was computed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Bound {
-    /// No record at or past this offset is returned.
-    pub upper: Offset,
-    /// It was the high watermark itself.
-    pub at_high_watermark: bool,
-}
 
 impl Partition {
+    /// Takes the next step of a consumer's fetch.
+    pub(super) fn handle_fetch(
+        &self,
+        rules: &FetchRules,
+        (consumer, fetch): (u8, Fetch),
+        step: ConsumerStep,
+        out: &mut Out,
+    ) -> Step {
+        let result = match step {
+            ConsumerStep::ReadBound => self.read_bound(rules, fetch).map(Input::FetchProgress),
+            ConsumerStep::ReadData => self.read_data(rules, fetch).map(Input::FetchProgress),
+            ConsumerStep::Respond(limit) => {
+                let response = self.fetch_response(rules, fetch, limit);
+                response.map(Box::new).map(Input::FetchResponse)
+            }
+            ConsumerStep::Seek(_) => None,
+        };
+        match result {
+            Some(signal) => out.signal(Address::Consumer(consumer), signal),
+            None => Step::NotEnabled,
+        }
+    }
+
+    /// Computes the bound. A fetch with nothing to return is delayed until the bound has advanced.
+    fn read_bound(&self, rules: &FetchRules, mut fetch: Fetch) -> Option<Fetch> {
+        if fetch.stage != FetchStage::Unbounded {
+            return None;
+        }
+        let bound = self.upper_bound(rules, fetch.isolation)?;
+        if bound.upper > fetch.offset {
+            fetch.stage = FetchStage::Bounded(bound);
+        } else if fetch.is_delayed {
+            return None;
+        } else {
+            fetch.is_delayed = true;
+        }
+        Some(fetch)
+    }
+
+    /// Reads the records below the bound.
+    pub fn read_data(&self, rules: &FetchRules, mut fetch: Fetch) -> Option<Fetch> {
+        let FetchStage::Bounded(bound) = fetch.stage else {
+            return None;
+        };
+        if !self.serves_fetches(rules) {
+            return None;
+        }
+        let mut end = bound.upper.min(self.log_end);
+        bug::read_bound_again(rules, self, bound, &mut end);
+        fetch.stage = FetchStage::HasData(end);
+        Some(fetch)
+    }
+
+    /// The response with the records that have been read, or with those below `limit`.
+    pub(crate) fn fetch_response(
+        &self,
+        rules: &FetchRules,
+        fetch: Fetch,
+        limit: Option<Offset>,
+    ) -> Option<FetchResponse> {
+        let FetchStage::HasData(read_end) = fetch.stage else {
+            return None;
+        };
+        if !self.serves_fetches(rules) {
+            return None;
+        }
+        let end = limit.unwrap_or(read_end).max(fetch.offset);
+        let mut aborted = match fetch.isolation {
+            IsolationLevel::ReadUncommitted => List::new(),
+            IsolationLevel::ReadCommitted => self.aborted_in(fetch.offset, end),
+        };
+        bug::omit_aborted_transactions(rules, fetch, &mut aborted);
+        let is_returned = |record: &&Record| (fetch.offset..end).contains(&record.offset);
+        Some(FetchResponse {
+            records: self.log.iter().filter(is_returned).copied().collect(),
+            end,
+            aborted,
+        })
+    }
+
     /// Computes the upper bound of a fetch; `None` while the leader is not serving.
     pub fn upper_bound(&self, rules: &FetchRules, level: IsolationLevel) -> Option<Bound> {
         if self.deleted || !self.serves_fetches(rules) {
@@ -55,38 +127,6 @@ impl Partition {
             .copied()
             .collect()
     }
-}
-
-/// The `records` that a read_committed consumer delivers, given the response's aborted transactions. The consumer
-/// tracks each aborted transaction by producer ID until it reaches the abort marker.
-pub fn read_committed_view<'a>(
-    records: impl Iterator<Item = &'a Record>,
-    listed: &[AbortedTxn],
-) -> List<Record, 6> {
-    let mut waiting: List<AbortedTxn, 2> = List::from(listed);
-    waiting.sort_short_by_key(|a| a.first);
-    let mut aborting: List<ProducerId, 2> = List::new();
-    let mut delivered = List::new();
-    for record in records {
-        while waiting.first().is_some_and(|a| a.first <= record.offset) {
-            aborting.push(waiting.remove(0).producer_id);
-        }
-        let id = record.identity.producer_id;
-        match record.kind {
-            RecordKind::Marker(TransactionResult::Abort) => {
-                if let Some(at) = aborting.iter().position(|p| *p == id) {
-                    aborting.remove(at);
-                }
-            }
-            RecordKind::Marker(TransactionResult::Commit) | RecordKind::Emptied => {}
-            RecordKind::Data => {
-                if !record.transactional || !aborting.contains(&id) {
-                    delivered.push(*record);
-                }
-            }
-        }
-    }
-    delivered
 }
 
 /// A record's outcome according to the log: the next marker of its producer decides it. Independent of the index, the

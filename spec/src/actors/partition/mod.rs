@@ -16,13 +16,13 @@ mod recovery;
 mod verification;
 mod write_txn_markers;
 
+pub use crate::protocol::fetch::{AbortedTxn, Bound};
 pub use crate::protocol::guard::ProduceGuard;
 pub use crate::protocol::record::{Record, RecordKind};
-pub use aborted_index::AbortedTxn;
 pub(crate) use actor::LeaderContext;
 pub(super) use actor::timed_out;
-pub use fetch::{Bound, decided, read_committed_view};
-pub(crate) use produce::passed_error;
+pub use fetch::decided;
+pub(crate) use produce::{passed_error, response_to};
 pub use producer_state::{Batch, ProducerEntry};
 pub use recovery::Snapshot;
 pub use verification::{Parked, ParkedRequest, VerificationEntry};

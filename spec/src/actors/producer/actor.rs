@@ -58,8 +58,10 @@ impl Actor for Producer {
             // The application's calls.
             Input::Action(Start(_)) => self.on_start(ctx, out),
             Input::Action(End(_, result)) => self.end_transaction(ctx, result, out),
+            Input::Polled(offset) => self.process_record(ctx, offset, out),
             Input::Action(Prepare(_)) => {
-                out.signal(Address::Manager, Input::Prepared(self.identity));
+                let prepared = Input::Prepared(self.identity, self.ghost(ctx));
+                out.signal(Address::Manager, prepared);
                 self.prepare_transaction(ctx)
             }
             Input::Action(Decided(_)) => self.complete_transaction(ctx, out),

@@ -103,6 +103,19 @@ pub(super) mod repair {
         rules.client.drain_before_bump
     }
 
+    /// KAFKA-18905: a partition remembers five batches, so the next one waits while it would displace one that may be retried.
+    pub(crate) fn awaits_window(
+        rules: &ProtocolRules,
+        producer: &Producer,
+        partition: PartitionIndex,
+    ) -> bool {
+        let next = producer.next_sequence[usize::from(partition.0)];
+        let fifth_after = |sequence: Sequence| (0..5).fold(sequence, |it, _| it.next());
+        let mut batches = producer.in_flight.iter();
+        rules.repair.batches_stay_in_window
+            && batches.any(|it| it.partition == partition && fifth_after(it.sequence) == next)
+    }
+
     /// A TV1 producer also bumps its epoch if a batch fails during an abort.
     pub(crate) fn late_failure_bumps(rules: &ProtocolRules) -> bool {
         rules.repair.late_failure_bumps

@@ -3,7 +3,7 @@
 //! SOURCE: KIP-98; KAFKA-5449 (EndTxn after every acknowledgement); KIP-939 (prepare, take-over).
 
 use super::deviations::bug;
-use super::{InFlight, Item, Outcome, Phase, Producer, ProducerContext};
+use super::{InFlight, Outcome, Phase, Producer, ProducerContext};
 use crate::actors::{Out, Step};
 use crate::protocol::message::{Message, RequestKind};
 use crate::protocol::types::*;
@@ -70,7 +70,7 @@ impl Producer {
             return false;
         }
         let done = ctx.workload.items.iter().take(self.item.into());
-        let writes = done.filter(|item| **item != Item::FetchOffset).count();
+        let writes = done.filter(|item| item.is_write()).count();
         let is_first = |batch: &InFlight| batch.copies == 1 && !batch.answered;
         writes == self.in_flight.len() && self.in_flight.iter().all(is_first)
     }

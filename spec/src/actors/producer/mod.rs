@@ -10,6 +10,7 @@ mod end;
 mod errors;
 mod failure;
 mod idempotent;
+mod input;
 mod reconnect;
 mod responses;
 mod sending;
@@ -220,6 +221,8 @@ pub struct ProducerContext<'a> {
     pub workload: &'a Workload,
     /// The offsets partition, where the scenario has one.
     pub offsets: PartitionIndex,
+    /// The consumer that its application polls, if any.
+    pub consumer: Option<u8>,
     /// Whether requests carry their attempt number (E2).
     pub tagged: bool,
     /// The ghost numbering.

@@ -20,16 +20,7 @@ impl Producer {
             Message::OffsetFetchResponse { correlation, .. } => {
                 self.awaits_request(RequestKind::OffsetFetch, *correlation)
             }
-            Message::ProduceResponse {
-                correlation,
-                identity,
-                partition,
-                sequence,
-                ..
-            } => self
-                .in_flight
-                .iter()
-                .any(|b| is_batch(b, *correlation, *identity, *partition, *sequence)),
+            Message::ProduceResponse { .. } => self.batch_of(message).is_some(),
             Message::InitProducerId(_)
             | Message::AddPartitionsToTxn(_)
             | Message::AddOffsetsToTxn(_)
@@ -44,6 +35,24 @@ impl Producer {
             | Message::WriteTxnMarkersResponse(_)
             | Message::AppendTxnRecordResponse(_) => false,
         }
+    }
+
+    /// The position of the batch in flight that a Produce response is for.
+    pub(crate) fn batch_of(&self, response: &Message) -> Option<usize> {
+        let Message::ProduceResponse {
+            correlation,
+            identity,
+            partition,
+            sequence,
+            ..
+        } = *response
+        else {
+            return None;
+        };
+        self.in_flight.iter().position(|batch| {
+            (batch.partition, batch.identity, batch.sequence) == (partition, identity, sequence)
+                && batch.attempt == correlation.attempt
+        })
     }
 
     fn awaits_request(&self, kind: RequestKind, correlation: Correlation) -> bool {
@@ -75,18 +84,8 @@ impl Producer {
             } => {
                 self.offset_fetched(ctx, *error, *offset, *generation, out);
             }
-            Message::ProduceResponse {
-                correlation,
-                identity,
-                partition,
-                sequence,
-                error,
-            } => {
-                let at = self
-                    .in_flight
-                    .iter()
-                    .position(|b| is_batch(b, *correlation, *identity, *partition, *sequence));
-                if let Some(at) = at {
+            Message::ProduceResponse { error, .. } => {
+                if let Some(at) = self.batch_of(message) {
                     self.on_batch_response(ctx, at, *error, out);
                 }
             }
@@ -228,33 +227,6 @@ impl Producer {
         }
     }
 
-    fn offset_fetched(
-        &mut self,
-        ctx: &ProducerContext<'_>,
-        error: ErrorCode,
-        offset: Payload,
-        generation: Generation,
-        out: &mut Out,
-    ) {
-        match classify(Some(RequestKind::OffsetFetch), error) {
-            ErrorClass::Fine => {}
-            ErrorClass::Retriable => return self.repeat_request(ctx, out),
-            ErrorClass::Abortable | ErrorClass::Fatal => return self.finish(Phase::Fatal),
-        }
-        self.request = None;
-        self.attempt = 0;
-        self.resent = false;
-        self.generation = Some(generation);
-        self.position = offset;
-        if offset.0 >= ctx.workload.inputs {
-            self.finish(Phase::Done);
-        } else {
-            self.item += 1;
-            self.proceed(ctx, out);
-            self.abort_if_possible(ctx, out);
-        }
-    }
-
     fn on_batch_response(
         &mut self,
         ctx: &ProducerContext<'_>,
@@ -345,7 +317,7 @@ impl Producer {
     }
 
     /// Resends the request after a retriable error.
-    fn repeat_request(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) {
+    pub(super) fn repeat_request(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) {
         self.resent = true;
         self.emit_request(ctx, out);
     }
@@ -357,17 +329,4 @@ fn is_fatal_for_librdkafka(ctx: &ProducerContext<'_>, error: ErrorCode) -> bool 
         && !repair::gets_unknown_producer_id(ctx.rules);
     ctx.client == Client::Librdkafka
         && (is_out_of_order || error == ErrorCode::InvalidProducerEpoch)
-}
-
-fn is_batch(
-    batch: &super::InFlight,
-    correlation: Correlation,
-    identity: Identity,
-    partition: PartitionIndex,
-    sequence: Sequence,
-) -> bool {
-    batch.partition == partition
-        && batch.sequence == sequence
-        && batch.identity == identity
-        && batch.attempt == correlation.attempt
 }

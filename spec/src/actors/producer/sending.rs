@@ -141,8 +141,13 @@ impl Producer {
     }
 
     pub(super) fn emit_batch(&self, ctx: &ProducerContext<'_>, at: usize, out: &mut Out) {
+        out.send(Message::Produce(self.produce_request(ctx, at)));
+    }
+
+    /// The request for the batch at this position in `in_flight`.
+    pub(crate) fn produce_request(&self, ctx: &ProducerContext<'_>, at: usize) -> Produce {
         let batch = self.in_flight[at];
-        out.send(Message::Produce(Produce {
+        Produce {
             correlation: self.correlation(0, batch.attempt),
             transactional_id: ctx
                 .workload
@@ -155,7 +160,7 @@ impl Producer {
             version: self.version,
             payload: batch.payload,
             ghost: self.ghost(ctx),
-        }));
+        }
     }
 
     pub(super) fn current_item(&self, ctx: &ProducerContext<'_>) -> Option<Item> {
@@ -171,7 +176,7 @@ impl Producer {
 
     /// Begins the next transaction, or finishes the script. The version is chosen here.
     pub(super) fn begin(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) {
-        let read = self.continues(ctx) && self.position.0 >= ctx.workload.inputs;
+        let read = self.continues(ctx) && ctx.workload.has_no_input_at(self.position);
         if self.txn >= ctx.workload.transactions || read {
             self.finish(Phase::Done);
             return;
@@ -212,6 +217,9 @@ impl Producer {
             match item {
                 Item::Send(partition) if self.has_batch_of_older_epoch(partition) => return,
                 Item::Send(partition) if self.is_unresolved(ctx, partition) => return,
+                Item::Send(partition) if repair::awaits_window(ctx.rules, self, partition) => {
+                    return;
+                }
                 Item::Send(partition) => {
                     if self.must_register(ctx, partition) {
                         self.start_request(ctx, RequestKind::AddPartitionsToTxn);
@@ -226,6 +234,7 @@ impl Producer {
                     self.emit_request(ctx, out);
                     return;
                 }
+                Item::Poll(_) => return,
                 Item::CommitOffset => {
                     // Unlike a partition, the group is registered again for every commit.
                     let kind = match self.version {

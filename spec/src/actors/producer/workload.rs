@@ -1,6 +1,6 @@
 //! An application's script.
 
-use crate::protocol::types::{PartitionIndex, ProducerIndex, TransactionalId};
+use crate::protocol::types::{PartitionIndex, Payload, ProducerIndex, TransactionalId};
 
 /// One step of a transaction's script.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -10,8 +10,20 @@ pub enum Item {
     /// Fetch the committed offset, which determines whether any input remains. A script that processes input, starts with
     /// this step and commits an offset may repeat it last. It then runs only for the first transaction and after an abort.
     FetchOffset,
+    /// Wait for the next record of this partition, which a consumer reads from the committed offset on.
+    Poll(PartitionIndex),
     /// Commit, within the transaction, the offset after the input record just read.
     CommitOffset,
+}
+
+impl Item {
+    /// Whether it adds a record or an offset to the transaction.
+    pub(crate) fn is_write(self) -> bool {
+        match self {
+            Self::Send(_) | Self::CommitOffset => true,
+            Self::FetchOffset | Self::Poll(_) => false,
+        }
+    }
 }
 
 /// What a producer and its application do.
@@ -31,7 +43,7 @@ pub struct Workload {
     pub items: Vec<Item>,
     /// Starts only after another instance has crashed.
     pub starts_after_crash_of: Option<ProducerIndex>,
-    /// How many input records there are (consume-process-produce only).
+    /// How many input records there are from the start, for an application that processes input without polling a partition.
     pub inputs: u8,
 }
 
@@ -43,7 +55,7 @@ impl Workload {
         let [Item::FetchOffset, body @ .., Item::FetchOffset] = &self.items[..] else {
             return false;
         };
-        self.inputs > 0 && body.contains(&Item::CommitOffset) && !body.contains(&Item::FetchOffset)
+        self.has_input() && body.contains(&Item::CommitOffset) && !body.contains(&Item::FetchOffset)
     }
 
     /// The script up to EndTxn, which excludes the rewind after an abort.
@@ -61,12 +73,34 @@ impl Workload {
     /// Whether its records stand for input records, which S6 then compares across transactions.
     #[doc(hidden)]
     pub fn processes_input(&self) -> bool {
-        self.inputs > 0 && self.transactional_id.is_some()
+        self.has_input() && self.transactional_id.is_some()
+    }
+
+    /// The partition that the application polls for its input.
+    pub fn polled_partition(&self) -> Option<PartitionIndex> {
+        self.items.iter().find_map(|item| match item {
+            Item::Poll(partition) => Some(*partition),
+            Item::Send(_) | Item::FetchOffset | Item::CommitOffset => None,
+        })
+    }
+
+    fn has_input(&self) -> bool {
+        self.inputs > 0 || self.polled_partition().is_some()
+    }
+
+    /// Whether the input ends before `position`. A partition can always grow.
+    pub(crate) fn has_no_input_at(&self, position: Payload) -> bool {
+        position.0 >= self.inputs && self.polled_partition().is_none()
     }
 
     /// Whether the script sends a record or an offset.
     pub(crate) fn writes(&self) -> bool {
-        self.items.iter().any(|it| *it != Item::FetchOffset)
+        self.items.iter().any(|it| it.is_write())
+    }
+
+    /// Whether the script sends a record.
+    pub(crate) fn has_output(&self) -> bool {
+        self.items.iter().any(|it| matches!(it, Item::Send(_)))
     }
 
     /// Whether the application can run a whole transaction without waiting for the producer's sender thread.

@@ -1,6 +1,6 @@
 //! Rejects a scenario that exceeds the model's narrow counters, or that no Kafka client could run.
 
-use crate::actors::producer::Item;
+use crate::actors::producer::{Item, Workload};
 use crate::protocol::fault::Fault;
 use crate::protocol::types::{ProducerEpoch, TransactionalId};
 use crate::scenario::Scenario;
@@ -44,7 +44,7 @@ pub(super) fn within(scenario: &Scenario, purpose: Purpose) -> Result<(), Beyond
     // First, because a producer's partition raises the number of partitions.
     let mut items = workloads.iter().flat_map(|it| &it.items);
     let exists = |item: &Item| match item {
-        Item::Send(p) => p.0 < 3 && p.0 < *partitions,
+        Item::Send(p) | Item::Poll(p) => p.0 < 3 && p.0 < *partitions,
         Item::FetchOffset | Item::CommitOffset => *offsets,
     };
     check(
@@ -146,13 +146,38 @@ pub(super) fn within(scenario: &Scenario, purpose: Purpose) -> Result<(), Beyond
         "too many producers",
         "at most 4, or 3 with the fault `stranger`",
     )?;
-    let read = consumers.iter().all(|(p, _)| p.0 < *partitions);
+    let read = consumers.iter().all(|it| it.partition.0 < *partitions);
     check(
         read && consumers.len() <= 4,
         &["reader"],
         "too many consumers, or a consumer of a partition that does not exist",
         "at most 4, each of an existing partition",
     )?;
+    check(
+        consumers.iter().all(|it| it.seeks <= 3),
+        &["reader"],
+        "too many seeks",
+        "at most 3 for each consumer",
+    )?;
+    if let Some(input) = workloads.iter().find_map(Workload::polled_partition) {
+        let is_valid = |workload: &Workload| match workload.steps() {
+            [Item::FetchOffset, Item::Poll(polled), rest @ ..] => {
+                let is_other = |it: &Item| it.is_write() && *it != Item::Send(input);
+                *polled == input
+                    && rest.iter().all(is_other)
+                    && workload.transactional_id.is_some()
+                    && workload.inputs == 0
+            }
+            steps => workload.inputs == 0 && steps.iter().all(|it| matches!(it, Item::Send(_))),
+        };
+        check(
+            workloads.iter().all(is_valid)
+                && workloads.is_sorted_by_key(|it| it.polled_partition().is_none()),
+            PRODUCERS,
+            "the first producers must poll one partition, right after `fetch offset`, and write elsewhere; the others may only send records",
+            "lines as in `P: id 0, fetch offset, poll p0, send p1, commit offset` and `Q: id 1, send p0`, without `inputs`",
+        )?;
+    }
     let seeded = match seed {
         Seed::Fresh => true,
         Seed::Logged { .. } => *ids > 0,

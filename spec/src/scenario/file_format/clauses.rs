@@ -1,5 +1,6 @@
-//! Parses the values in a scenario file: a producer's script, the initial state, and the requests to resend.
+//! Parses the values in a scenario file: a producer's script, a consumer, the initial state, and the requests to resend.
 
+use crate::actors::consumer::Subscription;
 use crate::actors::producer::{Item, Workload};
 use crate::protocol::message::RequestKind;
 use crate::protocol::types::*;
@@ -12,7 +13,7 @@ use crate::syntax::request_word;
 pub(super) type Wrong = (String, String);
 
 /// The clauses allowed in a producer's line.
-const CLAUSES: [&str; 14] = [
+const CLAUSES: [&str; 15] = [
     "client java",
     "client librdkafka",
     "id 0",
@@ -20,6 +21,7 @@ const CLAUSES: [&str; 14] = [
     "2 transactions",
     "send p0",
     "fetch offset",
+    "poll p0",
     "commit offset",
     "rewind after abort",
     "2 in flight",
@@ -58,6 +60,21 @@ pub(super) fn number(text: &str) -> Result<u8, Wrong> {
         )
     };
     text.trim().parse().map_err(wrong)
+}
+
+/// The value for this keyword, ignoring spacing and case.
+pub(super) fn one_of<T: Copy>(value: &str, known: &[(&'static str, T)]) -> Result<T, Wrong> {
+    let value = value.split_whitespace().collect::<Vec<_>>().join(" ");
+    let found = known
+        .iter()
+        .find(|(word, _)| word.eq_ignore_ascii_case(&value));
+    found.map(|(_, it)| *it).ok_or_else(|| {
+        let known: Vec<_> = known.iter().map(|(word, _)| *word).collect();
+        (
+            format!("`{value}` is not a valid value"),
+            known.join(" or "),
+        )
+    })
 }
 
 /// `p0`.
@@ -133,6 +150,7 @@ pub(super) fn workload(value: &str) -> Result<(Workload, Client), Wrong> {
             [n, "transaction" | "transactions"] => workload.transactions = number(n)?,
             ["send", p] => workload.items.push(Item::Send(partition(p)?)),
             ["fetch", "offset"] => workload.items.push(Item::FetchOffset),
+            ["poll", p] => workload.items.push(Item::Poll(partition(p)?)),
             ["commit", "offset"] => workload.items.push(Item::CommitOffset),
             ["rewind", "after", "abort"] => rewinds = true,
             [n, "in", "flight"] => workload.max_in_flight = number(n)?,
@@ -171,6 +189,46 @@ pub(super) fn workload(value: &str) -> Result<(Workload, Client), Wrong> {
     Ok((workload, client))
 }
 
+const ISOLATION_LEVELS: [(&str, IsolationLevel); 2] = [
+    ("read_committed", IsolationLevel::ReadCommitted),
+    ("read_uncommitted", IsolationLevel::ReadUncommitted),
+];
+
+/// A consumer that reads on its own: `p0 read_committed, 1 seek`.
+pub(super) fn reader(value: &str) -> Result<Subscription, Wrong> {
+    let (first, rest) = value.split_once(',').unwrap_or((value, ""));
+    let (name, level) = first
+        .trim()
+        .split_once(char::is_whitespace)
+        .unwrap_or((first, "read_committed"));
+    let mut subscription = Subscription::new(partition(name)?, one_of(level, &ISOLATION_LEVELS)?);
+    for clause in split(rest) {
+        let lower = clause.to_ascii_lowercase();
+        let [count, "seek" | "seeks"] = lower.split_whitespace().collect::<Vec<_>>()[..] else {
+            return Err((
+                format!("`{clause}` is not a consumer clause"),
+                "a line as in `reader: p0 read_committed, 1 seek`".to_owned(),
+            ));
+        };
+        subscription.seeks = number(count)?;
+    }
+    Ok(subscription)
+}
+
+/// A subscription as [`reader`] reads it.
+pub(super) fn reader_line(subscription: &Subscription) -> String {
+    let level = match subscription.isolation {
+        IsolationLevel::ReadCommitted => "read_committed",
+        IsolationLevel::ReadUncommitted => "read_uncommitted",
+    };
+    let line = format!("p{} {level}", subscription.partition.0);
+    match subscription.seeks {
+        0 => line,
+        1 => format!("{line}, 1 seek"),
+        seeks => format!("{line}, {seeks} seeks"),
+    }
+}
+
 /// A workload as [`workload`] reads it.
 pub(super) fn script(workload: &Workload, client: Client) -> String {
     let several = |n: u8, what: &str| format!("{n} {what}{}", if n == 1 { "" } else { "s" });
@@ -183,6 +241,7 @@ pub(super) fn script(workload: &Workload, client: Client) -> String {
     clauses.extend(workload.steps().iter().map(|item| match item {
         Item::Send(p) => format!("send p{}", p.0),
         Item::FetchOffset => "fetch offset".to_owned(),
+        Item::Poll(p) => format!("poll p{}", p.0),
         Item::CommitOffset => "commit offset".to_owned(),
     }));
     if workload.keeps_position() {

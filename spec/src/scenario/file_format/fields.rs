@@ -19,7 +19,7 @@ pub const KEYS: &[(&str, &str)] = &[
     ("brokers", "2"),
     ("partitions", "2"),
     ("group", "yes"),
-    ("reader", "p0 read_committed"),
+    ("reader", "p0 read_committed, 1 seek"),
     ("start", "id 0 at 42/32764, next producer id 73"),
     ("faults", "timer 1, election 1"),
     ("resend", "txn_offset_commit"),

@@ -1,13 +1,12 @@
 //! Builds a scenario from its lines.
 
 use super::bounds::{Purpose, within};
-use super::clauses::{self, Wrong, number, partition, producer};
+use super::clauses::{self, Wrong, number, one_of, producer};
 use super::fields::{Field, fields};
 use crate::actors::producer::{Item, Workload};
 use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::property_id::{Id, PROPERTIES};
 use crate::protocol::short_list::ShortList;
-use crate::protocol::types::IsolationLevel;
 use crate::rules::{Client, Clients, NoSetting, Setting};
 use crate::scenario::variant::{TRUNK, Variant};
 use crate::scenario::{Entry, Granularity, RuleSet, Scenario};
@@ -57,6 +56,7 @@ impl Entry {
                 expected,
             })?;
         }
+        draft.scenario.subscribe_members();
         within(&draft.scenario, purpose).map_err(|(keys, what, expected)| {
             let of_it = fields.iter().rfind(|it| keys.contains(&it.key));
             Unreadable {
@@ -138,7 +138,7 @@ impl Entry {
             .iter()
             .flat_map(|w| &w.items)
             .map(|item| match item {
-                Item::Send(p) => p.0.saturating_add(1),
+                Item::Send(p) | Item::Poll(p) => p.0.saturating_add(1),
                 Item::FetchOffset | Item::CommitOffset => 1,
             });
         let needed = sends.max().unwrap_or(1);
@@ -177,7 +177,7 @@ impl Entry {
             "brokers" => scenario.brokers = number(value)?,
             "partitions" => scenario.partitions = number(value)?,
             "group" => scenario.offsets = one_of(value, &[("yes", true), ("no", false)])?,
-            "reader" => self.consumer(value)?,
+            "reader" => scenario.consumers.push(clauses::reader(value)?),
             "start" => scenario.seed = clauses::start(value)?,
             "faults" => self.faults(value)?,
             "resend" => scenario.resend_only = clauses::resend(value)?,
@@ -240,19 +240,6 @@ impl Entry {
         Ok(())
     }
 
-    fn consumer(&mut self, value: &str) -> Result<(), Wrong> {
-        let (p, level) = value
-            .split_once(char::is_whitespace)
-            .unwrap_or((value, "read_committed"));
-        let levels = [
-            ("read_committed", IsolationLevel::ReadCommitted),
-            ("read_uncommitted", IsolationLevel::ReadUncommitted),
-        ];
-        let consumer = (partition(p)?, one_of(level.trim(), &levels)?);
-        self.scenario.consumers.push(consumer);
-        Ok(())
-    }
-
     fn faults(&mut self, value: &str) -> Result<(), Wrong> {
         if value.eq_ignore_ascii_case("none") {
             self.scenario.budgets = Budgets::default();
@@ -277,21 +264,6 @@ impl Entry {
 }
 
 const IN_STEPS: [(&str, bool); 2] = [("in steps", true), ("at once", false)];
-
-/// The value for this keyword, ignoring spacing and case.
-fn one_of<T: Copy>(value: &str, known: &[(&'static str, T)]) -> Result<T, Wrong> {
-    let value = value.split_whitespace().collect::<Vec<_>>().join(" ");
-    let found = known
-        .iter()
-        .find(|(word, _)| word.eq_ignore_ascii_case(&value));
-    found.map(|(_, it)| *it).ok_or_else(|| {
-        let known: Vec<_> = known.iter().map(|(word, _)| *word).collect();
-        (
-            format!("`{value}` is not a valid value"),
-            known.join(" or "),
-        )
-    })
-}
 
 fn name(value: &str) -> Result<String, Wrong> {
     let plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_' || c == '.';

@@ -1,8 +1,8 @@
 //! A scenario as a file.
 
-use super::clauses::{script, started};
+use super::clauses::{reader_line, script, started};
 use crate::protocol::fault::Budgets;
-use crate::protocol::types::{IsolationLevel, ProducerIndex};
+use crate::protocol::types::ProducerIndex;
 use crate::rules::Client;
 use crate::scenario::{Entry, Granularity, RuleSet, Scenario};
 use crate::syntax::request_word;
@@ -78,12 +78,8 @@ fn body(text: &mut String, scenario: &Scenario) -> fmt::Result {
             if scenario.offsets { "yes" } else { "no" }
         )?;
     }
-    for (p, level) in &scenario.consumers {
-        let level = match level {
-            IsolationLevel::ReadCommitted => "read_committed",
-            IsolationLevel::ReadUncommitted => "read_uncommitted",
-        };
-        writeln!(text, "reader: p{} {level}", p.0)?;
+    for subscription in scenario.consumers.iter().filter(|it| it.member.is_none()) {
+        writeln!(text, "reader: {}", reader_line(subscription))?;
     }
     if let Some(start) = started(scenario.seed) {
         writeln!(text, "start: {start}")?;

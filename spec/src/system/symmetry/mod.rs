@@ -102,10 +102,10 @@ impl Renaming {
         let keeps_scripts = scripts
             .into_iter()
             .all(|(script, new)| self.script(script) == scenario.workloads[usize::from(*new)]);
-        let keeps_readers = scenario
-            .consumers
-            .iter()
-            .all(|(partition, _)| self.partition(*partition) == *partition);
+        let keeps_readers = scenario.consumers.iter().all(|subscription| {
+            self.partition(subscription.partition) == subscription.partition
+                && subscription.member.is_none_or(|it| self.producer(it) == it)
+        });
         keeps_scripts && keeps_readers
     }
 
@@ -119,6 +119,7 @@ impl Renaming {
         let item = |item: &Item| match item {
             Item::Send(p) => Item::Send(self.partition(*p)),
             Item::FetchOffset => Item::FetchOffset,
+            Item::Poll(p) => Item::Poll(self.partition(*p)),
             Item::CommitOffset => Item::CommitOffset,
         };
         Workload {
@@ -211,6 +212,7 @@ impl Renaming {
         for consumer in &mut state.consumers {
             consumer.partition = self.partition(consumer.partition);
         }
+        state.manager.ghost_prepared = old.manager.ghost_prepared.map(|it| self.ghost(it));
         for message in state.network.iter_mut() {
             *message = self.message(*message);
         }

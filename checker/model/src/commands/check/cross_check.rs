@@ -1,22 +1,45 @@
-//! Has stateright's checker search the actor model of the smallest runs, and compares its verdicts with our engine's.
+//! Has stateright's checker search the actor model of small runs, and compares its verdicts with our engine's.
 
 use super::actor_search::{CrossCheck, Verdict};
 use super::report::RunReport;
 use crate::actor_model;
 use crate::args::{Check, CheckProfile, Engine, Mode};
 use crate::exit::Failure;
-use crate::numbers::several;
+use crate::numbers::{count, several};
 use crate::parallel::in_order;
-use fencepost_spec::scenario::overflow;
+use crate::wrap;
+use fencepost_spec::scenario::{Scenario, overflow};
+use fencepost_spec::system::Fault;
+use itertools::Itertools;
 
-/// The selected runs have at most one in this many of the states that our engine generated. Without reductions they have several times
-/// as many, and each costs four times as much, so the cross-check adds less than a fifth to the time.
-const SHARE: u64 = 160;
+/// Beside those that [`REQUIRED`] selects, the runs have at most one in this many of the states that our engine generated. Without
+/// reductions they have several times as many, and each costs much more, so the cross-check adds about a fifth to the time.
+const SHARE: u64 = 400;
+
+type Test = fn(&RunReport, &Scenario) -> bool;
+
+/// What stateright must check, with a test of a run for each. Every run has producers, coordinators, a log and a partition.
+const REQUIRED: [(&str, Test); 6] = [
+    ("a consumer", |_, it| {
+        it.consumers.iter().any(|it| it.member.is_none())
+    }),
+    ("a polling group member", |_, it| {
+        it.consumers.iter().any(|it| it.member.is_some())
+    }),
+    ("a rebalance", |_, it| it.budgets.has(Fault::Rebalance)),
+    ("an election", |_, it| it.budgets.has(Fault::Election)),
+    ("two-phase commit", |_, it| {
+        it.workloads.iter().any(|it| it.two_phase)
+    }),
+    ("epoch overflow", |run, _| {
+        overflow::all().any(|it| it.name == run.scenario)
+    }),
+];
 
 /// stateright's search stops at this multiple of the states that our engine generated for the run.
 const MAX_GROWTH: u64 = 50;
 
-/// Cross-checks the smallest runs of the default profile. A run on which the engines disagree fails.
+/// Cross-checks small runs of the default profile. A run on which the engines disagree fails.
 pub(super) fn apply(args: &Check, runs: &mut [RunReport]) -> Result<(), Failure> {
     let is_default = args.is_of_all()
         && args.profile == CheckProfile::Default
@@ -26,7 +49,7 @@ pub(super) fn apply(args: &Check, runs: &mut [RunReport]) -> Result<(), Failure>
     if !is_default {
         return Ok(());
     }
-    let selected = smallest(runs);
+    let selected = select(runs);
     let search = |at: usize| -> Result<_, Failure> {
         let run = &runs[selected[at]];
         let violated = Vec::from_iter(run.violations.iter().map(|it| it.found.property));
@@ -44,8 +67,7 @@ pub(super) fn apply(args: &Check, runs: &mut [RunReport]) -> Result<(), Failure>
 }
 
 /// The indexes of the runs to cross-check, the largest first. State counts select them, so every machine selects the same.
-fn smallest(runs: &[RunReport]) -> Vec<usize> {
-    let mut budget = runs.iter().map(|run| run.stats.generated).sum::<u64>() / SHARE;
+fn select(runs: &[RunReport]) -> Vec<usize> {
     let mut candidates = Vec::new();
     for (at, run) in runs.iter().enumerate() {
         let has_actors = run.target.entry().is_some() && !run.target.fair;
@@ -57,17 +79,28 @@ fn smallest(runs: &[RunReport]) -> Vec<usize> {
     }
     candidates.sort_unstable();
     let mut selected = Vec::new();
-    for (generated, at) in candidates {
+    for (_, has_it) in REQUIRED {
+        let smallest = candidates.iter().find(|(_, at)| passes(&runs[*at], has_it));
+        selected.extend(smallest);
+    }
+    let mut budget = runs.iter().map(|run| run.stats.generated).sum::<u64>() / SHARE;
+    for &(generated, at) in &candidates {
         if generated > budget {
             break;
         }
         budget -= generated;
-        selected.insert(0, at);
+        selected.push((generated, at));
     }
-    selected
+    let largest_first = selected.into_iter().sorted().rev().dedup();
+    largest_first.map(|(_, at)| at).collect()
 }
 
-/// One line that counts the verdicts; `None` if no run was cross-checked.
+fn passes(run: &RunReport, test: Test) -> bool {
+    let entry = run.target.entry();
+    entry.is_some_and(|(entry, rules)| test(run, &entry.scenario(rules)))
+}
+
+/// A paragraph that counts the verdicts, and says what they cover; `None` if no run was cross-checked.
 pub(super) fn summary(runs: &[RunReport]) -> Option<String> {
     let with = |verdict| {
         let has_it = move |run: &&RunReport| {
@@ -81,16 +114,26 @@ pub(super) fn summary(runs: &[RunReport]) -> Option<String> {
     if searched == 0 {
         return None;
     }
-    let overflows = |run: &&RunReport| overflow::all().any(|it| it.name == run.scenario);
-    let mut line = format!(
-        "\nstateright's checker agrees on {} of {} ({} with epoch overflow)",
-        with(Verdict::Agrees).count(),
+    let agreed = || with(Verdict::Agrees);
+    let states = agreed().map(|run| run.stats.distinct).sum::<u64>();
+    let all_states = runs.iter().map(|run| run.stats.distinct).sum::<u64>();
+    let covered = REQUIRED
+        .iter()
+        .filter(|(_, test)| agreed().any(|run| passes(run, *test)));
+    let mut text = format!(
+        "stateright's checker agrees on {} of {}, which have {} of the states ({:.1}%).",
+        agreed().count(),
         several(searched, "small run"),
-        with(Verdict::Agrees).filter(overflows).count(),
+        count(states),
+        100.0 * states as f64 / all_states as f64,
     );
+    match covered.map(|(name, _)| name).join(", ") {
+        names if names.is_empty() => {}
+        names => text += &format!(" They include: {names}."),
+    }
     match with(Verdict::Inconclusive).count() {
         0 => {}
-        stopped => line += &format!("; it reached its limit in {stopped}"),
+        stopped => text += &format!(" It reached its limit in {stopped}."),
     }
-    Some(line + ".\n")
+    Some(format!("\n{}", wrap::after("", &text)))
 }

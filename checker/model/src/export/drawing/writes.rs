@@ -3,9 +3,8 @@
 use super::frame::Frame;
 use crate::export::palette;
 use crate::notation::{Actor, Meaning, Names};
-use fencepost_spec::actors::partition::{
-    Partition, Record, RecordKind, decided, read_committed_view,
-};
+use fencepost_spec::actors::consumer::read_committed_view;
+use fencepost_spec::actors::partition::{Partition, Record, RecordKind, decided};
 use fencepost_spec::actors::producer::Outcome;
 use fencepost_spec::properties::{Id, commit_requested, known_outcome};
 use fencepost_spec::types::TransactionResult::{Abort, Commit};

@@ -4,7 +4,8 @@ use super::Image;
 use crate::logic::{Fact, Symbol, Value};
 use crate::protocol::state::*;
 use crate::refinement::values::*;
-use fencepost_spec::actors::partition::{Partition, Record, RecordKind, read_committed_view};
+use fencepost_spec::actors::consumer::read_committed_view;
+use fencepost_spec::actors::partition::{Partition, Record, RecordKind};
 use fencepost_spec::actors::producer::{Outcome, Producer};
 use fencepost_spec::types::*;
 use std::ops::Range;
@@ -82,13 +83,12 @@ impl Image<'_> {
             let delivered = read_committed_view(fetched, &partition.aborted);
             self.consumed(partition, Offset(0)..bound.upper, &delivered);
         }
-        for reader in &self.state.consumers {
-            let mut after = reader.clone();
-            if (reader.partition, reader.isolation)
+        for (index, consumer) in (0..).zip(&self.state.consumers) {
+            if (consumer.partition, consumer.isolation)
                 == (partition.index, IsolationLevel::ReadCommitted)
-                && let Some(delivered) = after.read_aborted(partition, rules)
+                && let Some(delivery) = self.of.world.delivery(self.state, index, None)
             {
-                self.consumed(partition, reader.position..after.position, &delivered);
+                self.consumed(partition, delivery.passed, &delivery.records);
             }
         }
     }

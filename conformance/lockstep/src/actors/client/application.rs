@@ -214,6 +214,9 @@ impl Running {
                 return Ok(false);
             }
             Some(Item::FetchOffset) => self.fetch_offset(context, output),
+            Some(Item::Poll(_)) => {
+                unreachable!("only the model's producer runs a script that polls")
+            }
             Some(Item::CommitOffset) => {
                 let next = i64::from(self.position.0) + 1;
                 let offset = OffsetAndMetadata {

@@ -105,7 +105,7 @@ impl Offsets {
         Ok(partition)
     }
 
-    /// The corresponding model group, in the form of `map::applied_normal_group`.
+    /// The corresponding model group, in the form of `map::normal_group`.
     ///
     /// # Errors
     /// [`Difference`] for a state that the model cannot represent.

@@ -128,9 +128,7 @@ impl Production {
             | Action::ManagerDecides(_)
             | Action::Elect(_)
             | Action::ApplyRecord(_)
-            | Action::TakeBound(_)
-            | Action::TakeData(_)
-            | Action::TakeAborted(_) => return Ok(StepOutput::Own),
+            | Action::Consume(..) => return Ok(StepOutput::Own),
         }
         self.configure();
         Ok(StepOutput::Core(out))

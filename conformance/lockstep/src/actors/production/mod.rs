@@ -99,7 +99,7 @@ impl Production {
             None
         };
         let mut clients = Vec::new();
-        if !rules.clients.are_named() {
+        if has_own_clients(scenario, rules) {
             for (producer, workload) in initial.producers.iter().zip(&scenario.workloads) {
                 clients.push(Arc::new(Client::new(producer, workload)));
             }
@@ -248,6 +248,11 @@ impl Production {
         let missing = || Difference::Missing("offsets partition".to_owned());
         self.offsets.as_mut().map(Arc::make_mut).ok_or_else(missing)
     }
+}
+
+/// Whether Fencepost's producers take part. They cannot act as another library, and have no application that polls.
+pub(crate) fn has_own_clients(scenario: &Scenario, rules: &ProtocolRules) -> bool {
+    !rules.clients.are_named() && scenario.consumers.iter().all(|it| it.member.is_none())
 }
 
 /// Whether a request may carry a generation or the membership may change, in which case the group needs members.

@@ -227,3 +227,14 @@ pub(super) const M17_M46: Mutant = Mutant {
     },
     plans: &[killed(Tv1, "zombie", S1)],
 };
+
+pub(super) const M01A_M05: Mutant = Mutant {
+    id: "M01a+M05",
+    bug: "B01",
+    description: "EndTxn keeps the epoch, and a partition accepts a marker with the epoch of the open transaction.",
+    edit: |r| {
+        r.end_txn.bump_epoch_at_prepare = false;
+        r.strict_marker_epoch = false;
+    },
+    plans: &[killed(Tv2, "smoke", S18)],
+};

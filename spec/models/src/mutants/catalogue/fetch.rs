@@ -77,3 +77,14 @@ pub(super) const X10: Mutant = Mutant {
         killed(Tv2, "reader-fail-over", S10),
     ],
 };
+
+pub(super) const M37C: Mutant = Mutant {
+    id: "M37c",
+    bug: "B37",
+    description: "The aborted transactions omit one that began before the fetch offset.",
+    edit: |r| r.fetch.aborted_list_has_earlier = false,
+    plans: &[
+        killed(Tv1, "reader-interleaved", S2),
+        killed(Tv2, "reader-interleaved", S2),
+    ],
+};

@@ -170,3 +170,14 @@ pub(super) const X15: Mutant = Mutant {
         ),
     ],
 };
+
+pub(super) const X17: Mutant = Mutant {
+    id: "X17",
+    bug: "-",
+    description: "A commit marker overwrites an offset that another transaction wrote later.",
+    edit: |r| r.group.offsets_in_log_order = false,
+    plans: &[
+        killed(Tv1, "offsets-two-writers", S17),
+        killed(Tv2, "offsets-two-writers", S17),
+    ],
+};

@@ -95,7 +95,10 @@ pub(super) const X13: Mutant = Mutant {
     bug: "-",
     description: "Two-phase transactions time out.",
     edit: |r| r.log.timer_skips_2pc = false,
-    plans: &[killed(Tv2, "two-phase", S13)],
+    plans: &[
+        killed(Tv2, "two-phase", S13),
+        killed(Tv2, "two-phase-rotation", S16),
+    ],
 };
 
 pub(super) const M08_M05: Mutant = Mutant {

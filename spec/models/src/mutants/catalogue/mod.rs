@@ -4,6 +4,7 @@
 mod add_partitions_to_txn;
 mod client;
 mod completion;
+mod consumer;
 mod end_txn;
 mod fetch;
 mod group;
@@ -138,4 +139,14 @@ pub const MUTANTS: &[Mutant] = &[
     group::M70B,
     group::X14,
     group::X15,
+    fetch::M37C,
+    consumer::M86,
+    consumer::M92,
+    consumer::M93A,
+    consumer::M93B,
+    consumer::M93C,
+    consumer::M93D,
+    consumer::X16,
+    group::X17,
+    end_txn::M01A_M05,
 ];
