@@ -199,6 +199,12 @@ impl System {
         if self.rules.repair.connection_fence && self.is_fenced(world, message) {
             return true;
         }
+        if self.rules.repair.two_phase_init_fence
+            && matches!(message, Message::InitProducerId(request) if request.enable_2pc)
+            && self.is_fenced(world, message)
+        {
+            return true;
+        }
         if !self.rules.changes_environment() {
             return false;
         }

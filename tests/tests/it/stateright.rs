@@ -2,6 +2,7 @@
 
 use crate::explorer::server::Explorer;
 use crate::support::{code, fencepost, json, stderr};
+use fencepost_model::defects::KNOWN;
 use serde_json::Value;
 use std::process::Output;
 
@@ -91,7 +92,6 @@ fn what_stateright_cannot_do_is_a_usage_error() {
         ),
         ("check kill --engine stateright", "only the protocol model"),
         (explore, "needs a scenario"),
-        (&format!("{explore} kill"), "only the protocol model"),
         (&format!("{explore} smoke --at L1"), "(L1) is not violated"),
         (&format!("{explore} smoke --at S1"), "(S1) is not violated"),
     ] {
@@ -142,6 +142,11 @@ fn the_page_opens_on_a_named_counterexample_of_a_scenario_or_a_trace() {
             "Violated: exactly once",
         ),
         (
+            "consumer-two-revocations",
+            &["S6"],
+            "Violated: exactly once",
+        ),
+        (
             "L2_m61_lost_marker_tv2_lasso.trace",
             &["L1", "L2"],
             "Violated: prepared transactions complete (L2)",
@@ -185,6 +190,17 @@ fn the_page_opens_on_a_named_counterexample_of_a_scenario_or_a_trace() {
             .and_then(|it| it.rsplit_once("<svg"))
             .expect("a diagram");
         assert!(explanation.contains(shown), "{explanation}");
+    }
+}
+
+#[test]
+fn every_defect_opens_by_its_name_at_its_violation() {
+    for defect in KNOWN.iter() {
+        let explorer = Explorer::start(&[defect.name, "--ui", "stateright"]);
+        let status = explorer.get("/.status").body;
+        let property = format!("\"{} ", defect.first_result().property.name());
+        assert!(status.contains(&property), "{defect}: {status}");
+        assert!(explorer.opened["steps"].as_u64() > Some(0), "{defect}");
     }
 }
 

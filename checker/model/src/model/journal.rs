@@ -86,6 +86,11 @@ impl Model for Node {
 
     fn assumptions(&self) -> Vec<&'static str> {
         let mut all = self.system.fixed_assumptions();
+        if !self.system.scenario.consumers.is_empty() {
+            all.push(
+                "A Fetch response has every readable record. The scenario `reader` lifts this.",
+            );
+        }
         all.push(match self.scenario.stepwise {
             true => {
                 "A transaction log append completes in the step that starts it, as in Fencepost's \

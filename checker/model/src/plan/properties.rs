@@ -37,7 +37,7 @@ pub(crate) fn searches(written: &Target, target: &Target, method: &Method) -> Ve
     let mut cycles = on_cycles(target);
     let (mut skipped, mut required) = (Vec::new(), target.known_violations());
     if method.engine == Engine::Stateright {
-        skipped.push("liveness (L1 to L4, and on cycles that a commit becomes visible in S1), which stateright's engine does not check");
+        skipped.push("liveness (L1 to L5, and on cycles that a commit becomes visible in S1), which stateright's engine does not check");
         required.retain(|id| actor_model::is_checked(*id));
         cycles = None;
     } else if matches!(method.how, How::Simulate(_)) {

@@ -47,6 +47,8 @@ const FIXES: &[&str] = &[
     "client.end_waits_for_registration=on",
     // A repeated bump to the last epoch is recognized as a retry before the handler throws.
     "repair.last_bump_can_be_retried=on",
+    // A delayed InitProducerId must not abort a prepared transaction. It arrives on an older connection than the last one did.
+    "repair.two_phase_init_fence=on",
     // The rest matter only with a fault inside a broker.
     "later.load_waits_for_high_watermark=on",
     "repair.timeout_rechecks_transaction=on",
@@ -108,7 +110,7 @@ pub fn waiver(scenario: &Scenario, property: Id) -> Option<&'static str> {
     }
     if property == S16 && may_terminate_by_force(scenario) {
         return Some(
-            "an InitProducerId without keepPreparedTxn aborts even a prepared transaction, and the coordinator cannot tell a late one from a new instance's (KIP-939)",
+            "a new instance without keepPreparedTxn aborts even a prepared transaction, which is how KIP-939 lets an operator end one (KAFKA-19003)",
         );
     }
     let pipelines = |it: &Workload| it.transactional_id.is_none() && it.max_in_flight > 1;
@@ -133,16 +135,17 @@ pub fn waiver(scenario: &Scenario, property: Id) -> Option<&'static str> {
     waiver.map(|(.., why)| why)
 }
 
-/// Whether an InitProducerId that keeps nothing can follow a prepare: as a late copy, or from another instance.
+/// Whether an instance that takes nothing over can start after another has prepared a transaction.
 fn may_terminate_by_force(scenario: &Scenario) -> bool {
     let scripts = || scenario.workloads.iter().enumerate();
-    let may_resend = scenario.budgets.has(Fault::ResendRequest);
     let mut preparing = scripts().filter(|(_, it)| it.two_phase && it.transactions > 0);
     preparing.any(|(own, prepares)| {
         scripts().any(|(other, starts)| {
+            let has_crashed = other < own && prepares.starts_after_crash_of.is_some();
             starts.transactional_id == prepares.transactional_id
                 && starts.takes_over.is_none()
-                && (other != own || may_resend)
+                && other != own
+                && !has_crashed
         })
     })
 }

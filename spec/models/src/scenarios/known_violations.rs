@@ -200,7 +200,7 @@ fn remedy_of_row(scenario: &str, rules: RuleSet) -> Option<&'static str> {
         "compaction-replica" => "rule: storage.compact_after_replicas=on",
         "operator" => "faults: operator-marker 0",
         "idempotent" => "rule: client.drain_before_bump=on",
-        "two-phase" => "rule: repair.guard_only_for_tv1=on;rule: repair.connection_fence=on",
+        "two-phase" => "rule: repair.guard_only_for_tv1=on;rule: repair.two_phase_init_fence=on",
         "bump-retry" if rules == RuleSet::Tv2 => FAILED_COMPLETION,
         "bump-retry" | "upgrade-retry" => LAST_EPOCH,
         // It contains `bump-retry`, and so that scenario's violations.
@@ -390,7 +390,7 @@ fn is_repaired(entry: &Entry, rules: RuleSet) -> bool {
         // The errors that our coordinator does not retry cannot occur: a record that is too large, and a fenced marker.
         "repair.errors_are_retried=on" => true,
         // The connection fence stops every late request but the copy of a committed batch.
-        "assume.no_late_coordinator_request=on" => true,
+        "assume.no_late_coordinator_request=on" | "repair.two_phase_init_fence=on" => true,
         "assume.no_late_write=on" => !budgets.has(Fault::ResendBatch),
         line => fencepost::default_rules().any(|rule| rule == line),
     };

@@ -225,7 +225,10 @@ impl FactGenerator<'_> {
                         && is_visible == is_received
                 })
             };
-            let by_its_own = run.path.states[..=at].windows(2).any(|step| {
+            let steps = run.path.states[..=at].windows(2).zip(&run.path.actions);
+            // A seek or a rewind also changes a position.
+            let mut responses = steps.filter(|(_, action)| action.line().verb == "take_aborted");
+            let by_its_own = responses.any(|(step, _)| {
                 let consumers =
                     selected(&step[0].consumers, who).zip(selected(&step[1].consumers, who));
                 consumers.into_iter().any(|(old, new)| {

@@ -97,7 +97,40 @@ impl ScenarioText {
         match text.to_string().len() % 12 {
             0 => text.with_client("java"),
             1 => text.with_client("librdkafka"),
+            2 => text.with_line("reader", "p0, 1 seek"),
+            3 => text.with_polling_member(),
             _ => text,
+        }
+    }
+
+    /// Adds a line if the scenario allows it.
+    fn with_line(self, key: &'static str, value: &str) -> Self {
+        let mut longer = self.clone();
+        longer.0.push(line(key, value));
+        if longer.entry().is_some() {
+            longer
+        } else {
+            self
+        }
+    }
+
+    /// Replaces the producers by one that supplies input and a member that polls it, if the other lines allow that.
+    fn with_polling_member(self) -> Self {
+        let mut polling = self.clone();
+        polling
+            .0
+            .retain(|(key, _)| !matches!(*key, "P" | "Q" | "R" | "S"));
+        polling.0.extend([
+            line(
+                "P",
+                "2 transactions, fetch offset, poll p0, send p1, commit offset",
+            ),
+            line("Q", "id 1, send p0, send p0"),
+        ]);
+        if polling.entry().is_some() {
+            polling
+        } else {
+            self
         }
     }
 
