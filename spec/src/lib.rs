@@ -3,7 +3,7 @@
 //!
 //! # Check a property of your own
 //!
-//! [`System`](system::System) is a [`stateright::Model`]. To add a property, wrap it. This one is about epoch
+//! [`System`](system::System) is a [`stateright::Model`]. A scenario's `invariant:` lines add properties to it. To add one in Rust, wrap it. This one is about epoch
 //! overflow: a log entry has a NextProducerId only at epoch 32767.
 //!
 //! ```
@@ -58,6 +58,7 @@
 //! | [`system`] | The actors, the network and the fault budgets as one compact state: the model that is searched by default |
 //! | [`actor_model`] | The same actors in stateright's `ActorModel`, without reductions |
 //! | [`properties`], [`coverage`] | What a search checks and counts |
+//! | [`view`], [`condition`], [`invariant`] | A state's variables, the conditions on them, and a scenario's own invariants |
 //! | [`rules`] | Kafka's behaviour as a value |
 //! | [`scenario`] | The actors and fault budgets of a run |
 //! | [`types`], [`error_code`], [`message`] | The values that actors exchange |
@@ -67,6 +68,8 @@
 
 pub mod actor_model;
 pub mod actors;
+pub mod condition;
+pub mod invariant;
 pub mod properties;
 mod protocol;
 pub mod rules;
@@ -75,6 +78,7 @@ pub mod spelling;
 mod syntax;
 pub mod system;
 pub mod trace;
+pub mod view;
 
 pub use protocol::clone_in_place::write_over;
 pub use protocol::{coverage, error_code, message, types};

@@ -4,6 +4,7 @@ use crate::presentation::conditions;
 use fencepost_model::actor_model::is_checked;
 use fencepost_model::export::{Chart, svg};
 use fencepost_model::model::{AnyAction, AnyModel, AnyState, Model};
+use fencepost_model::output;
 use fencepost_model::traces::Execution;
 use fencepost_spec::properties::PROPERTIES;
 use fencepost_spec::trace::Line;
@@ -53,7 +54,12 @@ impl fmt::Debug for Facts {
             writeln!(f, "violated")?;
         }
         for id in &run.violated {
-            writeln!(f, "    {} = {}", id.name(), id.row().description)?;
+            writeln!(
+                f,
+                "    {} = {}",
+                id.name(),
+                output::statement(&run.invariants, *id)
+            )?;
         }
         for facts in run.states[0].chunk_by(|a, b| a.actor == b.actor) {
             writeln!(f, "{}", facts[0].actor)?;
@@ -120,7 +126,8 @@ impl stateright::Model for Adapter {
 
     fn properties(&self) -> Vec<Property<Self>> {
         let conditions = conditions!(fn(&Self, &Facts) -> bool);
-        let ids = PROPERTIES.iter().map(|row| row.id);
+        let invariants = self.model.invariants().iter().map(|it| it.id());
+        let ids = PROPERTIES.iter().map(|row| row.id).chain(invariants);
         ids.filter(|id| self.is_standalone && is_checked(*id))
             .map(|id| Property::always(id.name(), conditions[id.bit().trailing_zeros() as usize]))
             .collect()
@@ -138,7 +145,7 @@ impl stateright::Model for Adapter {
         let run = Execution::of(&*self.model, &[action], &states);
         let mut lines = run.effects(0);
         for &id in &run.steps[0].violates {
-            lines.push(fencepost_model::output::violation_title(id));
+            lines.push(output::violation_title(&run.invariants, id));
         }
         Some(lines.join("\n"))
     }

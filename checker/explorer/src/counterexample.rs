@@ -36,10 +36,7 @@ pub(crate) fn counterexample(target: &Target, property: Id) -> Result<Trace, Fai
     if let Some(trace) = found.trace(property) {
         return Ok(trace.clone());
     }
-    let (name, title) = (
-        fencepost_model::output::property_names([property.name()]),
-        target.title(),
-    );
+    let (name, title) = (target.labels([property.name()]), target.title());
     if let Some(skipped) = omitted(target, Some(property)) {
         return Err(Failure::Usage(format!(
             "the search for a violation of {name} in {title} is inconclusive: it skips {skipped}"

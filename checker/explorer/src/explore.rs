@@ -12,7 +12,7 @@ use fencepost_model::model::{self, Target};
 use fencepost_model::names::Example;
 use fencepost_model::output::{print_json, print_text};
 use fencepost_model::traces::{NotEnabled, Trace, replay};
-use fencepost_model::{actor_model, address, names, select, warnings};
+use fencepost_model::{actor_model, address, names, warnings};
 use fencepost_spec::properties::Id;
 use serde::Serialize;
 use std::path::PathBuf;
@@ -196,7 +196,11 @@ fn subject(args: &Explore) -> Result<Subject, Failure> {
     };
     let target = target(args, scenario)?.with_settings(&args.inputs.settings()?)?;
     warnings::print([target.clone()]);
-    let property = args.at.as_deref().map(select::property).transpose()?;
+    let property = args
+        .at
+        .as_deref()
+        .map(|name| target.property(name))
+        .transpose()?;
     let property = property.or_else(|| violated_by_mutant(&target, args.ui));
     Ok(Subject::Scenario(target, property))
 }

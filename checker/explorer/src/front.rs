@@ -8,13 +8,13 @@ use super::pages::{self, Problem};
 use super::saved::Saved;
 use super::server::{self, Body, Request, Response, content, with_header};
 use super::{assets, tour};
+use fencepost_model::address;
 use fencepost_model::defects::Defect;
 use fencepost_model::exit::Failure;
 use fencepost_model::export::html;
 use fencepost_model::model::Target;
 use fencepost_model::names::Example;
 use fencepost_model::traces::{Trace, from_choices, replay};
-use fencepost_model::{address, select};
 use fencepost_spec::properties::Id;
 use http::{Method, StatusCode, header};
 use percent_encoding::percent_decode_str;
@@ -189,7 +189,11 @@ struct Opened {
 }
 
 fn model_page(front: &Front, model: &Target, opened: &Opened) -> Result<String, Problem> {
-    let property = opened.at.as_deref().map(select::property).transpose()?;
+    let property = opened
+        .at
+        .as_deref()
+        .map(|name| model.property(name))
+        .transpose()?;
     let defect = opened.defect.and_then(Defect::numbered);
     if let Some(defect) = defect.or_else(|| Defect::shown_by(model, property?)) {
         return Ok(pages::defect(model, defect));
@@ -302,7 +306,7 @@ fn is_steps(subpath: &str) -> bool {
 
 /// The shortest counterexample of a property, at its last step.
 fn at(front: &Front, model: &Target, property: &str) -> Result<Response, Problem> {
-    let property = select::property(property)?;
+    let property = model.property(property)?;
     let key = address::counterexample(model, property);
     let query = format!("at={}", property.name());
     search_once(front, key, query, || counterexample(model, property))
@@ -339,7 +343,11 @@ fn search_once(
 
 /// Redirects to stateright's own Explorer, which needs its own port because its script requests absolute paths.
 fn stateright(front: &Front, model: &Target, opened: &Opened) -> Result<Response, Problem> {
-    let property = opened.at.as_deref().map(select::property).transpose()?;
+    let property = opened
+        .at
+        .as_deref()
+        .map(|name| model.property(name))
+        .transpose()?;
     let url = front.actor_models.stateright_url(model, property);
     Ok(redirect(&url?))
 }

@@ -48,7 +48,7 @@ fn start(
     for _ in 0..TRIES {
         let address = pick().map_err(|error| Failure::Internal(error.to_string()))?;
         // With the same type as stateright's own page has, its server is compiled once.
-        let served = Presentation::new(shown.clone(), Vec::new());
+        let served = Presentation::new(shown.clone(), &[], Vec::new());
         let server = thread::spawn(move || drop(served.checker().threads(1).serve(address)));
         if listens(address, &server, shown) {
             return Ok((address, server));

@@ -4,6 +4,8 @@
 //! paths that are already known. Browsing is not confined.
 
 use crate::numbering::{Numbered, without_numbers};
+use fencepost_model::output::property_name;
+use fencepost_spec::invariant::Invariant;
 use fencepost_spec::properties::Id;
 use maud::{Markup, PreEscaped, html};
 use stateright::{Model, Path, Property};
@@ -58,8 +60,8 @@ enum Condition<M: Model> {
 }
 
 /// stateright needs a static name. A process presents one model, so little is leaked.
-fn name(id: Id) -> &'static str {
-    format!("{} {}", id.name(), id.row().name).leak()
+fn name(invariants: &[Invariant], id: Id) -> &'static str {
+    format!("{} {}", id.name(), property_name(invariants, id)).leak()
 }
 
 impl<M: Model<State: Clone + PartialEq>> Presentation<M> {
@@ -67,7 +69,8 @@ impl<M: Model<State: Clone + PartialEq>> Presentation<M> {
     ///
     /// # Panics
     /// If an exhibit is not a path of the model.
-    pub(crate) fn new(model: M, exhibits: Vec<Exhibit>) -> Self {
+    pub(crate) fn new(model: M, invariants: &[Invariant], exhibits: Vec<Exhibit>) -> Self {
+        let name = |id| name(invariants, id);
         let mut properties = Vec::new();
         for own in model.properties().iter().filter(|_| exhibits.is_empty()) {
             properties.push((

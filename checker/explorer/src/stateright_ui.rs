@@ -14,7 +14,7 @@ use fencepost_model::model::Target;
 use fencepost_model::output::print_text;
 use fencepost_model::search::search;
 use fencepost_model::traces::{Replay, Trace, replay};
-use fencepost_model::{actor_model, address, program, progress, select};
+use fencepost_model::{actor_model, address, program, progress};
 use fencepost_search::Options;
 use fencepost_spec::actor_model::ActorSystem;
 use fencepost_spec::properties::Id;
@@ -40,7 +40,7 @@ const CONTENT: &str =
 pub(crate) fn run_child(target: &Target, property: Option<&str>) -> Result<Exit, Failure> {
     exit_with_parent();
     let internal = |error: std::io::Error| Failure::Internal(error.to_string());
-    let property = property.map(select::property).transpose()?;
+    let property = property.map(|name| target.property(name)).transpose()?;
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(internal)?;
     let address = listener.local_addr().map_err(internal)?;
     match Server::of_scenario(listener, target, property, &[]) {
@@ -61,8 +61,8 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// Opens the actor model at a counterexample of `property` or, without one, at those of the `expected` properties that a
-    /// brief search finds. A model without stateright actors is opened itself.
+    /// Opens the actor model at a counterexample of `property` or, without one, at those of the invariants and the `expected`
+    /// properties that a brief search finds. A model without stateright actors is opened itself.
     pub(crate) fn of_scenario(
         listener: TcpListener,
         target: &Target,
@@ -87,15 +87,18 @@ impl Server {
             .copied()
             .filter(|id| Defect::shown_by(target, *id).is_some());
         let wanted = property.or_else(|| reproduced.min_by_key(|id| Defect::rank(target, *id)));
+        let invariants = target.invariants().iter().map(|it| it.id());
+        let mut sought = Vec::from_iter(invariants.filter(|id| !expected.contains(id)));
+        sought.extend(expected);
         let mut traces = match property {
-            None if !expected.is_empty() => counterexamples(target, expected)?,
+            None if !sought.is_empty() => counterexamples(target, &sought)?,
             _ => Vec::new(),
         };
         // The brief search sees no cycle and may reach its limit.
         if let Some(id) = wanted.filter(|id| traces.iter().all(|(found, _)| found != id)) {
             traces.push((id, crate::counterexample::counterexample(target, id)?));
         }
-        traces.sort_by_key(|(id, _)| (Some(*id) != wanted, *id));
+        traces.sort_by_key(|(id, _)| (Some(*id) != wanted, !id.is_invariant(), *id));
         let granularity = target.entry().map_or(Granularity::E0, |(entry, rules)| {
             entry.scenario(rules).granularity
         });
@@ -124,7 +127,7 @@ impl Server {
         let model = system.system().clone();
         page.label =
             Box::new(move |action| Some(label(&model, &ActorSystem::model_action(action)?)));
-        Self::start(listener, system, exhibits, page)
+        Self::start(listener, system, target, exhibits, page)
     }
 
     /// Opens a trace at its last step. Its steps are those of its own model, which has reductions that the actor model lacks.
@@ -144,13 +147,20 @@ impl Server {
             explanation: explanation(trace, replay),
         }];
         let model = Adapter::new(trace.target.model(), trace.target.title()).standalone();
-        Self::start(listener, model, exhibits, page(&trace.target, |_| false))
+        Self::start(
+            listener,
+            model,
+            &trace.target,
+            exhibits,
+            page(&trace.target, |_| false),
+        )
     }
 
     /// Serves on the listener's address. Returns once the page is ready.
     fn start<M>(
         listener: TcpListener,
         model: M,
+        target: &Target,
         exhibits: Vec<Exhibit>,
         page: Standalone<M::Action>,
     ) -> Result<Self, Failure>
@@ -161,7 +171,7 @@ impl Server {
     {
         let internal = |error: io::Error| Failure::Internal(error.to_string());
         let opened = exhibits.first().map(|exhibit| exhibit.choices.clone());
-        let presentation = Presentation::new(model, exhibits).standalone(page);
+        let presentation = Presentation::new(model, target.invariants(), exhibits).standalone(page);
         let address = backend::hidden_address().map_err(internal)?;
         let thread = thread::spawn(move || drop(presentation.checker().serve(address)));
         while TcpStream::connect(address).is_err() {

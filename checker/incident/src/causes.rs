@@ -4,9 +4,9 @@ use fencepost_model::args::Limits;
 use fencepost_model::exit::Failure;
 use fencepost_model::reachability::{Found, Report, search};
 use fencepost_model::select::Run;
+use fencepost_spec::condition::Condition;
 use fencepost_spec::system::{Action, Fault};
 use fencepost_spec::types::TransactionalId;
-use fencepost_spec_models::query::Condition;
 use fencepost_spec_models::scenarios::Edit;
 
 /// A trace and the faults in it.

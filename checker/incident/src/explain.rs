@@ -8,8 +8,8 @@ use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::{count, several};
 use fencepost_model::output::{bold, print_json, print_text};
 use fencepost_model::reachability::Report;
+use fencepost_spec::condition::Condition;
 use fencepost_spec::system::Fault;
-use fencepost_spec_models::query::Condition;
 use serde::Serialize;
 use std::fmt::Write;
 

@@ -42,7 +42,8 @@ pub(crate) fn search(target: &Target, options: &Options) -> Result<Searched, Fai
         .max_states
         .map_or(MAX_GENERATED, |it| it.try_into().unwrap_or(usize::MAX));
     let started = Instant::now();
-    let (counts, counterexamples) = search_actors(target, options, limit)?;
+    let actors = system(target)?;
+    let (counts, counterexamples) = search_actors(&actors, target, options, limit)?;
     let seconds = started.elapsed().as_secs_f64();
     let distinct = counts.distinct as f64;
     let is_complete = counts.generated < limit as u64;
@@ -63,16 +64,20 @@ pub(crate) fn search(target: &Target, options: &Options) -> Result<Searched, Fai
     Ok(Searched {
         stats,
         counterexamples,
-        observed: Observed::default(),
+        observed: Observed {
+            invariants: actors.system().coverage(),
+            ..Observed::default()
+        },
     })
 }
 
 fn search_actors(
+    actors: &ActorSystem,
     target: &Target,
     options: &Options,
     limit: usize,
 ) -> Result<(Stats, Vec<Counterexample>), Failure> {
-    let report = system(target)?.search(options.threads, Some(limit));
+    let report = actors.search(options.threads, Some(limit));
     let counts = Stats {
         distinct: report.distinct,
         generated: report.generated,
@@ -116,7 +121,7 @@ pub fn counterexample(
         })
 }
 
-/// A trace file can make every delivery a step, but cannot disable pruning, so steps on pruned messages are dropped. `None` if
+/// The trace makes every delivery a step, but keeps the scenario's pruning, so steps on pruned messages are dropped. `None` if
 /// the violation needs one of them, such as a stale verification response that a retried batch accepts.
 fn convert(target: &Target, found: &actor_model::Counterexample) -> Option<Counterexample> {
     let property = found.property;

@@ -2,9 +2,9 @@
 
 use crate::address;
 use crate::model::{self, Target};
+use fencepost_spec::condition::Condition;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec_models::query::Condition;
 use std::fmt;
 use std::sync::LazyLock;
 

@@ -2,6 +2,7 @@
 
 use crate::exit::{Exit, Failure};
 use crate::{progress, wrap};
+use fencepost_spec::invariant::Invariant;
 use fencepost_spec::properties::Id;
 use serde::Serialize;
 use std::io::{self, ErrorKind, IsTerminal, Write};
@@ -10,16 +11,39 @@ use std::io::{self, ErrorKind, IsTerminal, Write};
 pub const SCHEMA_VERSION: u32 = 1;
 
 /// The title of a violation, as in "Violated: atomicity (S3)".
-pub fn violation_title(id: Id) -> String {
-    format!("Violated: {}", property_names([id.name()]))
+pub fn violation_title(invariants: &[Invariant], id: Id) -> String {
+    format!("Violated: {}", names_among(invariants, [id.name()]))
 }
 
 /// Properties by name and ID, as in "atomicity (S3), fencing (S5)".
 pub fn property_names(ids: impl IntoIterator<Item = impl AsRef<str>>) -> String {
-    let name = |id: &str| {
-        Id::parse(id).map_or_else(|| id.to_owned(), |it| format!("{} ({id})", it.row().name))
+    names_among(&[], ids)
+}
+
+/// [`property_names`] in a scenario that has these invariants.
+pub fn names_among(
+    invariants: &[Invariant],
+    ids: impl IntoIterator<Item = impl AsRef<str>>,
+) -> String {
+    let label = |id: &str| match Id::parse(id) {
+        Some(parsed) => format!("{} ({id})", property_name(invariants, parsed)),
+        None => id.to_owned(),
     };
-    Vec::from_iter(ids.into_iter().map(|it| name(it.as_ref()))).join(", ")
+    Vec::from_iter(ids.into_iter().map(|it| label(it.as_ref()))).join(", ")
+}
+
+/// The name of a built-in property, or of one of these invariants.
+pub fn property_name(invariants: &[Invariant], id: Id) -> &str {
+    let invariant = invariants.iter().find(|it| it.id() == id);
+    invariant.map_or(id.row().name, Invariant::name)
+}
+
+/// What a built-in property, or one of these invariants, states.
+pub fn statement(invariants: &[Invariant], id: Id) -> String {
+    match invariants.iter().find(|it| it.id() == id) {
+        Some(invariant) => format!("In every state, {}.", invariant.condition()),
+        None => id.row().description.to_owned(),
+    }
 }
 
 /// Writes text for a person to stdout. In a terminal, it wraps long lines.

@@ -9,10 +9,11 @@ use crate::traces::{Replay, Trace, replay, text};
 use crate::{address, idle, run, warnings};
 use fencepost_runs::{Path, any_model};
 use fencepost_search::{Options, Reason};
+use fencepost_spec::condition::Condition;
 use fencepost_spec::properties::WITH_LASSOS;
 use fencepost_spec::scenario::{Entry, Seed};
 use fencepost_spec::system::{Action, Budgets, Idle, System};
-use fencepost_spec_models::query::{Condition, QueryModel, key_steps};
+use fencepost_spec_models::query::{QueryModel, key_steps};
 use fencepost_spec_models::trace_file::Expect;
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -141,7 +142,7 @@ pub fn find(plan: &Plan, limits: &Limits, progress: bool) -> Result<Outcome, Fai
 fn absent_value_hint(condition: &Condition) -> Option<String> {
     let term = condition.term_compared_with_negative()?;
     Some(format!(
-        "a value that Kafka stores as -1 is absent in the model, and fails every comparison; `not {term} >= 0` finds it"
+        "a value that Kafka stores as -1 is unset in the model, and fails every comparison; `{term} is unset` finds it"
     ))
 }
 
@@ -300,8 +301,8 @@ fn annotated<M: Model>(
     let mut violated = replay.execution.violated.iter().copied();
     replay.execution.sought = violated.find(|id| condition.names_property(id.bit()));
     for turn in key_steps(model, condition, &path.actions) {
-        let values = turn.part.values(model, &path.states[turn.step + 1]);
-        let values = Vec::from_iter(values.iter().map(|(term, it)| format!("{term} is {it}")));
+        let values = turn.values(model, &path.states);
+        let values = Vec::from_iter(values.iter().map(ToString::to_string));
         let note = match values.is_empty() {
             true => format!("{}", turn.part),
             false => format!("{} (now {})", turn.part, values.join(", ")),

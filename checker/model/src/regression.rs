@@ -8,6 +8,7 @@ use crate::model::{Catalogued, Target};
 use crate::search::{Counterexample, Searched, search, search_without_known_causes};
 use crate::traces::{Cause, Execution, Trace, replay};
 use fencepost_search::Options;
+use fencepost_spec::invariant::Invariant;
 use fencepost_spec::properties::Id;
 use fencepost_spec::system::{Budgets, System};
 use fencepost_spec_models::scenarios::Edit;
@@ -28,6 +29,8 @@ pub struct Comparison {
     pub unchanged: Vec<Id>,
     /// The violations that a `breaks` line declares, and so have no cause to compare with.
     declared: Vec<Id>,
+    /// The scenario's invariants, for their names.
+    invariants: Vec<Invariant>,
 }
 
 /// The rules to which a scenario's known violations apply: its own if it declares them, and otherwise Kafka's.
@@ -52,6 +55,7 @@ impl Comparison {
     ) -> Result<Self, Failure> {
         let mut comparison = Self::by_faults(target, baseline, searched, options)?;
         comparison.modification = target.modification();
+        comparison.invariants = target.invariants().to_vec();
         if target.title() != baseline.title() {
             let found = searched.counterexamples.iter();
             let found = found.filter(|found| !target.known_violations().contains(&found.property));
@@ -235,7 +239,9 @@ impl Comparison {
 
     /// What the result does not cover, as a sentence without its full stop.
     pub fn warning(&self) -> Option<String> {
-        let names = |ids: &[Id]| crate::output::property_names(ids.iter().map(|id| id.name()));
+        let names = |ids: &[Id]| {
+            crate::output::names_among(&self.invariants, ids.iter().map(|id| id.name()))
+        };
         match (&self.masked[..], &self.declared[..]) {
             ([], []) => None,
             ([], declared) => Some(format!(

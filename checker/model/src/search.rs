@@ -163,7 +163,7 @@ fn searched<M: Model>(
 ) -> Result<Searched, Failure> {
     let mut counterexamples = Vec::new();
     for (at, hit) in outcome.violations.iter().enumerate() {
-        let property = select::property(&hit.name)?;
+        let property = target.property(&hit.name)?;
         let budgets = observed.sampled_faults.get(at);
         let target = budgets.map_or_else(|| target.clone(), |it| target.with_faults(*it));
         let convert = |hit: &Hit<M::State, M::Action>| Counterexample {

@@ -4,6 +4,7 @@ use crate::args::RulesArg;
 use crate::exit::Failure;
 use crate::file_kind::{is_scenario, scenario_hint};
 use crate::input;
+use fencepost_spec::invariant::Invariant;
 use fencepost_spec::properties;
 use fencepost_spec::properties::{Id, PROPERTIES};
 use fencepost_spec::scenario::{self, Entry, RuleSet, overflow};
@@ -82,10 +83,17 @@ pub fn not_under_these(name: &str, sets: impl Iterator<Item = RuleSet>) -> Failu
     ))
 }
 
-/// The property with this ID or name.
+/// The built-in property with this ID or name.
 pub fn property(name: &str) -> Result<Id, Failure> {
-    let known = PROPERTIES.iter().flat_map(|row| [row.id.name(), row.name]);
-    Id::parse(name).ok_or_else(|| Failure::unlisted("property", name, known, "properties"))
+    property_among(&[], name)
+}
+
+/// The built-in property, or the one of these invariants, with this ID or name.
+pub(crate) fn property_among(invariants: &[Invariant], name: &str) -> Result<Id, Failure> {
+    let built_in = PROPERTIES.iter().flat_map(|row| [row.id.name(), row.name]);
+    let known = built_in.chain(invariants.iter().flat_map(|it| [it.id().name(), it.name()]));
+    Id::among(invariants, name)
+        .ok_or_else(|| Failure::unlisted("property", name, known, "properties"))
 }
 
 /// The runs of the named scenarios under the selected rule sets. A scenario that is named alone must support every rule set that

@@ -8,8 +8,10 @@ use fencepost_search::{
     Checks, Fingerprint, Options, Outcome, Simulation, Storage, StorageError, TooManyProperties,
     run_bfs, run_bfs_within, run_dfs, run_simulation,
 };
+use fencepost_spec::condition::{Fact, Test, Txn};
 use fencepost_spec::coverage::Cell;
-use fencepost_spec_models::query::{Fact, Observable, QueryModel, Term, Txn};
+use fencepost_spec::view::{Field, Object, Value};
+use fencepost_spec_models::query::{Observable, QueryModel};
 use stateright::Model;
 use std::any::Any;
 use std::hash::{Hash, Hasher};
@@ -197,8 +199,16 @@ impl Observable for AnyModel {
         dispatch!(Self, self, |model, M| model.holds_in(fact, M::state(state)))
     }
 
-    fn value_in(&self, term: Term, state: &AnyState) -> Option<i32> {
-        dispatch!(Self, self, |model, M| model.value_in(term, M::state(state)))
+    fn observes_test(&self, test: &Test) -> bool {
+        dispatch!(Self, self, |model| model.observes_test(test))
+    }
+
+    fn read(&self, state: &AnyState, object: Object, field: &Field) -> Value {
+        dispatch!(Self, self, |model, M| model.read(
+            M::state(state),
+            object,
+            field
+        ))
     }
 
     fn is_event(&self, fact: Fact) -> bool {

@@ -1,7 +1,7 @@
 //! A divergence in lockstep, in the notation of counterexamples.
 
 use fencepost_lockstep::{Divergence, Run};
-use fencepost_model::output::{bold, property_names};
+use fencepost_model::output::{bold, names_among};
 use fencepost_model::traces::{Trace, replay, text::all_steps};
 use fencepost_model::wrap;
 use std::path::Path;
@@ -41,7 +41,7 @@ pub(super) fn steps(divergence: &Divergence) -> String {
         text += &wrap::after("  - ", difference);
     }
     if !divergence.broken.is_empty() {
-        let properties = property_names(&divergence.broken);
+        let properties = names_among(&run.invariants, &divergence.broken);
         text += &wrap::after("  ", &format!("The implementation violates {properties}."));
     }
     text

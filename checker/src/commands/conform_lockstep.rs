@@ -70,7 +70,7 @@ impl Compared {
                 true => (Verdict::Differs, step),
                 false => (
                     Verdict::Violated,
-                    format!("{step}, which violates {}", list(&divergence.broken)),
+                    format!("{step}, which violates {}", list(run, &divergence.broken)),
                 ),
             };
         }
@@ -86,8 +86,8 @@ impl Compared {
             let reason = format!(
                 "every step agrees, but both sides violate {}, and the scenario declares {}. `fencepost check` shows the \
                  violations, and a `breaks:` line declares them",
-                list(violated),
-                list(expected)
+                list(run, violated),
+                list(run, expected)
             );
             let verdict = if has_undeclared {
                 Verdict::Violated
@@ -222,16 +222,19 @@ pub(super) fn text(
         "  properties checked on {} states and {} steps of the implementation: {} violated{}",
         properties.states,
         properties.steps,
-        list(&properties.violated),
+        list(run, &properties.violated),
         if properties.ok && properties.violated.len() < properties.expected.len() {
             format!(
                 ", as expected; Kafka's rules violate {} in the full scenario",
-                list(&properties.expected)
+                list(run, &properties.expected)
             )
         } else if properties.ok {
             ", as expected".to_owned()
         } else {
-            format!(", but the scenario declares {}", list(&properties.expected))
+            format!(
+                ", but the scenario declares {}",
+                list(run, &properties.expected)
+            )
         }
     );
     for row in &run.hidden_reasons {
@@ -274,11 +277,11 @@ fn of_kinds(run: &Run) -> String {
     }
 }
 
-fn list(names: &[&str]) -> String {
+fn list(run: &Run, names: &[&str]) -> String {
     if names.is_empty() {
         "none".to_owned()
     } else {
-        fencepost_model::output::property_names(names)
+        fencepost_model::output::names_among(&run.invariants, names)
     }
 }
 

@@ -258,7 +258,7 @@ fn text(file: &Trace, happened: &Ending, ok: bool) -> String {
         for property in run.execution.violated {
             text += &format!(
                 "  Under the trace's rules, it violates {} too.\n",
-                fencepost_model::output::property_names([property.name()])
+                file.target.labels([property.name()])
             );
         }
         for (step, fix) in trace_file(file).iter().flat_map(lockstep::disabled_fixes) {

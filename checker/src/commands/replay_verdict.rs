@@ -6,7 +6,6 @@
 use fencepost_conformance::suite::Observation;
 use fencepost_junit::{Case, Verdict};
 use fencepost_model::notation::Meaning;
-use fencepost_model::output::property_names;
 use fencepost_model::traces::{Execution, Replay, Trace, text};
 use fencepost_model::wrap;
 use fencepost_spec::actors::partition::Partition;
@@ -64,7 +63,7 @@ impl Violation {
         property: Id,
         observation: Option<&Observation>,
     ) -> (Self, String) {
-        let name = property_names([property.name()]);
+        let name = trace.target.labels([property.name()]);
         let Some(observation) = observation else {
             let reason =
                 format!("The replay stopped before it could tell whether {name} is violated.");

@@ -4,6 +4,7 @@ use super::history::History;
 use super::node::Node;
 use super::packet::{Packet, Timer};
 use super::state::{SystemState, in_flight};
+use super::system::compact;
 use super::topology::Topology;
 use crate::actors::{Address, Input};
 use crate::properties::terminal;
@@ -48,32 +49,74 @@ pub(super) fn actions(model: &Actors, state: &SystemState, actions: &mut Vec<Sys
     actions.retain(|it| protocol_action(it).is_some_and(|own| system.admit(state, &own).is_some()));
 }
 
-/// Runs an actor's handler, with the environment's part of the step around it.
+/// Takes a step, and evaluates the properties where that completes it.
 pub(super) fn step(
     model: &Actors,
     last: &SystemState,
     action: &SystemAction,
 ) -> Option<SystemState> {
+    let system = &model.cfg.model;
+    let mut next = deliver(model, last, action)?;
+    // The step is enabled only if its signals are accepted.
+    let completed = match next_signal(&next) {
+        Some(signal) => Some(after_signals(model, &next, &signal)?),
+        None => None,
+    };
+    // To an invariant, a step and its signals are one step. The history carries the result to the state after the last signal.
+    if system.has_invariants()
+        && let Some(own) = protocol_action(action)
+    {
+        let end = completed.as_ref().unwrap_or(&next);
+        let mut after = compact(end);
+        system.monitor_invariants(&compact(last), Some((&own, &sent(last, end))), &mut after);
+        next.history.of_invariants = after.ghost_history;
+        next.history.violated_by_steps |= after.ghost_violated;
+    }
+    if completed.is_none() {
+        evaluate(system, &mut next);
+    }
+    Some(next)
+}
+
+/// Runs an actor's handler, with the environment's part of the step around it.
+fn deliver(model: &Actors, last: &SystemState, action: &SystemAction) -> Option<SystemState> {
     let (system, own) = (&model.cfg.model, protocol_action(action));
     let mut next = match &own {
         Some(own) => take(model, last, action, own)?,
         None => model.next_state(last, action.clone())?,
     };
     monitor_delivery(model, last, action, &mut next);
-    if !system.finish_step(last, own.as_ref(), &sent(system, last, &next), &mut next) {
-        return None;
+    // Only the check of a changed guard order reads the messages.
+    let is_reordered = system.rules.precedence != Precedence::KAFKA;
+    let messages = if is_reordered {
+        sent(last, &next)
+    } else {
+        Vec::new()
+    };
+    system
+        .finish_step(last, own.as_ref(), &messages, &mut next)
+        .then_some(next)
+}
+
+/// The state once every signal is delivered; `None` if one is not accepted.
+fn after_signals(
+    model: &Actors,
+    state: &SystemState,
+    signal: &SystemAction,
+) -> Option<SystemState> {
+    let mut state = deliver(model, state, signal)?;
+    while let Some(signal) = next_signal(&state) {
+        state = deliver(model, &state, &signal)?;
     }
-    match next_signal(&next) {
-        // The step is enabled only if its signals are accepted.
-        Some(rest) => drop(step(model, &next, &rest)?),
-        None => evaluate(system, &mut next),
-    }
-    Some(next)
+    Some(state)
 }
 
 /// Evaluates the invariants of a state once, for all properties.
 pub(super) fn evaluate(system: &System, state: &mut SystemState) {
     state.history.violated = system.violated_by_world(state);
+    if system.has_invariants() {
+        state.history.violated |= system.violated_invariants(&compact(state));
+    }
     state.history.violated_if_terminal = terminal::violated(system, state);
 }
 
@@ -174,11 +217,8 @@ fn monitor_delivery(
     }
 }
 
-/// The messages that a step has sent. Only the check of a changed guard order reads them.
-fn sent(system: &System, last: &SystemState, next: &SystemState) -> Vec<Message> {
-    if system.rules.precedence == Precedence::KAFKA {
-        return Vec::new();
-    }
+/// The messages that a step has sent.
+fn sent(last: &SystemState, next: &SystemState) -> Vec<Message> {
     let copies = |state: &SystemState, message| state.network().filter(|it| *it == message).count();
     let new = next
         .network()

@@ -1,5 +1,6 @@
 //! The model's auxiliary variable, which no actor reads.
 
+use crate::invariant::GhostHistory;
 use crate::protocol::fault::Budgets;
 use crate::protocol::property_id::Id;
 use crate::protocol::types::ProducerIndex;
@@ -13,7 +14,9 @@ pub struct History {
     pub(super) newest_instance: [Option<ProducerIndex>; 2],
     /// The properties that a step has violated.
     pub(super) violated_by_steps: u32,
-    /// These and the invariants that the state violates, computed once for all properties.
+    /// [`Actors::ghost_history`](crate::system::Actors::ghost_history).
+    pub(super) of_invariants: GhostHistory,
+    /// The properties that a step or the state violates, computed once for all properties.
     pub(super) violated: u32,
     /// What the state violates if no action is enabled, such as S1 for an acknowledged commit that lacks a marker.
     pub(super) violated_if_terminal: u32,

@@ -5,8 +5,8 @@ use super::history::History;
 use super::node::Node;
 use super::state::SystemState;
 use super::topology::Topology;
-use crate::properties::{self, Id, Kind};
-use crate::protocol::property_id::PROPERTIES;
+use crate::properties::{self, Id};
+use crate::protocol::property_id::NAMES;
 use crate::protocol::short_list::ShortList;
 use crate::protocol::types::List;
 use crate::scenario::Granularity;
@@ -39,8 +39,11 @@ impl ActorSystem {
         ];
         (scenario.granularity, scenario.prune) = (Granularity::E0, false);
         let topology = Arc::new(Topology::new(model));
+        let initial = topology.model.initial();
         let history = History {
             budgets: topology.model.scenario.budgets,
+            violated_by_steps: initial.ghost_violated,
+            of_invariants: initial.ghost_history,
             ..History::default()
         };
         let nodes = topology.addresses.iter().map(|address| Node {
@@ -51,7 +54,9 @@ impl ActorSystem {
             .actors(nodes)
             .init_network(Network::new_unordered_nonduplicating([]));
         for (id, holds) in
-            properties::invariants!(|model, state, bit| !environment::violates(model, state, bit))
+            properties::invariants!(topology.model, |model, state, bit| !environment::violates(
+                model, state, bit
+            ))
         {
             actors = actors.property(Expectation::Always, id.name(), holds);
         }
@@ -105,14 +110,14 @@ impl ActorSystem {
 
     /// The condition of the `ActorModel`'s property with this bit.
     fn holds(&self, state: &SystemState, bit: u32) -> bool {
-        let name = PROPERTIES[bit.trailing_zeros() as usize].id.name();
+        let name = NAMES[bit.trailing_zeros() as usize];
         let mut declared = self.actors.properties.iter().filter(|it| it.name == name);
         declared.all(|property| (property.condition)(&self.actors, state))
     }
 }
 
 /// A copy of the state as the compact system stores it, for display and comparison.
-fn compact(state: &SystemState) -> State {
+pub(super) fn compact(state: &SystemState) -> State {
     let mut network = List::from_iter(state.network().copied());
     network.sort_short();
     let threads = state
@@ -132,6 +137,7 @@ fn compact(state: &SystemState) -> State {
             budgets: state.history.budgets.into(),
             ghost_newest: state.history.newest_instance,
             ghost_violated: state.history.violated_by_steps,
+            ghost_history: state.history.of_invariants,
         },
         pause_order: threads.collect(),
     }
@@ -159,7 +165,8 @@ impl Model for ActorSystem {
 
     fn properties(&self) -> Vec<Property<Self>> {
         let is_declared = |id: &Id| self.actors.properties.iter().any(|it| it.name == id.name());
-        let declared = properties::invariants!(Self::holds).filter(|(id, _)| is_declared(id));
+        let declared =
+            properties::invariants!(self.system(), Self::holds).filter(|(id, _)| is_declared(id));
         declared
             .map(|(id, holds)| Property::always(id.name(), holds))
             .collect()
@@ -181,10 +188,18 @@ impl Model for ActorSystem {
     fn format_step(&self, last: &SystemState, action: SystemAction) -> Option<String> {
         let next = self.next_state(last, action)?;
         let [before, after] = [last, &next].map(|it| compact(it).facts());
-        let violated = PROPERTIES
-            .iter()
-            .filter(|it| it.kind == Kind::Safety && self.violates_any(&next, it.id.bit()));
-        let violated = violated.map(|it| format!("violates {}: {}", it.id.name(), it.name));
+        let system = self.system();
+        let violated = system
+            .safety_properties()
+            .filter(|id| self.violates_any(&next, id.bit()));
+        let violated = violated.map(|id| {
+            let invariant = system.scenario.invariant(id);
+            format!(
+                "violates {}: {}",
+                id.name(),
+                invariant.map_or(id.row().name, |it| it.name())
+            )
+        });
         let changes = changes(&before, &after);
         Some(
             changes

@@ -1,8 +1,9 @@
 //! Evaluates every property on a state of the [`System`], and makes that a stateright [`Model`].
 
 use super::{safety, terminal};
+use crate::invariant::Invariant;
 use crate::protocol::message::Message;
-use crate::protocol::property_id::Id;
+use crate::protocol::property_id::{Id, Kind, PROPERTIES};
 use crate::scenario::RuleSet;
 use crate::system::{Action, Actors, State, System, World};
 use stateright::{Model, Property};
@@ -45,7 +46,18 @@ impl<M: Copy> Subject<M> {
 impl System {
     /// The safety properties that `state` violates, as a mask of bits.
     pub fn violated(&self, state: &State) -> u32 {
-        self.violated_by_world(&state.world)
+        let built_in = self.violated_by_world(&state.world);
+        match self.has_invariants() {
+            true => built_in | self.violated_invariants(state),
+            false => built_in,
+        }
+    }
+
+    /// The safety properties that it checks: the built-in ones, and the scenario's invariants.
+    pub fn safety_properties(&self) -> impl Iterator<Item = Id> {
+        let built_in = PROPERTIES.iter().filter(|row| row.kind == Kind::Safety);
+        let invariants = self.scenario.invariants.iter().map(Invariant::id);
+        built_in.map(|row| row.id).chain(invariants)
     }
 
     /// The invariants of one subject that `state` violates.
@@ -121,17 +133,15 @@ pub fn witness(id: Id) -> Option<Witness> {
     })
 }
 
-/// Declares each safety property to stateright, given whether a model's state satisfies the property with a given bit. stateright takes
+/// Declares each safety property of a system to stateright, given whether a model's state satisfies the property with a given bit. stateright takes
 /// plain functions, so there is one for each bit.
 macro_rules! invariants {
-    ($holds:expr) => {
-        $crate::properties::invariants!($holds, 0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31)
+    ($system:expr, $holds:expr) => {
+        $crate::properties::invariants!($system, $holds, 0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31)
     };
-    ($holds:expr, $($bit:literal)+) => {{
+    ($system:expr, $holds:expr, $($bit:literal)+) => {{
         let conditions: [fn(&_, &_) -> bool; 32] = [$(|model, state| $holds(model, state, 1 << $bit)),+];
-        let rows = $crate::protocol::property_id::PROPERTIES.iter().zip(conditions);
-        rows.filter(|(row, _)| row.kind == $crate::protocol::property_id::Kind::Safety)
-            .map(|(row, holds)| (row.id, holds))
+        $system.safety_properties().map(move |id| (id, conditions[id as usize]))
     }};
 }
 
@@ -154,7 +164,8 @@ impl Model for System {
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
-        let invariants = invariants!(|system: &Self, state, bit| !system.violates(state, bit));
+        let invariants = invariants!(self, |system: &Self, state, bit| !system
+            .violates(state, bit));
         invariants
             .map(|(id, holds)| Property::always(id.name(), holds))
             .collect()

@@ -9,20 +9,57 @@ pub enum Kind {
     Liveness,
 }
 
+/// The bit of a scenario's first invariant. The built-in properties have the lower ones.
+const FIRST_INVARIANT: usize = 24;
+
+impl Id {
+    /// Whether it stands for one of a scenario's own invariants.
+    pub fn is_invariant(self) -> bool {
+        self >= Self::I1
+    }
+
+    fn all() -> impl Iterator<Item = Self> {
+        PROPERTIES.iter().map(|row| row.id).chain(Self::INVARIANTS)
+    }
+}
+
+impl Row {
+    const fn of_invariant(id: Id) -> Self {
+        Self {
+            id,
+            kind: Kind::Safety,
+            name: "invariant",
+            description: "An invariant of the scenario holds in every state.",
+            source: "the scenario",
+        }
+    }
+}
+
 macro_rules! properties {
     ($($id:ident $kind:ident $name:literal $description:literal $source:literal),+ $(,)?) => {
+        properties! { @with I2 I3 I4 I5 I6 I7 I8; $($id $kind $name $description $source),+ }
+    };
+    (@with $($invariant:ident)+; $($id:ident $kind:ident $name:literal $description:literal $source:literal),+) => {
         /// A property's id.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        pub enum Id { $(#[doc = $description] $id),+ }
+        pub enum Id {
+            $(#[doc = $description] $id,)+
+            /// A scenario's first invariant.
+            I1 = FIRST_INVARIANT as isize,
+            $(#[doc = "One of a scenario's further invariants."] $invariant),+
+        }
 
         impl Id {
+            /// The IDs of a scenario's own invariants, in the order of its lines.
+            pub const INVARIANTS: [Self; 8] = [Self::I1, $(Self::$invariant),+];
+
             /// The id as it is written.
             pub fn name(self) -> &'static str {
-                match self { $(Self::$id => stringify!($id)),+ }
+                NAMES[self as usize]
             }
         }
 
-        /// Every property, in the order of its bit.
+        /// Every built-in property, in the order of its bit.
         pub const PROPERTIES: &[Row] = &[$(Row {
             id: Id::$id,
             kind: Kind::$kind,
@@ -31,8 +68,16 @@ macro_rules! properties {
             source: $source,
         }),+];
 
-        /// The names of all properties, in the order of their bits.
-        pub const NAMES: &[&str] = &[$(stringify!($id)),+];
+        /// The ID of each bit of a mask; empty for a bit that no property has.
+        pub const NAMES: &[&str] = &{
+            let mut names = [""; u32::BITS as usize];
+            $(names[Id::$id as usize] = stringify!($id);)+
+            names[Id::I1 as usize] = "I1";
+            $(names[Id::$invariant as usize] = stringify!($invariant);)+
+            names
+        };
+
+        static INVARIANT_ROWS: [Row; 8] = [Row::of_invariant(Id::I1), $(Row::of_invariant(Id::$invariant)),+];
 
         /// A property.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,23 +102,23 @@ macro_rules! properties {
 
             /// Parses a property's ID or its name, such as `S1`, `no lost commit` or `no-lost-commit`, ignoring case.
             pub fn parse(name: &str) -> Option<Self> {
-                PROPERTIES
-                    .iter()
-                    .find(|r| r.id.name().eq_ignore_ascii_case(name) || crate::spelling::is_same_name(r.name, name))
-                    .map(|r| r.id)
+                Self::all().find(|id| {
+                    id.name().eq_ignore_ascii_case(name)
+                        || !id.is_invariant() && crate::spelling::is_same_name(id.row().name, name)
+                })
             }
 
-            /// Its row.
+            /// Its row. Only its scenario has the name and the statement of an invariant.
             pub fn row(self) -> &'static Row {
-                &PROPERTIES[self as usize]
+                match (self as usize).checked_sub(FIRST_INVARIANT) {
+                    Some(position) => &INVARIANT_ROWS[position],
+                    None => &PROPERTIES[self as usize],
+                }
             }
 
             /// The ids in a mask, in order.
             pub fn in_mask(mask: u32) -> impl Iterator<Item = Self> {
-                PROPERTIES
-                    .iter()
-                    .map(|r| r.id)
-                    .filter(move |id| mask & id.bit() != 0)
+                Self::all().filter(move |id| mask & id.bit() != 0)
             }
         }
     };

@@ -102,6 +102,7 @@ impl Scenario {
             seed: Seed::Fresh,
             verification: true,
             stale_routing: false,
+            invariants: Vec::new(),
             ghost_key: 0,
         }
     }

@@ -3,6 +3,7 @@
 use super::Scenario;
 pub use super::rule_set::RuleSet;
 use super::variant::Variant;
+use crate::invariant::Invariant;
 use crate::protocol::fault::Fault;
 use crate::protocol::property_id::Id;
 use crate::protocol::types::*;
@@ -168,6 +169,11 @@ impl Entry {
     pub fn known_violations(&self, rules: RuleSet) -> Vec<Id> {
         let run = self.runs.iter().filter(|(set, _)| *set == rules);
         run.flat_map(|(_, ids)| ids).copied().collect()
+    }
+
+    /// Its own invariants.
+    pub fn invariants(&self) -> &[Invariant] {
+        &self.scenario.invariants
     }
 
     /// The client library of each producer.

@@ -30,6 +30,7 @@ pub const CROWDS: [&str; 2] = ["crowd", "crowd-wide"];
 use crate::actors::consumer::Subscription;
 use crate::actors::partition::Pace;
 use crate::actors::producer::Workload;
+use crate::invariant::Invariant;
 use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::message::RequestKind;
 use crate::protocol::types::*;
@@ -84,6 +85,8 @@ pub struct Scenario {
     pub verification: bool,
     /// Whether clients and leaders may contact a deposed coordinator even after a peer has seen its successor.
     pub stale_routing: bool,
+    /// Its own invariants.
+    pub invariants: Vec<Invariant>,
     /// The ghost numbering: 0 except in the test that changes it.
     pub ghost_key: u8,
 }

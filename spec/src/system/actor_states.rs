@@ -12,6 +12,7 @@ use crate::actors::manager::Manager;
 use crate::actors::partition::Partition;
 use crate::actors::producer::Producer;
 use crate::actors::transaction_log::tail::TimedOut;
+use crate::invariant::GhostHistory;
 use crate::protocol::clone_in_place::write_over;
 use crate::protocol::fault::Budgets;
 use crate::protocol::message::Message;
@@ -48,6 +49,8 @@ pub struct Actors {
     pub ghost_newest: [Option<ProducerIndex>; 2],
     /// The properties that a step has violated, as a bit mask.
     pub ghost_violated: u32,
+    /// What the scenario's invariants remember of earlier steps.
+    pub ghost_history: GhostHistory,
 }
 
 impl Clone for Actors {
@@ -80,6 +83,7 @@ impl Clone for Actors {
             budgets,
             ghost_newest,
             ghost_violated,
+            ghost_history,
         } = source;
         write_over(&mut self.producers, producers);
         write_over(&mut self.coordinators, coordinators);
@@ -91,6 +95,7 @@ impl Clone for Actors {
         self.budgets.clone_from(budgets);
         (self.manager, self.version) = (*manager, *version);
         (self.ghost_newest, self.ghost_violated) = (*ghost_newest, *ghost_violated);
+        self.ghost_history = *ghost_history;
     }
 }
 
@@ -122,6 +127,7 @@ impl Actors {
             budgets: scenario.budgets.into(),
             ghost_newest: [None; 2],
             ghost_violated: 0,
+            ghost_history: GhostHistory::default(),
         };
         if scenario.follower {
             for partition in &mut state.partitions {

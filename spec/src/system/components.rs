@@ -10,6 +10,7 @@ use crate::actors::group::Group;
 use crate::actors::manager::Manager;
 use crate::actors::partition::Partition;
 use crate::actors::producer::Producer;
+use crate::invariant::GhostHistory;
 use crate::protocol::fault::Budgets;
 use crate::protocol::types::{ProducerIndex, TransactionVersion};
 
@@ -34,6 +35,7 @@ pub struct Shared {
     pub(super) version: TransactionVersion,
     pub(super) ghost_newest: [Option<ProducerIndex>; 2],
     pub(super) ghost_violated: u32,
+    pub(super) ghost_history: GhostHistory,
     pub(super) pause_order: PauseOrder,
 }
 
@@ -88,12 +90,14 @@ impl State {
             version,
             ghost_newest,
             ghost_violated,
+            ghost_history,
         } = self.world;
         let shared = Shared {
             manager,
             version,
             ghost_newest,
             ghost_violated,
+            ghost_history,
             pause_order: self.pause_order.clone(),
         };
         let mut components = vec![(0, Component::Shared(shared))];
@@ -116,7 +120,7 @@ impl State {
         let world = &mut self.world;
         (world.manager, world.version) = (shared.manager, shared.version);
         (*world.budgets, world.ghost_newest) = (*budgets, shared.ghost_newest);
-        world.ghost_violated = shared.ghost_violated;
+        (world.ghost_violated, world.ghost_history) = (shared.ghost_violated, shared.ghost_history);
         self.pause_order.clone_from(&shared.pause_order);
         for_each_part!(world, |position, part, _, unwrap| {
             let source = unwrap(at(position));

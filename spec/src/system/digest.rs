@@ -56,6 +56,7 @@ impl Hash for State {
             budgets,
             ghost_newest,
             ghost_violated,
+            ghost_history,
         } = &self.world;
         // The fields of `Shared`, in its order.
         let shared = (
@@ -63,6 +64,7 @@ impl Hash for State {
             version,
             ghost_newest,
             ghost_violated,
+            ghost_history,
             &self.pause_order,
         );
         let mut sum = Sum::default();
@@ -121,9 +123,16 @@ impl Actors {
             budgets: _,
             ghost_newest,
             ghost_violated,
+            ghost_history,
         } = self;
         let parts = (producers, coordinators, log, partitions, group, consumers);
-        let shared = (manager, version, ghost_newest, ghost_violated);
+        let shared = (
+            manager,
+            version,
+            ghost_newest,
+            ghost_violated,
+            ghost_history,
+        );
         (parts, network, shared)
     }
 }

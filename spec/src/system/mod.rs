@@ -68,6 +68,7 @@ use crate::actors::consumer::ConsumerContext;
 use crate::actors::manager::Manager;
 use crate::actors::partition::LeaderContext;
 use crate::actors::producer::{ProducerContext, Workload};
+use crate::invariant::Recorder;
 use crate::protocol::types::{PartitionIndex, ProducerIndex, TransactionVersion};
 use crate::rules::{Client, ProtocolRules};
 use crate::scenario::{Entry, Granularity, RuleSet, Scenario};
@@ -80,12 +81,17 @@ pub struct System {
     pub scenario: Scenario,
     /// The rules.
     pub rules: ProtocolRules,
+    pub(crate) recorder: Recorder,
 }
 
 impl System {
     /// The model of `scenario` under `rules`.
     pub fn new(scenario: Scenario, rules: ProtocolRules) -> Self {
-        Self { scenario, rules }
+        Self {
+            recorder: Recorder::new(&scenario.invariants),
+            scenario,
+            rules,
+        }
     }
 
     /// The model of a built-in or user-defined scenario under a rule set.
@@ -102,10 +108,14 @@ impl System {
 
     /// The initial state.
     pub fn initial(&self) -> State {
-        State {
+        let mut state = State {
             world: Actors::new(&self.scenario, &self.rules),
             pause_order: PauseOrder::default(),
+        };
+        if self.has_invariants() {
+            self.monitor_invariants(&state.clone(), None, &mut state);
         }
+        state
     }
 
     /// What a step of a broker reads while `version` is the finalized `transaction.version`.

@@ -121,6 +121,9 @@ impl System {
         self.settle(before, next);
         let is_allowed =
             self.finish_step(&before.world, Some(action), &out.messages, &mut next.world);
+        if is_allowed && self.has_invariants() {
+            self.monitor_invariants(before, Some((action, &out.messages)), next);
+        }
         next.seal();
         is_allowed
     }

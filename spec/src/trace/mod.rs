@@ -18,6 +18,7 @@ pub use changes::{Change, changes};
 pub use facts::{Fact, FactList, fact_list, facts};
 pub use lasso::NoLasso;
 pub use line::Line;
+pub(crate) use line::in_flight;
 pub use parse::actors;
 pub use replay::{NotEnabled, Replayed, position_of_line};
 pub use value::ValueKind;

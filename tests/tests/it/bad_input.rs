@@ -3,9 +3,9 @@
 use crate::support::{code, fencepost, stderr};
 use fencepost_model::traces::Trace;
 use fencepost_model::{model, select};
+use fencepost_spec::condition::Condition;
 use fencepost_spec::properties::PROPERTIES;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec_models::query::Condition;
 use std::fs;
 
 fn refused(arguments: &[&str], expected: &str) {

@@ -3,7 +3,7 @@
 use fencepost_model::args::{Limits, RulesArg, UserInputs};
 use fencepost_model::exit::Failure;
 use fencepost_model::model::{self, SCENARIOS, Target};
-use fencepost_spec_models::query::{Condition, ParseError};
+use fencepost_spec::condition::{Condition, ParseError};
 use fencepost_spec_models::scenarios::Edit;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;

@@ -4,7 +4,6 @@ use fencepost_model::address;
 use fencepost_model::exit::{Failure, abbreviated};
 use fencepost_model::model::Target;
 use fencepost_model::numbers::count;
-use fencepost_model::output::property_names;
 use fencepost_model::plan::properties::Checked;
 use fencepost_model::reachability::{Match, Outcome};
 use fencepost_model::regression::Comparison;
@@ -58,7 +57,7 @@ pub(super) fn of_check(target: &Target, results: &[Checked]) -> Result<Markup, F
                 p { "No violation in " (states) " states, but the search stopped early: " (reason) "." }
             }
             (false, _) => {
-                h2.violated { "Violated: " (property_names(&violated)) }
+                h2.violated { "Violated: " (target.labels(&violated)) }
                 @match incomplete {
                     None => p { "All " (states) " states were searched." },
                     Some(reason) => p { "The other properties are inconclusive, because the search stopped after " (states) " states: " (reason) "." },
@@ -80,7 +79,7 @@ fn counterexample(found: &Counterexample, comparison: &Comparison) -> Result<Mar
     let (id, target, replay) = (found.property, &found.trace.target, replay(&found.trace)?);
     let fragment = address::fragment(&replay.choices, None);
     Ok(html! {
-        h3 { (property_names([id.name()])) }
+        h3 { (target.labels([id.name()])) }
         @if let Some(cause) = comparison.cause(found, &replay.execution) { p { "Cause: " (cause) "." } }
         p { a.open href={ (address::page(target)) "?at=" (id.name()) (fragment) } {
             "Open the counterexample (" (replay.choices.len()) " steps)"

@@ -3,8 +3,8 @@
 use super::page;
 use crate::ask::{Form, MAX_SECONDS, MAX_STATES};
 use fencepost_model::model::MUTANTS;
+use fencepost_spec::condition::EXAMPLES;
 use fencepost_spec::rules::Rule;
-use fencepost_spec_models::query::EXAMPLES;
 use maud::{Markup, html};
 
 /// A rule with more values than this, such as a cell of a decision table, must be typed.

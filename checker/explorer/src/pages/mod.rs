@@ -66,7 +66,7 @@ fn property(model: &Target, id: Id) -> Markup {
         @if CROWDS.contains(&model.scenario.name.as_str()) {
             span.broken title="Too large to search for a counterexample" { (label(id)) }
         } @else {
-            a.broken href=(address::counterexample(model, id)) title=(id.row().description) { (label(id)) }
+            a.broken href=(address::counterexample(model, id)) title=(fencepost_model::output::statement(model.invariants(), id)) { (model.labels([id.name()])) }
         }
     }
 }

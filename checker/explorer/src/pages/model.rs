@@ -119,7 +119,7 @@ fn about(model: &Target, property: Option<Id>, trace: Option<(Option<&str>, Trac
                 (trace.description)
                 @if let Some(name) = name { " " a href={ "/trace/" (address::encode(name)) } { (name) } }
             } @else if let Some(id) = property {
-                b { (fencepost_model::output::property_names([id.name()])) ". " } (model.description())
+                b { (model.labels([id.name()])) ". " } (model.description())
             } @else {
                 (model.description())
             }

@@ -3,7 +3,7 @@
 use super::incident::{ExpectedOutcome, Incident};
 use crate::causes::Constraints;
 use fencepost_model::exit::Failure;
-use fencepost_spec_models::query::Condition;
+use fencepost_spec::condition::Condition;
 
 /// The model's scenarios have two transactional IDs and two partitions, so a query covers at most the first two of each.
 const MOST: usize = 2;

@@ -152,6 +152,9 @@ pub struct Scenarios {
     /// Instead, list the faults that a scenario can have.
     #[arg(long, conflicts_with = "names")]
     pub faults: bool,
+    /// Instead, list the variables that a condition or an invariant can name, in one scenario or in any.
+    #[arg(long, conflicts_with = "faults")]
+    pub variables: bool,
 }
 
 /// `fencepost rules`.

@@ -12,9 +12,9 @@ use crate::select::{self, Run};
 use crate::traces::Cause;
 use crate::traces::text::{self, NAMES};
 use crate::{idle, program, warnings};
+use fencepost_spec::condition::{Condition, EXAMPLES, ParseError};
 use fencepost_spec::scenario::{self, Profile};
 use fencepost_spec::system::Idle;
-use fencepost_spec_models::query::{Condition, EXAMPLES, ParseError};
 use serde::Serialize;
 use std::fmt::Write;
 
@@ -253,7 +253,7 @@ struct Example {
 /// Lists the supported queries.
 fn list(json: bool) -> Result<Exit, Failure> {
     if json {
-        let to_example = |it: &fencepost_spec_models::query::Example| Example {
+        let to_example = |it: &fencepost_spec::condition::Example| Example {
             condition: it.asks,
             description: it.description,
             scenario: it.scenario.to_owned(),

@@ -13,6 +13,7 @@ mod rules;
 mod scenarios;
 mod table;
 mod values;
+mod variables;
 
 use crate::args::{Command, OutputOptions};
 use crate::exit::{Exit, Failure};

@@ -27,13 +27,12 @@ struct Report<'a> {
     skipped: Vec<&'static str>,
 }
 
-fn expectation(expect: &Expect) -> String {
+fn expectation(Trace { expect, target, .. }: &Trace) -> String {
     match expect {
         Expect::Holds => "holds".to_owned(),
-        Expect::Violates(ids) => format!(
-            "violates {}",
-            property_names(ids.iter().map(|id| id.name()))
-        ),
+        Expect::Violates(ids) => {
+            format!("violates {}", target.labels(ids.iter().map(|id| id.name())))
+        }
         Expect::Witness(id) => format!("a witness of {}", property_names([id.name()])),
         Expect::Lasso(id, step) => format!(
             "violates {} in a cycle after step {step}",
@@ -59,7 +58,7 @@ pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
         not_enabled: replayed.as_ref().err(),
         skipped: Vec::from_iter(omitted(&trace.target, None)),
     };
-    let expected = expectation(&trace.expect);
+    let expected = expectation(&trace);
     let (verdict, reason) = match &replayed {
         Err(error) => (Verdict::Differs, error.to_string()),
         Ok(run) if !run.as_expected => (Verdict::Differs, format!("expected: {expected}")),
@@ -98,7 +97,7 @@ fn conclusion(trace: &Trace, replay: &Replay) -> String {
     );
     let violated = match violated.as_slice() {
         [] => "nothing".to_owned(),
-        ids => property_names(ids.iter().map(|id| id.name())),
+        ids => trace.target.labels(ids.iter().map(|id| id.name())),
     };
     let verdict = if replay.as_expected {
         "as expected"
@@ -107,7 +106,7 @@ fn conclusion(trace: &Trace, replay: &Replay) -> String {
     };
     let mut text = text::ending(trace, false).map_or_else(String::new, |it| format!("  {it}\n"));
     text += &wrap::after("  Violated at the end: ", &format!("{violated}."));
-    text += &format!("  Expected: {}: {verdict}.\n", expectation(&trace.expect));
+    text += &format!("  Expected: {}: {verdict}.\n", expectation(trace));
     if let Some(omitted) = omitted(&trace.target, None) {
         text += &wrap::after("  Not checked: ", &format!("{omitted}."));
     }

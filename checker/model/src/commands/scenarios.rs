@@ -38,6 +38,9 @@ pub(super) fn run(args: &Scenarios, json: bool) -> Result<Exit, Failure> {
     if args.faults {
         return faults(json);
     }
+    if args.variables {
+        return super::variables::run(&args.names, json);
+    }
     let scenarios = match args.names.as_slice() {
         [] => SCENARIOS.iter().map(listed).collect(),
         [name] if overflow::is_selected_by(name) => overflow::all()

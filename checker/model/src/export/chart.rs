@@ -58,7 +58,7 @@ impl Chart {
         let lane = |actor: &Actor| actors.iter().take_while(|other| **other != actor).count();
         let steps = shown.iter().map(|&at| Step {
             number: at + 1,
-            items: items(&run.steps[at], &lane),
+            items: items(run, &run.steps[at], &lane),
         });
         Self {
             steps: steps.collect(),
@@ -68,7 +68,7 @@ impl Chart {
     }
 }
 
-fn items(step: &traces::Step, lane: &dyn Fn(&Actor) -> usize) -> Vec<Item> {
+fn items(run: &Execution, step: &traces::Step, lane: &dyn Fn(&Actor) -> usize) -> Vec<Item> {
     let mut items = Vec::from_iter(step.rows().into_iter().map(|row| Item {
         sender: row.sender.as_ref().map(lane),
         lane: lane(&row.actor),
@@ -94,7 +94,7 @@ fn items(step: &traces::Step, lane: &dyn Fn(&Actor) -> usize) -> Vec<Item> {
     items.extend(
         step.violates
             .iter()
-            .map(|id| note(violation_title(*id), Style::Violation)),
+            .map(|id| note(violation_title(&run.invariants, *id), Style::Violation)),
     );
     items
 }

@@ -26,7 +26,7 @@ fn explanation(trace: &Trace, replay: &Replay) -> Option<Explanation> {
     let id = replay.violation(trace)?;
     let cause = Cause::of(&trace.target, id, run);
     let summary = html! {
-        h3 { (crate::output::violation_title(id)) }
+        h3 { (crate::output::violation_title(&run.invariants, id)) }
         @if let Some(cause) = &cause {
             p { b { "Cause: " } (cause.text) "."
                 @for name in &cause.references { " " (reference(name)) }
@@ -40,7 +40,7 @@ fn explanation(trace: &Trace, replay: &Replay) -> Option<Explanation> {
     let details = html! {
         @if let Some(mechanism) = cause.as_ref().and_then(|cause| cause.mechanism) { p { b { "Why: " } (mechanism) } }
         @if let Some(setting) = &run.setting { p { b { "Setting: " } (setting) } }
-        p { b { "Property: " } (id.row().description) }
+        p { b { "Property: " } (crate::output::statement(&run.invariants, id)) }
     };
     Some(Explanation { summary, details })
 }

@@ -56,7 +56,7 @@ pub(super) fn timeline(world: Option<&System>, trace: &Trace, replay: &Replay) -
                         p.remark { @if index == 0 && step.shows_defect() { b.tag.defect { "◆ defect" } " " } (remark) }
                     }
                     @if !step.violates.is_empty() {
-                        p.violated { @for id in &step.violates { span { (violation_title(*id)) } " " } }
+                        p.violated { @for id in &step.violates { span { (violation_title(&run.invariants, *id)) } " " } }
                     }
                 }
             }

@@ -14,7 +14,9 @@ mod progress;
 pub(crate) use history::Evidence;
 pub use history::{Harm, History};
 
+use fencepost_spec::invariant::Invariant;
 use fencepost_spec::properties::Id;
+use fencepost_spec::system::{State, System};
 
 /// The harm in the protocol model, or in one that wraps it.
 pub(crate) fn of_protocol(property: Id, run: &Evidence<'_>) -> Option<Harm> {
@@ -45,5 +47,21 @@ pub(crate) fn of_protocol(property: Id, run: &Evidence<'_>) -> Option<Harm> {
         Id::L3 => progress::stuck_offset(run),
         Id::L4 => progress::stuck_producer(run),
         Id::L5 => fetches::stalled_consumer(run),
+        Id::I1 | Id::I2 | Id::I3 | Id::I4 | Id::I5 | Id::I6 | Id::I7 | Id::I8 => None,
     }
+}
+
+/// Only its author knows what harm the violation of an invariant does, so this gives the values that make it false.
+pub(crate) fn of_invariant(
+    system: &System,
+    invariant: &Invariant,
+    run: &History<'_, State>,
+) -> Harm {
+    let [before, after] = run.violating_step();
+    let reasons = system.reasons(invariant, before, after);
+    let reasons = Vec::from_iter(reasons.iter().map(ToString::to_string)).join("; ");
+    Harm::new(match run.since {
+        0 => format!("The invariant is false in the initial state: {reasons}."),
+        step => format!("The invariant is false after step {step}: {reasons}."),
+    })
 }

@@ -1,9 +1,9 @@
 //! The parts of [`Model`](super::Model) that every model with the protocol's actors shares.
 
+use fencepost_spec::condition::Condition;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::scenario::Granularity;
 use fencepost_spec::system::{Action, State, System};
-use fencepost_spec_models::query::Condition;
 
 pub(super) fn blind_spot(system: &System, condition: &Condition) -> Option<&'static str> {
     if condition.names_abortable_error() {

@@ -10,11 +10,12 @@ use crate::notation::{Event, Row};
 use fencepost_runs::any_model::{AnyAction, AnyModel, AnyState, Variant};
 use fencepost_runs::dispatch;
 use fencepost_search::Fingerprint;
+use fencepost_spec::condition::Condition;
 use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::invariant::Invariant;
 use fencepost_spec::properties::{Id, Place};
 use fencepost_spec::system::Actors;
 use fencepost_spec::trace::{Fact, Line};
-use fencepost_spec_models::query::Condition;
 use fencepost_spec_models::trace_file::Expect;
 
 impl Model for AnyModel {
@@ -32,6 +33,10 @@ impl Model for AnyModel {
 
     fn omitted_properties(&self) -> Option<(u32, &'static str)> {
         dispatch!(Self, self, |model| model.omitted_properties())
+    }
+
+    fn invariants(&self) -> &[Invariant] {
+        dispatch!(Self, self, |model| model.invariants())
     }
 
     fn blind_spot(&self, condition: &Condition) -> Option<&'static str> {

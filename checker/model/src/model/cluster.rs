@@ -8,6 +8,7 @@ use crate::bounds::Bounds;
 use crate::harm::{self, Harm, History};
 use crate::modes::Codec;
 use crate::notation::{self, Actor, Event, Meaning, Row};
+use fencepost_spec::condition::Condition;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::properties::{Id, Place};
 use fencepost_spec::scenario::RuleSet;
@@ -17,7 +18,6 @@ use fencepost_spec_models::cluster::{
     self, Action, CATALOGUE, Cluster, Election, Entry, MUTANTS, State,
 };
 use fencepost_spec_models::journal::Node;
-use fencepost_spec_models::query::Condition;
 
 impl Catalogued for Cluster {
     type Entry = Entry;

@@ -7,11 +7,13 @@ use crate::harm::{Harm, History};
 use crate::modes::Codec;
 use crate::notation::{Event, Row};
 use fencepost_search::{Fingerprint, SearchModel};
+use fencepost_spec::condition::Condition;
 use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::invariant::Invariant;
 use fencepost_spec::properties::{Id, NAMES, Place};
 use fencepost_spec::system::Actors;
 use fencepost_spec::trace::{Fact, Line};
-use fencepost_spec_models::query::{Condition, Observable};
+use fencepost_spec_models::query::Observable;
 use fencepost_spec_models::trace_file::Expect;
 use std::fmt::Debug;
 
@@ -64,6 +66,11 @@ pub trait Model:
     /// The properties that are not checked in some states, as a mask and in prose.
     fn omitted_properties(&self) -> Option<(u32, &'static str)> {
         None
+    }
+
+    /// The scenario's own invariants.
+    fn invariants(&self) -> &[Invariant] {
+        &[]
     }
 
     /// Why a condition may hold between two steps of the model, where no search can see it.

@@ -9,6 +9,7 @@ use crate::harm::{self, Harm, History};
 use crate::modes::Codec;
 use crate::notation::{self, Actor, Event, Meaning, Names, Row};
 use fencepost_spec::actors::consumer::ConsumerStep;
+use fencepost_spec::condition::Condition;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use fencepost_spec::properties::{Id, Place, evidence};
@@ -18,7 +19,6 @@ use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec_models::journal::catalogue::{CATALOGUE, Entry};
 use fencepost_spec_models::journal::mutants::{self, Expect, MUTANTS};
 use fencepost_spec_models::journal::{Action, Node, Record, State, facts};
-use fencepost_spec_models::query::Condition;
 
 impl Catalogued for Node {
     type Entry = Entry;

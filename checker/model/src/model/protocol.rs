@@ -8,14 +8,15 @@ use crate::bounds::Bounds;
 use crate::harm::{self, Harm, History};
 use crate::modes;
 use crate::notation::{self, Event, Row};
+use fencepost_spec::condition::Condition;
 use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::invariant::Invariant;
 use fencepost_spec::properties::{Id, Place, evidence, witness};
 use fencepost_spec::scenario::{self, Entry};
 use fencepost_spec::system::{Action, Actors, NAMES, State, System};
 use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec_models::mutants;
 use fencepost_spec_models::mutants::{FAIR_PLANS, MUTANTS};
-use fencepost_spec_models::query::Condition;
 use fencepost_spec_models::scenarios::Edit;
 use fencepost_spec_models::scenarios::known_violations;
 use fencepost_spec_models::trace_file::Expect;
@@ -104,6 +105,10 @@ impl Model for System {
         self.stated_assumptions()
     }
 
+    fn invariants(&self) -> &[Invariant] {
+        &self.scenario.invariants
+    }
+
     fn blind_spot(&self, condition: &Condition) -> Option<&'static str> {
         actors::blind_spot(self, condition)
     }
@@ -144,6 +149,9 @@ impl Model for System {
     }
 
     fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
+        if let Some(invariant) = self.scenario.invariant(property) {
+            return Some(harm::of_invariant(self, invariant, run));
+        }
         harm::of_protocol(property, &run.evidence(self, |state| &state.world))
     }
 

@@ -8,12 +8,12 @@ use crate::bounds::Bounds;
 use crate::harm::{self, Harm, History};
 use crate::notation::{self, Actor, Meaning, Names, Row};
 use fencepost_search::Fingerprint;
+use fencepost_spec::condition::Condition;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::properties::{Id, Place, evidence};
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::trace::{Fact, Line};
-use fencepost_spec_models::query::Condition;
 use fencepost_spec_models::replicas::{
     self, Action, CATALOGUE, Entry, Event, MUTANTS, Replicas, State, Topic,
 };

@@ -7,12 +7,12 @@ use super::target::Target;
 use crate::bounds::Bounds;
 use crate::harm::{self, Evidence, Harm, History};
 use crate::notation::{self, Actor, Event, Meaning, Names, Row};
+use fencepost_spec::condition::Condition;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::properties::{Id, Place, evidence};
 use fencepost_spec::system;
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::trace::{Fact, Line};
-use fencepost_spec_models::query::Condition;
 use fencepost_spec_models::shards::{self, Action, CATALOGUE, Entry, MUTANTS, Shards, State};
 
 impl Catalogued for Shards {

@@ -3,8 +3,9 @@
 use super::catalogue::{Expected, Mutant, Scenario, Source};
 use crate::args::{RulesArg, user_inputs};
 use crate::exit::Failure;
-use crate::run;
 use crate::select::Run;
+use crate::{output, run, select};
+use fencepost_spec::invariant::Invariant;
 use fencepost_spec::properties::{Id, WITH_LASSOS};
 use fencepost_spec::rules::{ProtocolRules, Setting};
 use fencepost_spec::scenario::{Entry, Granularity, RuleSet, Variant};
@@ -141,6 +142,14 @@ impl Target {
         })
     }
 
+    /// The same scenario with `unawaited: kept`.
+    pub fn with_every_response(&self) -> Self {
+        self.edited(|entry| match entry.scenario(self.rules).prune {
+            true => entry.with_line("unawaited: kept"),
+            false => entry.clone(),
+        })
+    }
+
     fn edited(&self, edit: impl FnOnce(&Entry) -> Entry) -> Self {
         let scenario = match self.scenario.entry() {
             Some(entry) => edit(entry).into(),
@@ -173,6 +182,21 @@ impl Target {
     pub fn rules_name(&self) -> &'static str {
         let entry = self.scenario.entry();
         entry.map_or(self.rules_word(), |it| it.rules_name(self.rules))
+    }
+
+    /// The scenario's own invariants.
+    pub fn invariants(&self) -> &[Invariant] {
+        self.scenario.entry().map_or(&[], Entry::invariants)
+    }
+
+    /// Properties by name and ID, the scenario's invariants included.
+    pub fn labels(&self, ids: impl IntoIterator<Item = impl AsRef<str>>) -> String {
+        output::names_among(self.invariants(), ids)
+    }
+
+    /// The built-in property or the invariant with this ID or name.
+    pub fn property(&self, name: &str) -> Result<Id, Failure> {
+        select::property_among(self.invariants(), name)
     }
 
     pub fn mutant_id(&self) -> Option<&'static str> {

@@ -17,6 +17,7 @@ use crate::select::Run;
 use fencepost_runs::FaultCoverage;
 use fencepost_runs::protocol::{self, FaultInteraction, Found, Instrumented, Search};
 use fencepost_search::{Options, Storage, StorageError};
+use fencepost_spec::invariant::Coverage;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{RuleSet, Seed};
 use fencepost_spec::system::{Budgets, Fault, Idle, State, System};
@@ -44,6 +45,8 @@ pub struct Observed {
     pub met: Option<FaultInteraction>,
     /// With fault sampling, the fault combinations that were covered.
     pub together: Option<FaultCoverage>,
+    /// How far each of the scenario's invariants was exercised; empty for a search of cycles.
+    pub invariants: Vec<Coverage>,
     /// The flags that the model does not support.
     pub ignored_flags: Vec<&'static str>,
 }
@@ -155,6 +158,7 @@ pub(crate) fn search(
             .collect(),
         met: met.filter(|_| sampled || found.incomplete.is_none()),
         together: coverage,
+        invariants: watched.world.coverage(),
         ignored_flags: Vec::new(),
         symmetry: orbits.map(|orbits| orbits.report(found.distinct, !sampled && !resumed)),
     };

@@ -5,8 +5,9 @@
 use super::{has_cycle_search, is_small, may_retry_for_ever};
 use crate::exit::Failure;
 use crate::model::{Catalogued, Kind, Model, Target};
+use fencepost_spec::condition::Condition;
 use fencepost_spec::system::System;
-use fencepost_spec_models::query::{Condition, QueryModel};
+use fencepost_spec_models::query::{QueryModel, obstacle};
 
 /// The default state limit of a search without the scenario's reductions, where nobody has asked for that scenario.
 const UNNAMED_LIMIT: u64 = 20_000;
@@ -153,6 +154,9 @@ impl Plan {
         if condition.names_immediate_step() {
             target = target.with_every_delivery_a_step();
         }
+        if condition.reads_messages() {
+            target = target.with_every_response();
+        }
         self.push(condition, written, &target, Stage::States);
         if condition.names_liveness_property() && has_cycle_search(&target)
             || condition.names_end_of_run() && may_retry_for_ever(&target)
@@ -231,14 +235,14 @@ fn inapplicable(condition: &Condition, targets: &[Target]) -> Failure {
     let is_reduced = condition.names_retriable_error() || condition.names_immediate_step();
     if is_reduced && targets.iter().all(|it| it.entry().is_none()) {
         return Failure::Usage(format!(
-            "`{condition}` names a retriable error or the delivery of a response, \
+            "`{condition}` names a retriable error, a message or a single step, \
              which only scenarios of the protocol model can be searched for"
         ));
     }
     let mut reasons: Vec<(String, &str)> = Vec::new();
     for target in targets {
         let actors = target.scenario.entry().map(|it| System::build(it, target));
-        let reason = condition.obstacle(&target.model(), actors.as_ref());
+        let reason = obstacle(condition, &target.model(), actors.as_ref());
         if let Some(reason) = reason.filter(|it| reasons.iter().all(|(known, _)| known != it)) {
             reasons.push((reason, &target.scenario.name));
         }

@@ -88,7 +88,7 @@ impl Cause {
 
     /// Why the unmodified rules violate the property, if they are known to.
     pub fn known(target: &Target, property: Id) -> Option<Self> {
-        if !target.known_violations().contains(&property) {
+        if property.is_invariant() || !target.known_violations().contains(&property) {
             return None;
         }
         let of_scenario = |name: &str| {

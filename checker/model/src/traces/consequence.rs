@@ -23,7 +23,8 @@ pub(super) fn consequence(
     if !INTERNAL.contains(&property) {
         return None;
     }
-    let is_observable = |id: &Id| !INTERNAL.contains(id) && !known.contains(id);
+    let is_observable =
+        |id: &Id| !INTERNAL.contains(id) && !id.is_invariant() && !known.contains(id);
     let (observed, steps) = nearest(model, states.last()?, is_observable)?;
     let further = steps.len();
     let (mut actions, mut states) = (actions.to_vec(), states.to_vec());

@@ -5,6 +5,7 @@ use crate::harm::{Harm, History};
 use crate::model::Model;
 use crate::notation::{Event, Meaning, Row};
 use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::invariant::Invariant;
 use fencepost_spec::message::Message;
 use fencepost_spec::properties::Id;
 use fencepost_spec::system::Actors;
@@ -16,6 +17,8 @@ const ROUND_TRIP: usize = 5;
 pub struct Execution {
     /// [`Model::setting`].
     pub setting: Option<String>,
+    /// [`Model::invariants`].
+    pub invariants: Vec<Invariant>,
     pub steps: Vec<Step>,
     /// The initial state, then the state after each step.
     pub states: Vec<Vec<Fact>>,
@@ -91,6 +94,7 @@ impl Execution {
             defects: Vec::new(),
             sought: None,
             setting: model.setting(),
+            invariants: model.invariants().to_vec(),
             blamed: blamed.collect(),
             states: facts,
             violated,
@@ -144,7 +148,15 @@ impl Execution {
         History {
             states,
             events: self.steps.iter().map(|step| &step.event).collect(),
-            since: violating.map_or(self.steps.len(), |at| at + 1),
+            // No step violates an invariant that is false from the start.
+            since: violating.map_or(
+                if property.is_invariant() {
+                    0
+                } else {
+                    self.steps.len()
+                },
+                |at| at + 1,
+            ),
         }
     }
 

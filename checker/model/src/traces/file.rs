@@ -43,7 +43,7 @@ impl Trace {
     }
 
     /// The description of a trace that satisfies a condition.
-    pub fn description_for(condition: &fencepost_spec_models::query::Condition) -> String {
+    pub fn description_for(condition: &fencepost_spec::condition::Condition) -> String {
         format!("A run in which {condition}.")
     }
 

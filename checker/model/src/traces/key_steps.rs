@@ -73,6 +73,9 @@ impl Selection<'_> {
         let diverges = |step: &Step| step.divergence.is_some();
         is_last
             || self.run.is_late(at)
+            || self
+                .property
+                .is_some_and(|id| id.is_invariant() && step.violates.contains(&id))
             || step.defect.is_some()
             || !step.satisfies.is_empty()
             || [

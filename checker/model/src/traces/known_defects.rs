@@ -41,6 +41,8 @@ pub(super) fn known_defects(
     path: &Path,
     violated: &[Id],
 ) -> Vec<(Id, &'static Defect)> {
+    // The catalogue says nothing about a user's invariant, even if a defect's repair would prevent the trace.
+    let violated = &Vec::from_iter(violated.iter().copied().filter(|id| !id.is_invariant()));
     if violated.is_empty() {
         return Vec::new();
     }

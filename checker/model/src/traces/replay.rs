@@ -88,7 +88,9 @@ pub fn replay(trace: &Trace) -> Result<Replay, NotEnabled> {
     let defect = violation.and_then(|id| run.defect(id));
     if defect.is_none() && trace.target.modification().is_some() {
         mark_modification(model, &trace.target, &path, run);
-    } else if defect.is_some() || !run.violated.is_empty() {
+    } else if defect.is_some()
+        || !run.violated.is_empty() && !violation.is_some_and(Id::is_invariant)
+    {
         mark_defect(model, &trace.target, defect, &path, run);
     }
     Ok(replay)

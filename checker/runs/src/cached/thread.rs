@@ -314,7 +314,7 @@ impl ThreadCache {
 
     #[inline]
     pub(super) fn violated(&mut self, system: &System, state: &[Id]) -> u32 {
-        Subject::violated(
+        let built_in = Subject::violated(
             &state[self.width..],
             #[inline(always)]
             |subject| {
@@ -322,7 +322,7 @@ impl ThreadCache {
                     Subject::Logs => 0,
                     Subject::Producers => 1,
                     Subject::Coordinators => 2,
-                    Subject::Message(id) => 3 + id as usize,
+                    Subject::Message(id) => 4 + id as usize,
                 };
                 let compute = move |this: &mut Self| {
                     let subject = match subject {
@@ -335,7 +335,12 @@ impl ThreadCache {
                 };
                 self.cached(Question::Violated, root(state, function), state, compute)
             },
-        )
+        );
+        if !system.has_invariants() {
+            return built_in;
+        }
+        let compute = |this: &mut Self| system.violated_invariants(&this.state);
+        built_in | self.cached(Question::Violated, root(state, 3), state, compute)
     }
 }
 

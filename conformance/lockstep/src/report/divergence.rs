@@ -193,7 +193,7 @@ impl Divergence {
         let (states, broken) = match &place.sides {
             Some((model, production)) => (
                 side_by_side(&facts(model), Some(&facts(production))),
-                broken_by_production(world, after, production),
+                broken_by_production(world, place.after, production),
             ),
             None => (side_by_side(&facts(after), None), Vec::new()),
         };
@@ -233,9 +233,16 @@ fn side_by_side(model: &[Fact], production: Option<&[Fact]>) -> Vec<Side> {
     sides
 }
 
-fn broken_by_production(world: &System, after: &Actors, production: &Actors) -> Vec<&'static str> {
-    let found = with_ghosts(after, production.clone(), false);
-    names(world.violated_by_actors(&found) & !world.violated_by_actors(after))
+fn broken_by_production(
+    world: &System,
+    after: &system::State,
+    production: &Actors,
+) -> Vec<&'static str> {
+    let mut found = after.clone();
+    found.world = with_ghosts(after, production.clone(), false);
+    let violated =
+        |state: &system::State| world.violated_by_actors(state) | world.violated_invariants(state);
+    names(violated(&found) & !violated(after))
 }
 
 impl Divergence {

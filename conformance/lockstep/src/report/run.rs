@@ -4,6 +4,7 @@ use super::divergence::names;
 use super::exclusion::counts_responses;
 use crate::catalogue::keeps_one_state;
 use crate::{CrashPoints, Deviation, Divergence, Exclusions, PropertyVerdicts};
+use fencepost_spec::invariant::Invariant;
 use fencepost_spec::properties::Id;
 use serde::Serialize;
 
@@ -99,6 +100,9 @@ pub struct Run {
     pub complete: bool,
     /// The model's properties, checked on production.
     pub properties: Properties,
+    /// The scenario's own invariants, which are among those properties.
+    #[serde(skip)]
+    pub invariants: Vec<Invariant>,
     /// The crash points tested, at each of which recovery matched the model's.
     pub crash_points: Vec<CrashRow>,
     /// What was excluded from the comparison.

@@ -186,6 +186,7 @@ impl Product {
             hidden_reasons: std::mem::take(&mut self.hidden_reasons),
             complete,
             properties: Properties::new(&self.verdicts, &expected, reaches_all),
+            invariants: entry.invariants().to_vec(),
             crash_points: crash_rows(&self.counters.crash_points),
             exclusions: rows(&self.counters.exclusions),
             seconds: began.elapsed().as_secs_f64(),

@@ -1,15 +1,14 @@
 //! Conditions on the cluster model.
 
-use super::condition::{Fact, Txn};
 use super::observable::{Observable, has_verb};
-use super::term::Term;
 use crate::cluster::{Action, Cluster, State};
+use fencepost_spec::condition::{Fact, Test, Txn, events};
 use fencepost_spec::coverage::Cell;
+use fencepost_spec::view::{Field, Object, Value};
 use stateright::Model;
 
 impl Observable for Cluster {
-    #[rustfmt::skip]
-    const WORDS: &[&str] = &["fetch", "reserve_producer_ids", "commit_records", "apply_committed", "reject_proposal", "renew_lease", "elect_leader", "commit_term", "load_state", "fall_behind"];
+    const WORDS: &[&str] = events::CLUSTER;
 
     fn has_word(action: &Action, word: &str) -> bool {
         has_verb(action, word)
@@ -41,8 +40,12 @@ impl Observable for Cluster {
         }
     }
 
-    fn value_in(&self, term: Term, state: &State) -> Option<i32> {
-        self.leader.value_in(term, &state.leader)
+    fn observes_test(&self, test: &Test) -> bool {
+        self.leader.observes_test(test)
+    }
+
+    fn read(&self, state: &State, object: Object, field: &Field) -> Value {
+        self.leader.read(&state.leader, object, field)
     }
 
     fn happens(&self, fact: Fact, from: &State, action: &Action) -> bool {

@@ -1,15 +1,14 @@
 //! Conditions on the connections model.
 
-use super::condition::{Fact, Txn};
 use super::observable::{Observable, has_verb};
 use crate::connections::{Action, Connections, State};
+use fencepost_spec::condition::{Fact, Txn, events};
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::properties::Id;
 use stateright::Model;
 
 impl Observable for Connections {
-    #[rustfmt::skip]
-    const WORDS: &[&str] = &["send_request", "receive_request", "leave_connection", "abandon_write", "change_leader", "restart_leader", "reject_request", "evict"];
+    const WORDS: &[&str] = events::CONNECTIONS;
 
     fn has_word(action: &Action, word: &str) -> bool {
         has_verb(action, word)

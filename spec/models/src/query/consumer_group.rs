@@ -1,16 +1,15 @@
 //! Conditions on the consumer group model. `group committed offset` is the sum over the partitions.
 
-use super::condition::{Fact, Txn};
-use super::observable::{Observable, has_verb};
-use super::term::Term;
+use super::observable::{Observable, has_verb, is_of_committed_offset};
 use crate::consumer_group::{Action, ConsumerGroup, Event, State};
+use fencepost_spec::condition::{Fact, Test, Txn, events};
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::properties::Id;
+use fencepost_spec::view::{Field, Object, Value};
 use stateright::Model;
 
 impl Observable for ConsumerGroup {
-    #[rustfmt::skip]
-    const WORDS: &[&str] = &["heartbeat", "revoke", "expire_member", "process", "txn_offset_commit", "end"];
+    const WORDS: &[&str] = events::CONSUMER_GROUP;
 
     fn has_word(action: &Action, word: &str) -> bool {
         has_verb(action, word)
@@ -19,9 +18,7 @@ impl Observable for ConsumerGroup {
     fn observes(&self, fact: Fact) -> bool {
         matches!(
             fact,
-            Fact::Violated(Id::S6 | Id::S7)
-                | Fact::Happened("member-expiry" | "lost-heartbeat")
-                | Fact::Compare(Term::CommittedOffset, _, Term::Literal(_))
+            Fact::Violated(Id::S6 | Id::S7) | Fact::Happened("member-expiry" | "lost-heartbeat")
         )
     }
 
@@ -30,13 +27,15 @@ impl Observable for ConsumerGroup {
     }
 
     fn holds_in(&self, fact: Fact, state: &State) -> bool {
-        match fact {
-            Fact::Violated(id) => state.violated() & id.bit() != 0,
-            Fact::Compare(Term::CommittedOffset, order, Term::Literal(n)) => {
-                order.holds(state.committed.iter().sum::<u8>().into(), n)
-            }
-            _ => false,
-        }
+        matches!(fact, Fact::Violated(id) if state.violated() & id.bit() != 0)
+    }
+
+    fn observes_test(&self, test: &Test) -> bool {
+        is_of_committed_offset(test)
+    }
+
+    fn read(&self, state: &State, _: Object, _: &Field) -> Value {
+        Value::Number(state.committed.iter().sum::<u8>().into())
     }
 
     fn happens(&self, fact: Fact, _: &State, action: &Action) -> bool {

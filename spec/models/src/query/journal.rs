@@ -1,17 +1,15 @@
 //! Conditions on the journal model.
 
-use super::condition::{Fact, Txn};
-use super::observable::{Observable, has_verb};
-use super::term::Term;
-use super::{actors, consumers};
+use super::observable::{Observable, has_verb, observes_actors};
 use crate::journal::{Action, Node, Record, State};
+use fencepost_spec::condition::{Fact, Test, Txn, actors, consumers, events};
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::system::System;
 use fencepost_spec::types::Offset;
+use fencepost_spec::view::{Field, Object, Value, View};
 
 impl Observable for Node {
-    #[rustfmt::skip]
-    const WORDS: &[&str] = &["fetch", "reserve_producer_ids", "write", "flush", "cut_power"];
+    const WORDS: &[&str] = events::JOURNAL;
 
     fn has_word(action: &Action, word: &str) -> bool {
         has_verb(action, word)
@@ -46,8 +44,12 @@ impl Observable for Node {
         }
     }
 
-    fn value_in(&self, term: Term, state: &State) -> Option<i32> {
-        actors::value_in(term, &state.world)
+    fn observes_test(&self, test: &Test) -> bool {
+        observes_actors(&self.system, test)
+    }
+
+    fn read(&self, state: &State, object: Object, field: &Field) -> Value {
+        View::new(&self.system, &state.world).read(object, field)
     }
 
     fn happens(&self, fact: Fact, _: &State, action: &Action) -> bool {

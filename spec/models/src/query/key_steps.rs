@@ -1,8 +1,8 @@
 //! The steps of a run that make a condition true.
 
-use super::condition::Condition;
-use super::model::QueryModel;
+use super::model::{QueryModel, about_one, values};
 use super::observable::Observable;
+use fencepost_spec::condition::{Condition, Reason};
 use fencepost_spec::types::ShortList;
 use stateright::Model;
 
@@ -15,6 +15,17 @@ pub struct KeyStep {
     pub part: Condition,
 }
 
+impl KeyStep {
+    /// The values that decide its part, given the states of the run.
+    pub fn values<M: Observable>(&self, world: &M, states: &[M::State]) -> Vec<Reason> {
+        values(
+            world,
+            &self.part,
+            [&states[self.step], &states[self.step + 1]],
+        )
+    }
+}
+
 /// The last step that makes each part of a condition true, in order. Parts that held throughout are omitted.
 pub fn key_steps<M: Observable<Action: Copy>>(
     world: &M,
@@ -22,7 +33,7 @@ pub fn key_steps<M: Observable<Action: Copy>>(
     actions: &[M::Action],
 ) -> Vec<KeyStep> {
     let mut turns = Vec::new();
-    for part in parts(world, &query.about_one(world), actions) {
+    for part in parts(world, &about_one(query, world), actions) {
         let along = along(world, &part, actions);
         let turned = along.windows(2).rposition(|pair| pair == [false, true]);
         if let Some(step) = turned.filter(|_| along.last() == Some(&true)) {
@@ -50,9 +61,7 @@ fn parts<M: Observable<Action: Copy>>(
             one.map_or_else(Vec::new, |part| parts(world, part, actions))
         }
         Condition::End(part) => parts(world, part, actions),
-        Condition::Not(_) | Condition::Ever(_) | Condition::Always(_) | Condition::Is(_) => {
-            vec![condition.clone()]
-        }
+        _ => vec![condition.clone()],
     }
 }
 

@@ -1,13 +1,11 @@
 //! The model searched for a query: the underlying model, plus the history that the query needs in each state.
 
-use super::compile::{Compiled, Watch};
-use super::condition::{Condition, Fact, Txn};
 use super::observable::Observable;
+use fencepost_spec::condition::{Compiled, Condition, Context, Fact, Reason, Truth};
 use fencepost_spec::properties::Id;
 use fencepost_spec::properties::fair::{ON_CYCLES, is_settled};
 use fencepost_spec::system;
 use fencepost_spec::system::System;
-use fencepost_spec::types::ProducerIndex;
 use stateright::Model;
 
 /// A state with the history of the path to it.
@@ -44,19 +42,15 @@ impl<M: Observable> QueryModel<M> {
     /// Compiles the query for a model; `None` if it refers to something that the model lacks, or needs too many history
     /// bits.
     pub fn new(world: M, query: &Condition) -> Option<Self> {
-        let is_observed = |atom| match atom {
-            Fact::Happened(word) if M::WORDS.contains(&word) => true,
-            fact => world.observes(fact),
-        };
-        if !query.facts().into_iter().all(is_observed) {
+        if unobserved(&world, query).is_some() {
             return None;
         }
-        let condition = query.about_one(&world);
+        let condition = about_one(query, &world);
         // `it` has no transaction to stand for.
         if condition == Condition::Any(Vec::new()) && *query != condition {
             return None;
         }
-        let condition = Compiled::new(&world, &condition)?;
+        let condition = Compiled::for_states(&condition, &|fact| world.is_event(fact))?;
         Some(Self { world, condition })
     }
 
@@ -67,19 +61,20 @@ impl<M: Observable> QueryModel<M> {
 
     /// Whether the condition holds in a non-terminal state.
     pub fn holds(&self, moment: &QueryState<M::State>) -> bool {
-        let is = self.atoms(&moment.state);
-        self.condition.before_end.holds(&is, moment.seen)
+        self.is_true(&self.condition.before_end, moment)
     }
 
     /// Whether the condition holds in a terminal state.
     pub fn holds_at_end(&self, moment: &QueryState<M::State>) -> bool {
-        let is = self.atoms(&moment.state);
-        self.condition.at_end.holds(&is, moment.seen)
+        self.is_true(&self.condition.at_end, moment)
     }
 
-    /// The value of each atom in `state`.
-    fn atoms(&self, state: &M::State) -> impl Fn(Fact) -> bool {
-        move |fact| self.world.holds_in(fact, state)
+    fn is_true(
+        &self,
+        condition: &Condition,
+        QueryState { state, seen }: &QueryState<M::State>,
+    ) -> bool {
+        in_context(&self.world, [state, state], *seen, |it| it.truth(condition)) == Truth::True
     }
 
     /// Overwrites `to` with the successor. Returns false if the action is not enabled.
@@ -97,23 +92,14 @@ impl<M: Observable> QueryModel<M> {
                 matches!(fact, Fact::Happened(word) if M::WORDS.contains(&word) && M::has_word(action, word))
                     || self.world.happens(fact, &from.state, action)
             };
-            to.seen = self.seen(from.seen, happens, &self.atoms(&to.state));
+            to.seen = in_context(
+                &self.world,
+                [&from.state, &to.state],
+                from.seen,
+                |context| self.condition.history(context, Some(&happens)),
+            );
         }
         taken
-    }
-
-    /// The history bits after a step to the state in which the atoms have these values. Each watch can read the bits of earlier watches.
-    fn seen(&self, before: u64, happens: impl Fn(Fact) -> bool, is: &impl Fn(Fact) -> bool) -> u64 {
-        let mut seen = before;
-        for (bit, watch) in self.condition.watches.iter().enumerate() {
-            let fires = seen >> bit & 1 == 0
-                && match watch {
-                    Watch::State(node) => node.holds(is, seen),
-                    Watch::Step(fact) => happens(*fact),
-                };
-            seen |= u64::from(fires) << bit;
-        }
-        seen
     }
 }
 
@@ -121,7 +107,7 @@ impl QueryModel<System> {
     /// Whether the condition holds in a state of a cycle that the run never leaves. Liveness is evaluated as at the end of a run.
     #[doc(hidden)]
     pub fn holds_on_cycle(&self, moment: &QueryState<system::State>) -> bool {
-        let in_state = self.atoms(&moment.state);
+        let in_state = |fact| self.world.holds_in(fact, &moment.state);
         let is = |atom| match atom {
             Fact::Violated(id) if ON_CYCLES.contains(&id) => {
                 !is_settled(&self.world, &moment.state.world, id)
@@ -131,8 +117,11 @@ impl QueryModel<System> {
             }
             _ => in_state(atom),
         };
-        let seen = self.seen(moment.seen, |_| false, &is);
-        self.condition.at_end.holds(&is, seen)
+        let now = |object, field: &_| self.world.read(&moment.state, object, field);
+        let seen = self
+            .condition
+            .history(Context::new(&now, &is, moment.seen), None);
+        Context::new(&now, &is, seen).truth(&self.condition.at_end) == Truth::True
     }
 }
 
@@ -142,7 +131,9 @@ impl<M: Observable> Model for QueryModel<M> {
 
     fn init_states(&self) -> Vec<QueryState<M::State>> {
         let moment = |state| {
-            let seen = self.seen(0, |_| false, &self.atoms(&state));
+            let seen = in_context(&self.world, [&state, &state], 0, |context| {
+                self.condition.history(context, Some(&|_| false))
+            });
             QueryState { state, seen }
         };
         self.world.init_states().into_iter().map(moment).collect()
@@ -162,24 +153,66 @@ impl<M: Observable> Model for QueryModel<M> {
     }
 }
 
-impl Condition {
-    /// Instantiates `it`, if the condition uses it, with each transaction in turn.
-    pub(super) fn about_one(&self, world: &impl Observable) -> Self {
-        // Any transaction serves to find out whether something is substituted.
-        if self.about(Txn::Of(ProducerIndex(0), 0)) == *self {
-            return self.clone();
-        }
-        let all = world.transactions().into_iter();
-        Self::Any(all.map(|txn| self.about(txn)).collect())
-    }
+/// Evaluates something after a step.
+fn in_context<M: Observable, T>(
+    world: &M,
+    [before, after]: [&M::State; 2],
+    seen: u64,
+    evaluate: impl FnOnce(Context<'_>) -> T,
+) -> T {
+    let earlier = |object, field: &_| world.read(before, object, field);
+    let now = |object, field: &_| world.read(after, object, field);
+    let is = |fact| world.holds_in(fact, after);
+    evaluate(Context::new(&now, &is, seen).after(&earlier))
+}
 
-    fn about(&self, txn: Txn) -> Self {
-        self.map(&|fact| match fact {
-            Fact::Outcome(Txn::It, fate) => Fact::Outcome(txn, fate),
-            Fact::Holds(p, kind, Some(Txn::It)) => Fact::Holds(p, kind, Some(txn)),
-            Fact::Skipped(who, Txn::It) => Fact::Skipped(who, txn),
-            Fact::Received(who, Txn::It) => Fact::Received(who, txn),
-            other => other,
-        })
+/// The values that decide a condition after a step, unless it states them itself.
+pub(super) fn values<M: Observable>(
+    world: &M,
+    condition: &Condition,
+    states: [&M::State; 2],
+) -> Vec<Reason> {
+    let mut reasons = in_context(world, states, 0, |context| context.reasons(condition));
+    reasons.retain(|reason| matches!(reason, Reason::Value(..)));
+    reasons
+}
+
+/// Instantiates `it`, if the condition uses it, with each transaction in turn.
+pub(super) fn about_one(condition: &Condition, world: &impl Observable) -> Condition {
+    let instances = condition.instances(&world.transactions());
+    instances.map_or_else(|| condition.clone(), Condition::Any)
+}
+
+/// The first fact or test that refers to something which the model lacks.
+fn unobserved<'a, M: Observable>(world: &M, condition: &'a Condition) -> Option<&'a Condition> {
+    condition.descendants().into_iter().find(|part| match part {
+        Condition::Is(Fact::Happened(word)) if M::WORDS.contains(word) => false,
+        Condition::Is(fact) => !world.observes(*fact),
+        Condition::Test(test) => !world.observes_test(test),
+        _ => false,
+    })
+}
+
+/// Why [`QueryModel::new`] rejects a condition, as the predicate of a sentence about the scenario; `None` if it does not. With the
+/// scenario's `actors`, the missing one is named.
+#[doc(hidden)]
+pub fn obstacle<M: Observable>(
+    condition: &Condition,
+    world: &M,
+    actors: Option<&System>,
+) -> Option<String> {
+    if QueryModel::new(world.clone(), condition).is_some() {
+        return None;
     }
+    if let Some((name, part)) = actors.and_then(|actors| condition.missing_object(actors)) {
+        return Some(format!("has no {name}, which `{part}` refers to"));
+    }
+    Some(match unobserved(world, condition) {
+        Some(part @ Condition::Is(Fact::Violated(id))) if id.is_invariant() => {
+            format!("has no invariant {}, which `{part}` refers to", id.name())
+        }
+        Some(part) => format!("belongs to a model that lacks what `{part}` refers to"),
+        None => "cannot be searched for a condition that needs more than 64 facts about the past"
+            .to_owned(),
+    })
 }

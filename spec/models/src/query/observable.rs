@@ -1,8 +1,9 @@
 //! What a model must provide for conditions to be evaluated on it.
 
-use super::condition::{Fact, Txn};
-use super::term::Term;
+use fencepost_spec::condition::{Fact, Root, Step, Term, Test, Txn, actors};
 use fencepost_spec::coverage::Cell;
+use fencepost_spec::system::System;
+use fencepost_spec::view::{Field, Object, Value};
 use stateright::Model;
 
 /// A model on which conditions can be evaluated.
@@ -26,9 +27,14 @@ pub trait Observable: Model<State: Clone> + Clone {
     /// Evaluates a fact about a state.
     fn holds_in(&self, fact: Fact, state: &Self::State) -> bool;
 
-    /// Evaluates a term; `None` where it is undefined, which makes a comparison false.
-    fn value_in(&self, _term: Term, _state: &Self::State) -> Option<i32> {
-        None
+    /// Whether the model has the variables of a test, apart from those of a condition within it. Only those are read.
+    fn observes_test(&self, _: &Test) -> bool {
+        false
+    }
+
+    /// A variable of the model's view of a state.
+    fn read(&self, _: &Self::State, _: Object, _: &Field) -> Value {
+        Value::Unset
     }
 
     /// Whether a step can make `fact` true for the rest of the run. Only such facts are evaluated on steps.
@@ -47,6 +53,20 @@ pub trait Observable: Model<State: Clone> + Clone {
         to: &mut Self::State,
         cell: &mut Option<Cell>,
     ) -> bool;
+}
+
+/// [`Observable::observes_test`] for a model that has the protocol's actors, and takes several of their steps as one.
+pub(super) fn observes_actors(system: &System, test: &Test) -> bool {
+    actors::has_objects(system, test) && !test.sees_single_deliveries()
+}
+
+/// [`Observable::observes_test`] for a model whose only variable is `group committed offset`.
+pub(super) fn is_of_committed_offset(test: &Test) -> bool {
+    let Test::Compare(Term::Variable(path), _, Term::Constant(_)) = test else {
+        return false;
+    };
+    path.root == Root::Object(Object::Group)
+        && matches!(path.steps[..], [Step::Field(field)] if field.name() == "committed offset")
 }
 
 /// Whether a step that is printed as `ACTOR VERB KEY=VALUE...` has this verb.

@@ -1,16 +1,15 @@
 //! Conditions on the offsets model. `group committed offset` is that of topic 0.
 
-use super::condition::{Fact, Txn};
-use super::observable::{Observable, has_verb};
-use super::term::Term;
+use super::observable::{Observable, has_verb, is_of_committed_offset};
 use crate::offsets::{Action, Group, State, violated};
+use fencepost_spec::condition::{Fact, Test, Txn, events};
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::properties::Id;
+use fencepost_spec::view::{Field, Object, Value};
 use stateright::Model;
 
 impl Observable for Group {
-    #[rustfmt::skip]
-    const WORDS: &[&str] = &["offset_fetch", "txn_offset_commit", "end", "offset_commit", "delete_topic", "create_topic"];
+    const WORDS: &[&str] = events::OFFSETS;
 
     fn has_word(action: &Action, word: &str) -> bool {
         has_verb(action, word)
@@ -21,7 +20,6 @@ impl Observable for Group {
             fact,
             Fact::Violated(Id::S1 | Id::S6 | Id::S7)
                 | Fact::Happened("plain-commit" | "refused-partition" | "topic-deletion")
-                | Fact::Compare(Term::CommittedOffset, _, Term::Literal(_))
         )
     }
 
@@ -30,14 +28,15 @@ impl Observable for Group {
     }
 
     fn holds_in(&self, fact: Fact, state: &State) -> bool {
-        match fact {
-            Fact::Violated(id) => violated(self, state) & id.bit() != 0,
-            Fact::Compare(Term::CommittedOffset, order, Term::Literal(n)) => {
-                let committed = state.offsets.committed[0].map_or(0, |it| it.offset);
-                order.holds(committed.into(), n)
-            }
-            _ => false,
-        }
+        matches!(fact, Fact::Violated(id) if violated(self, state) & id.bit() != 0)
+    }
+
+    fn observes_test(&self, test: &Test) -> bool {
+        is_of_committed_offset(test)
+    }
+
+    fn read(&self, state: &State, _: Object, _: &Field) -> Value {
+        Value::Number(state.offsets.committed[0].map_or(0, |it| it.offset).into())
     }
 
     fn happens(&self, fact: Fact, _: &State, action: &Action) -> bool {

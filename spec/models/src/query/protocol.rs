@@ -1,21 +1,17 @@
 //! Conditions on the protocol model.
 
-use super::actors;
-use super::condition::{Fact, Txn};
 use super::observable::Observable;
-use super::term::Term;
+use fencepost_spec::condition::{Fact, Test, Txn, actors, events};
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::system::Action;
 use fencepost_spec::system::{State, System};
+use fencepost_spec::view::{Field, Object, Value, View};
 
 impl Observable for System {
-    /// The errors are those that `unexpected-error` injects.
-    #[rustfmt::skip]
-    const WORDS: &[&str] = &["resume", "CORRUPT_MESSAGE", "REQUEST_TIMED_OUT", "MESSAGE_TOO_LARGE", "KAFKA_STORAGE_ERROR", "UNKNOWN_TOPIC_ID"];
+    const WORDS: &[&str] = events::PROTOCOL;
 
     fn has_word(action: &Action, word: &str) -> bool {
-        let line = action.line();
-        line.verb == word || line.field("fails") == Some(word)
+        actors::has_word(action, word)
     }
 
     fn observes(&self, fact: Fact) -> bool {
@@ -33,8 +29,12 @@ impl Observable for System {
         }
     }
 
-    fn value_in(&self, term: Term, state: &State) -> Option<i32> {
-        actors::value_in(term, &state.world)
+    fn observes_test(&self, test: &Test) -> bool {
+        actors::has_objects(self, test)
+    }
+
+    fn read(&self, state: &State, object: Object, field: &Field) -> Value {
+        View::new(self, &state.world).read(object, field)
     }
 
     fn is_event(&self, fact: Fact) -> bool {

@@ -1,17 +1,14 @@
 //! Conditions on the replicas model. Facts about a partition or the transaction log refer to its leader.
 
-use super::actors;
-use super::condition::{Fact, Txn};
-use super::diagnosis::MERGED;
-use super::observable::{Observable, has_verb};
-use super::term::Term;
+use super::observable::{Observable, has_verb, observes_actors};
 use crate::replicas::{Action, Replicas, State};
+use fencepost_spec::condition::{Fact, MERGED, Test, Txn, actors, events};
 use fencepost_spec::coverage::Cell;
+use fencepost_spec::view::{Field, Object, Value, View};
 use stateright::Model;
 
 impl Observable for Replicas {
-    #[rustfmt::skip]
-    const WORDS: &[&str] = &["leave_isr", "fetch", "join_isr", "elect_unclean"];
+    const WORDS: &[&str] = events::REPLICAS;
 
     fn has_word(action: &Action, word: &str) -> bool {
         has_verb(action, word)
@@ -42,8 +39,12 @@ impl Observable for Replicas {
         }
     }
 
-    fn value_in(&self, term: Term, state: &State) -> Option<i32> {
-        actors::value_in(term, &state.world)
+    fn observes_test(&self, test: &Test) -> bool {
+        observes_actors(&self.system, test)
+    }
+
+    fn read(&self, state: &State, object: Object, field: &Field) -> Value {
+        View::new(&self.system, &state.world).read(object, field)
     }
 
     fn happens(&self, fact: Fact, from: &State, action: &Action) -> bool {

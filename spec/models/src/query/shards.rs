@@ -1,22 +1,15 @@
 //! Conditions on the shards model. Consumers and responses reveal only what is committed; other facts refer to the leaders.
 
-use super::condition::{Fact, Txn};
-use super::diagnosis::MERGED;
-use super::observable::{Observable, has_verb};
-use super::term::Term;
-use super::{actors, consumers, responses};
+use super::observable::{Observable, has_verb, observes_actors};
 use crate::shards::{Action, Event, Shards, State};
+use fencepost_spec::condition::{Fact, MERGED, Test, Txn, actors, consumers, events, responses};
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::system;
+use fencepost_spec::view::{Field, Object, Value, View};
 use stateright::Model;
 
 impl Observable for Shards {
-    #[rustfmt::skip]
-    const WORDS: &[&str] = &[
-        "recreate_topic", "commit", "elect_up_to_date", "copy_metadata", "lose_message", "marker_timeout", "verification_timeout",
-        "restart_shard", "back_up", "fence_producers", "abort_orphan", "lower_offset", "consume", "commit_position", "recover_shard",
-        "hold", "release_hold", "expire_hold", "restore_cluster", "abort_undecided",
-    ];
+    const WORDS: &[&str] = events::SHARDS;
 
     fn has_word(action: &Action, word: &str) -> bool {
         has_verb(action, word)
@@ -50,8 +43,12 @@ impl Observable for Shards {
         }
     }
 
-    fn value_in(&self, term: Term, state: &State) -> Option<i32> {
-        actors::value_in(term, &state.world)
+    fn observes_test(&self, test: &Test) -> bool {
+        observes_actors(&self.system, test)
+    }
+
+    fn read(&self, state: &State, object: Object, field: &Field) -> Value {
+        View::new(&self.system, &state.world).read(object, field)
     }
 
     fn happens(&self, fact: Fact, from: &State, action: &Action) -> bool {

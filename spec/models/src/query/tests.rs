@@ -3,11 +3,12 @@
 use super::*;
 use crate::scenarios::named;
 use fencepost_search::{Checks, Options, run_bfs};
-use fencepost_spec::actors::coordinator::TransactionState;
+use fencepost_spec::condition::{Condition, EXAMPLES, ParseError, documented_words, events};
 use fencepost_spec::scenario::{RuleSet, find};
 use fencepost_spec::system::Action;
 use fencepost_spec::system::Fault;
 use fencepost_spec::system::System;
+use fencepost_spec::view::{Kind, Type};
 
 fn read(text: &str) -> Result<Condition, String> {
     text.parse().map_err(|error: ParseError| error.to_string())
@@ -355,14 +356,41 @@ fn the_manual_documents_every_word() {
             .join(" ")
         )
     };
-    let mut expected = tokens::documented();
-    expected.extend(parse::REQUESTS.map(str::to_owned));
-    expected.extend(condition::OTHER_FAULTS.map(str::to_owned));
-    expected.extend(Stage::ALL.map(|it| format!("{it:?}")));
-    expected.extend(TransactionState::ALL.map(|it| format!("{it:?}")));
-    expected.extend(MetadataField::ALL.map(|it| format!("{it:?}")));
+    let mut expected = documented_words();
+    expected.extend(events::OTHER_FAULTS.map(str::to_owned));
+    for field in [Kind::Producer, Kind::Id].map(Kind::main_field) {
+        let Some(Type::Enum(states)) = field.map(|it| it.of_type) else {
+            panic!("both have states");
+        };
+        expected.extend((states.values)().into_iter().map(str::to_owned));
+    }
     // `is` may stand within a phrase.
     let code = words(&code) + &words(&code.replace(" is ", " "));
     expected.retain(|it| !code.contains(&words(it)));
     assert_eq!(expected, [""; 0]);
+}
+
+#[test]
+fn the_obstacle_names_what_the_scenario_lacks() {
+    let entry = named("P: no id, send p0").expect("a scenario");
+    let world = System::of(&entry, RuleSet::Tv2);
+    let reason = |text: &str| {
+        let query: Condition = text.parse().expect(text);
+        obstacle(&query, &world, Some(&world))
+    };
+    assert_eq!(reason("P Done"), None);
+    for (text, expected) in [
+        ("P Done and Q Done", "no producer Q, which `Q Done`"),
+        ("P1's commit is requested", "no transaction P1,"),
+        ("its commit is requested", "no transaction,"),
+        ("id 0 NextProducerId > 0", "no transactional ID 0,"),
+        ("p0 log end < p1 log end", "no partition p1,"),
+        ("reader/0 position > 0", "no consumer reader/0,"),
+        ("coordinator/1 id 0 Ongoing", "no coordinator/1,"),
+        ("group generation > 0", "no group,"),
+        ("power-cut happened", "lacks what `power-cut happened`"),
+    ] {
+        let found = reason(text).unwrap_or_default();
+        assert!(found.contains(expected), "{text}: {found}");
+    }
 }

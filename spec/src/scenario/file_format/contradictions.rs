@@ -66,7 +66,7 @@ fn replaced<S: PartialEq, T: PartialEq>(items: &[(S, T)]) -> impl Iterator<Item 
 fn replaced_lines(lines: &[Field<'_>]) -> Vec<String> {
     let single = lines
         .iter()
-        .filter(|it| !matches!(it.key, "faults" | "reader" | "rule"));
+        .filter(|it| !matches!(it.key, "faults" | "reader" | "rule" | "invariant"));
     let items = Vec::from_iter(single.map(|it| {
         // Each rule set has its own `breaks` line.
         let rules = it.value.split([' ', ',']).next();

@@ -25,11 +25,13 @@ pub const KEYS: &[(&str, &str)] = &[
     ("resend", "txn_offset_commit"),
     ("answers", "at once"),
     ("retriable", "sent"),
+    ("unawaited", "kept"),
     ("replication", "in steps"),
     ("application", "in steps"),
     ("follower", "yes"),
     ("routing", "stale"),
     ("rule", "log.timer_bumps_epoch=off"),
+    ("invariant", "epoch is positive: id 0 epoch >= 0"),
 ];
 
 /// Enough to set every rule and every cell of EndTxn's table, one per line.

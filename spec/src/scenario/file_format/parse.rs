@@ -4,6 +4,7 @@ use super::bounds::{Purpose, within};
 use super::clauses::{self, Wrong, number, one_of, producer};
 use super::fields::{Field, fields};
 use crate::actors::producer::{Item, Workload};
+use crate::invariant::Invariant;
 use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::property_id::{Id, PROPERTIES};
 use crate::protocol::short_list::ShortList;
@@ -12,6 +13,7 @@ use crate::scenario::variant::{TRUNK, Variant};
 use crate::scenario::{Entry, Granularity, RuleSet, Scenario};
 use crate::spelling;
 use crate::syntax::Unreadable;
+use crate::system::System;
 
 /// Parses a file that extends no other scenario, and runs under Kafka's rules.
 pub(in crate::scenario) fn read_self_contained(text: &str) -> Result<Entry, Unreadable> {
@@ -46,15 +48,12 @@ impl Entry {
         let fields = fields(text)?;
         let last = text.lines().count().max(1);
         let mut draft = Self::base(&fields, like, last)?;
-        for it in &fields {
+        // An invariant refers to the finished actors, and `breaks` may name an invariant.
+        for it in fields.iter().filter(|it| !LATER.contains(&it.key)) {
             if it.key == "rules" && select(&mut draft, it.value) {
                 continue;
             }
-            draft.take(*it).map_err(|(what, expected)| Unreadable {
-                line: it.line,
-                what,
-                expected,
-            })?;
+            draft.take_line(*it)?;
         }
         draft.scenario.subscribe_members();
         within(&draft.scenario, purpose).map_err(|(keys, what, expected)| {
@@ -65,6 +64,10 @@ impl Entry {
                 expected,
             }
         })?;
+        for key in LATER {
+            let mut lines = fields.iter().filter(|it| it.key == key);
+            lines.try_for_each(|it| draft.take_line(*it))?;
+        }
         if fields.iter().all(|it| it.key != "rules") && draft.scenario.has_takeover() {
             let tv2 = draft.runs.iter().find(|(set, _)| *set == RuleSet::Tv2);
             draft.runs = vec![tv2.cloned().unwrap_or((RuleSet::Tv2, Vec::new()))];
@@ -165,6 +168,14 @@ impl Entry {
         self.settings.push(setting);
     }
 
+    fn take_line(&mut self, field: Field<'_>) -> Result<(), Unreadable> {
+        self.take(field).map_err(|(what, expected)| Unreadable {
+            line: field.line,
+            what,
+            expected,
+        })
+    }
+
     fn take(&mut self, field: Field<'_>) -> Result<(), Wrong> {
         let Field { key, value, .. } = field;
         let scenario = &mut self.scenario;
@@ -186,6 +197,7 @@ impl Entry {
                 scenario.granularity = one_of(value, &how)?;
             }
             "retriable" => scenario.blocking = !one_of(value, &[("sent", true), ("held", false)])?,
+            "unawaited" => scenario.prune = one_of(value, &[("kept", false), ("dropped", true)])?,
             "replication" => scenario.pace.replica_behind = one_of(value, &IN_STEPS)?,
             "application" => scenario.pace.apply_lag = one_of(value, &IN_STEPS)?,
             "follower" => scenario.follower = one_of(value, &[("yes", true), ("no", false)])?,
@@ -195,6 +207,11 @@ impl Entry {
             "rule" => {
                 let setting = Setting::read(value).map_err(|error| (error.what, error.expected))?;
                 self.set(setting);
+            }
+            "invariant" => {
+                let invariant = Invariant::parse(value, &System::of(self, RuleSet::Tv2));
+                let invariant = invariant.map_err(|error| (error.what, error.expected))?;
+                self.scenario.add_invariant(invariant);
             }
             // The producers and `like` were read first.
             _ => {}
@@ -217,15 +234,19 @@ impl Entry {
                 ));
             }
         };
+        let invariants = self.invariants();
         let ids = words.map(|word| {
             let known = || {
                 // Spaces separate the properties here.
-                let names = Vec::from_iter(PROPERTIES.iter().map(|row| row.name.replace(' ', "-")));
-                let rows = PROPERTIES.iter().zip(&names);
-                let known = rows.flat_map(|(row, name)| [row.id.name(), name.as_str()]);
+                let built_in = PROPERTIES.iter().map(|row| (row.id, row.name));
+                let all = built_in.chain(invariants.iter().map(|it| (it.id(), it.name())));
+                let names = Vec::from_iter(all.map(|(id, name)| (id, name.replace(' ', "-"))));
+                let known = names
+                    .iter()
+                    .flat_map(|(id, name)| [id.name(), name.as_str()]);
                 spelling::expected("a property", word, known)
             };
-            Id::parse(word).ok_or_else(|| (format!("no property `{word}`"), known()))
+            Id::among(invariants, word).ok_or_else(|| (format!("no property `{word}`"), known()))
         });
         let ids = ids.collect::<Result<Vec<_>, _>>()?;
         match self.runs.iter_mut().find(|(known, _)| *known == set) {
@@ -262,6 +283,9 @@ impl Entry {
         Ok(())
     }
 }
+
+/// The keys that are read after all others, in this order.
+const LATER: [&str; 2] = ["invariant", "breaks"];
 
 const IN_STEPS: [(&str, bool); 2] = [("in steps", true), ("at once", false)];
 

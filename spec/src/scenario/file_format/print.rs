@@ -58,9 +58,11 @@ impl Entry {
                 writeln!(text, "rule: {key}={value}")?;
             }
         }
-        self.settings()
-            .iter()
-            .try_for_each(|it| writeln!(text, "rule: {it}"))
+        for setting in self.settings() {
+            writeln!(text, "rule: {setting}")?;
+        }
+        let mut invariants = scenario.invariants.iter();
+        invariants.try_for_each(|it| writeln!(text, "invariant: {it}"))
     }
 }
 
@@ -93,6 +95,7 @@ fn body(text: &mut String, scenario: &Scenario) -> fmt::Result {
     let clauses = [
         (scenario.granularity == Granularity::E2, "answers: at once"),
         (!scenario.blocking, "retriable: sent"),
+        (!scenario.prune, "unawaited: kept"),
         (scenario.pace.replica_behind, "replication: in steps"),
         (scenario.pace.apply_lag, "application: in steps"),
         (scenario.follower, "follower: yes"),

@@ -34,6 +34,10 @@ impl System {
     /// The permutations that preserve the scenario and its initial state, except the identity.
     #[inline]
     pub fn symmetries(&self) -> Vec<Renaming> {
+        // An invariant can tell apart any two actors.
+        if self.has_invariants() {
+            return Vec::new();
+        }
         let start = self.initial().world;
         self.scenario
             .renamings()

@@ -6,10 +6,11 @@ use super::naive::{Observed, Transaction, all_paths, random_path};
 use super::scenario_text::{for_all, nightly};
 use crate::search::world;
 use fencepost_search::{Checks, Fingerprint, Options, Random, run_bfs};
+use fencepost_spec::condition::Condition;
 use fencepost_spec::scenario::RuleSet::{Tv1, Tv2};
 use fencepost_spec::system::System;
 use fencepost_spec::types::ProducerIndex;
-use fencepost_spec_models::query::{Condition, QueryModel};
+use fencepost_spec_models::query::QueryModel;
 use stateright::Model;
 
 /// A generated condition, compiled for a world.

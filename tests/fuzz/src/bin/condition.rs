@@ -2,7 +2,7 @@
 
 #![no_main]
 
-use fencepost_spec_models::query::Condition;
+use fencepost_spec::condition::Condition;
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
     let _ = text.parse::<Condition>();

@@ -5,7 +5,6 @@ use super::report::{Report, Violation};
 use crate::args::{Check, CheckProfile};
 use crate::defects::Summary;
 use crate::numbers::several;
-use crate::output::property_names;
 use crate::traces::Cause;
 use crate::{program, wrap};
 use std::collections::{BTreeMap, BTreeSet};
@@ -116,6 +115,7 @@ fn by_cause(known: &[&Violation]) -> String {
 
 /// Each property once, as in "atomicity (S3), fencing (S5)".
 pub(super) fn properties(violations: &[&Violation]) -> String {
-    let ids = BTreeSet::from_iter(violations.iter().map(|it| it.found.property));
-    property_names(ids.iter().map(|id| id.name()))
+    let label = |it: &&Violation| (it.found.property, it.target().labels([it.property]));
+    let labels = BTreeSet::from_iter(violations.iter().map(label));
+    Vec::from_iter(labels.into_iter().map(|(_, label)| label)).join(", ")
 }

@@ -3,7 +3,6 @@
 use super::report::{Report, RunReport, Violation};
 use super::text;
 use crate::exit::Failure;
-use crate::output::property_names;
 use crate::warnings;
 use fencepost_junit::{Case, Outcome, Verdict};
 use std::collections::BTreeMap;
@@ -27,7 +26,9 @@ pub(super) fn cases(run: &RunReport) -> Result<Vec<Case>, Failure> {
     let name = format!("{} {}{kind}", run.scenario, run.rules);
     let unexpected = run.violations.iter().filter(|it| !it.known);
     let problems = [findings(run), run.problems()].concat().join("; ");
-    let known = property_names(run.violations.iter().map(|it| it.property));
+    let known = run
+        .target
+        .labels(run.violations.iter().map(|it| it.property));
     let (verdict, reason) = match run.ok {
         true if run.violations.is_empty() => (Verdict::Held, String::new()),
         true => (Verdict::Known, known),
@@ -43,6 +44,7 @@ pub(super) fn cases(run: &RunReport) -> Result<Vec<Case>, Failure> {
         case = case.with_details(&text::counterexample(violation, &run.comparison, true)?);
     }
     let mut cases = vec![case];
+    cases.extend(run.invariants.iter().filter_map(|it| it.case(&name)));
     if !run.skipped.is_empty() {
         let name = format!("{name} not checked");
         cases.push(Case::new(name, Verdict::Skipped, &run.skipped.join("; ")));
@@ -57,8 +59,9 @@ fn findings(run: &RunReport) -> Vec<String> {
         let group = groups.entry(account(run, violation)).or_default();
         group.push(violation.property);
     }
-    let finding =
-        |(account, ids): (String, Vec<_>)| format!("Violated: {}, {account}", property_names(ids));
+    let finding = |(account, ids): (String, Vec<_>)| {
+        format!("Violated: {}, {account}", run.target.labels(ids))
+    };
     groups.into_iter().map(finding).collect()
 }
 
@@ -73,6 +76,7 @@ fn account(run: &RunReport, violation: &Violation) -> String {
             "as expected of this mutant".to_owned()
         }
         Some(change) => format!("because of {change}"),
+        None if violation.found.property.is_invariant() => "which the scenario states".to_owned(),
         None if violation.is_waived() => {
             "as expected in this scenario: Kafka does not promise it with these faults and scripts"
                 .to_owned()

@@ -50,23 +50,25 @@ pub(super) fn apply(args: &Check, mut report: RunReport) -> RunReport {
 
 /// Lists the properties that the changed rules repair, one line per run.
 pub(super) fn summary(text: &mut String, runs: &[RunReport]) {
-    let mut rows: Vec<((&str, &str), Vec<&str>)> = Vec::new();
+    let mut rows: Vec<(&RunReport, Vec<&str>)> = Vec::new();
     for run in runs.iter().filter(|run| !run.repaired.is_empty()) {
-        let name = (run.scenario.as_str(), run.rules);
-        match rows.iter_mut().find(|(known, _)| *known == name) {
+        let is_same =
+            |known: &RunReport| known.scenario == run.scenario && known.rules == run.rules;
+        match rows.iter_mut().find(|(known, _)| is_same(known)) {
             // A run is checked twice: for safety and for liveness.
             Some((_, ids)) => ids.extend(&run.repaired),
-            None => rows.push((name, run.repaired.clone())),
+            None => rows.push((run, run.repaired.clone())),
         }
     }
     if !rows.is_empty() {
         text.push_str("\nKnown violations that the change repairs:\n");
     }
-    for ((scenario, rules), ids) in rows {
+    for (run, ids) in rows {
+        let (scenario, rules) = (&run.scenario, run.rules);
         let _ = writeln!(
             text,
             "  {scenario:<18} {rules:<8} {}",
-            crate::output::property_names(once(ids))
+            run.target.labels(once(ids))
         );
     }
 }

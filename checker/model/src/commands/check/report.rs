@@ -3,6 +3,7 @@
 use super::actor_search::CrossCheck;
 use super::fault_interaction::Interaction;
 use super::fault_sampling::{self, CombinationCoverage};
+use super::invariants::InvariantReport;
 use super::selection::Selection;
 use crate::args::{Check, CheckProfile, Engine, Mode};
 use crate::bounds::Bounds;
@@ -76,6 +77,8 @@ pub(super) struct RunReport {
     pub repaired: Vec<&'static str>,
     pub unexpected: Vec<&'static str>,
     pub violations: Vec<Violation>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub invariants: Vec<InvariantReport>,
     /// Actions that the scenario allows but that were never taken.
     pub never: Option<Vec<String>>,
     /// The scenario's faults and actors that never acted; `None` if the search does not tell.
@@ -214,6 +217,8 @@ impl RunReport {
             missing,
         } = checked;
         let mut known = target.known_violations();
+        let invariants =
+            InvariantReport::all(&target, &searched, matches!(method.how, How::Simulate(_)));
         let (stats, mut observed) = (searched.stats, searched.observed);
         let arguments = scenario_files::arguments(&args.inputs, &target);
         let mut check = format!("{} check {arguments}", program::name());
@@ -300,6 +305,7 @@ impl RunReport {
             repaired: Vec::new(),
             unexpected,
             violations,
+            invariants,
             never: observed.never.take(),
             idle: observed.idle.take(),
             cells: observed.seen.as_ref().map(|seen| seen.cells.len()),
@@ -326,7 +332,7 @@ impl RunReport {
         let missing = self.missing.iter().map(|id| {
             format!(
                 "the known violation of {} was not found",
-                crate::output::property_names([id])
+                self.target.labels([id])
             )
         });
         let met = self

@@ -3,7 +3,9 @@
 use super::defect_list::{self, properties};
 use super::guarantees::{self, Subject};
 use super::report::{Report, RunReport, Violation};
-use super::{cross_check, fault_coverage, fault_sampling, hidden_defects, repair, text};
+use super::{
+    cross_check, fault_coverage, fault_sampling, hidden_defects, invariants, repair, text,
+};
 use crate::args::{Check, Mode, RulesArg};
 use crate::defects::{Defect, Summary};
 use crate::exit::Failure;
@@ -53,6 +55,8 @@ pub(super) fn of(args: &Check, report: &Report, outcome: &Outcome) -> Result<Str
         (
             it.known,
             !it.is_new(),
+            // Its author has asked about it.
+            !it.found.property.is_invariant(),
             it.requested.unwrap_or(usize::MAX),
             !it.kills_mutant(),
             Defect::rank(it.target(), it.found.property),
@@ -79,6 +83,7 @@ pub(super) fn of(args: &Check, report: &Report, outcome: &Outcome) -> Result<Str
         out += &hidden_defects::text(args, report)?;
         let held = guarantees::held(report);
         out.extend((!held.is_empty()).then(|| format!("\n{held}")));
+        out += &invariants::summary(report);
     }
     Ok(out + &conclusion(args, mutant, report, outcome))
 }
@@ -292,8 +297,12 @@ fn long_name(rules: RuleSet) -> &'static str {
 }
 
 /// Each property once, as in "atomicity (S3), fencing (S5)".
-fn names(ids: impl IntoIterator<Item = Id>) -> String {
-    crate::output::property_names(BTreeSet::from_iter(ids).into_iter().map(Id::name))
+fn names(report: &Report, ids: impl IntoIterator<Item = Id>) -> String {
+    // Different scenarios give the same IDs to their invariants.
+    let mut all = report.runs.iter().map(|run| run.target.invariants());
+    let shared = all.next().filter(|first| all.all(|it| it == *first));
+    let ids = BTreeSet::from_iter(ids).into_iter().map(Id::name);
+    crate::output::names_among(shared.unwrap_or_default(), ids)
 }
 
 /// The violations besides the one that is shown, whose defect is `shown`.
@@ -330,14 +339,14 @@ fn list(others: &[&Violation], shown: Option<&Summary>) -> String {
 /// What a check that has passed establishes.
 fn established(args: &Check, modification: Option<String>, report: &Report) -> String {
     let repaired = report.runs.iter().flat_map(|run| &run.repaired);
-    let repaired = names(repaired.filter_map(|id| Id::parse(id)));
+    let repaired = names(report, repaired.filter_map(|id| Id::parse(id)));
     let masked = report.runs.iter().flat_map(|run| &run.comparison.masked);
-    let masked = names(masked.copied());
+    let masked = names(report, masked.copied());
     let caveat = match masked.is_empty() {
         true => String::new(),
         false => format!(", unless a known violation of {masked} hides it"),
     };
-    let passed = if report.skipped().is_empty() {
+    let passed = if report.skipped().is_empty() && invariants::are_decided(report) {
         "OK"
     } else {
         "PARTIAL"
@@ -346,7 +355,7 @@ fn established(args: &Check, modification: Option<String>, report: &Report) -> S
     match modification {
         change if !repaired.is_empty() => {
             let change = change.as_deref().unwrap_or("this rule set");
-            let remaining = match names(report.violations().map(|it| it.found.property)) {
+            let remaining = match names(report, report.violations().map(|it| it.found.property)) {
                 none if none.is_empty() => none,
                 remaining => format!(". Still violated: {remaining}"),
             };

@@ -18,10 +18,7 @@ pub(super) fn of_run(run: &RunReport, named: bool) -> Result<String, Failure> {
     let mut out = headline(run);
     out.extend(run.problems().iter().map(|it| format!("  Note: {it}.\n")));
     for id in &run.repaired {
-        out += &format!(
-            "  The changed rules repair {}.\n",
-            crate::output::property_names([id])
-        );
+        out += &format!("  The changed rules repair {}.\n", run.target.labels([id]));
     }
     let mut violations: Vec<_> = run.violations.iter().collect();
     violations.sort_by_key(|it| it.path.steps);
@@ -30,7 +27,7 @@ pub(super) fn of_run(run: &RunReport, named: bool) -> Result<String, Failure> {
             true => counterexample(it, &run.comparison, true)?,
             false => format!(
                 "  {}: known violation in {} steps. Open it: {}\n",
-                crate::output::property_names([it.property]),
+                run.target.labels([it.property]),
                 it.path.steps,
                 it.explore
             ),
@@ -115,8 +112,9 @@ pub(super) fn counterexample(
 ) -> Result<String, Failure> {
     let (trace, id) = (&violation.found.trace, violation.found.property);
     let (run, row, steps) = (replay(trace)?.execution, id.row(), violation.path.steps);
-    let title = bold(&crate::output::violation_title(id));
-    let mut out = format!("{title}\n{}", wrap::after("  Property: ", row.description));
+    let title = bold(&crate::output::violation_title(&run.invariants, id));
+    let statement = crate::output::statement(&run.invariants, id);
+    let mut out = format!("{title}\n{}", wrap::after("  Property: ", &statement));
     let waiver = trace
         .target
         .entry()

@@ -1,12 +1,12 @@
 //! Facts about responses, read from the messages that a step sends.
 
-use fencepost_spec::actors::partition::ParkedRequest;
-use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::message::{Message, RequestKind};
-use fencepost_spec::system::Action;
-use fencepost_spec::system::{Actors, State, System};
-use fencepost_spec::trace::request_word;
-use fencepost_spec::types::ProducerIndex;
+use crate::actors::partition::ParkedRequest;
+use crate::error_code::ErrorCode;
+use crate::message::{Message, RequestKind};
+use crate::system::Action;
+use crate::system::{Actors, State, System};
+use crate::trace::request_word;
+use crate::types::ProducerIndex;
 
 /// The producer, the request's keyword and the error code.
 type Pattern<'a> = (Option<ProducerIndex>, Option<&'a str>, ErrorCode);
@@ -24,7 +24,8 @@ pub(super) fn sends(world: &System, from: &State, action: &Action, pattern: Patt
             .any(|it| matches(world, from, it, pattern))
 }
 
-pub(super) fn matches(
+/// Whether a message is a response that matches.
+pub fn matches(
     world: &System,
     from: &Actors,
     message: &Message,

@@ -1,28 +1,10 @@
 //! The syntax tree of a condition, and its text form, which round-trips through the parser.
 
-use super::term::Term;
-use fencepost_spec::actors::coordinator::TransactionState;
-use fencepost_spec::actors::producer::Phase;
-use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::properties::Id;
-use fencepost_spec::types::{PartitionIndex, ProducerIndex};
+use super::test::Test;
+use crate::error_code::ErrorCode;
+use crate::properties::Id;
+use crate::types::{PartitionIndex, ProducerIndex};
 use std::fmt;
-
-/// The faults that only models other than the protocol model have.
-pub(super) const OTHER_FAULTS: [&str; 12] = [
-    "power-cut",
-    "kill",
-    "plain-commit",
-    "refused-partition",
-    "stale-request",
-    "rejected-proposal",
-    "absent-replica",
-    "unclean-election",
-    "lost-heartbeat",
-    "lost-message",
-    "early-timeout",
-    "rejected-request",
-];
 
 /// A predicate on a state and the path to it.
 ///
@@ -35,6 +17,8 @@ pub enum Condition {
     Any(Vec<Self>),
     /// It does not hold.
     Not(Box<Self>),
+    /// The second holds if the first does.
+    Implies(Box<Self>, Box<Self>),
     /// It holds, or held before.
     Ever(Box<Self>),
     /// It holds, and held in every state before.
@@ -43,53 +27,98 @@ pub enum Condition {
     End(Box<Self>),
     /// A fact holds.
     Is(Fact),
+    /// A test of variables holds.
+    Test(Test),
+    /// Only in a [compiled](super::Compiled) condition: this bit of the history is set. It stands for the condition beside it.
+    Remembered(usize, Box<Self>),
 }
 
 impl Condition {
-    /// Its facts, from left to right.
-    pub(super) fn facts(&self) -> Vec<Fact> {
+    pub(crate) fn negated(self) -> Self {
+        Self::Not(Box::new(self))
+    }
+
+    /// The conditions directly within it, from left to right.
+    fn parts(&self) -> Vec<&Self> {
         match self {
-            Self::All(parts) | Self::Any(parts) => parts.iter().flat_map(Self::facts).collect(),
-            Self::Not(part) | Self::Ever(part) | Self::Always(part) | Self::End(part) => {
-                part.facts()
-            }
-            Self::Is(atom) => vec![*atom],
+            Self::All(parts) | Self::Any(parts) => parts.iter().collect(),
+            Self::Not(part) | Self::Ever(part) | Self::Always(part) | Self::End(part) => vec![part],
+            Self::Implies(premise, conclusion) => vec![premise, conclusion],
+            Self::Test(test) => test.conditions(),
+            Self::Is(_) | Self::Remembered(..) => Vec::new(),
         }
     }
 
-    /// The same with each fact replaced.
-    pub(super) fn map(&self, replace: &impl Fn(Fact) -> Fact) -> Self {
-        let list = |parts: &[Self]| parts.iter().map(|it| it.map(replace)).collect();
-        let one = |part: &Self| Box::new(part.map(replace));
+    pub(super) fn parts_mut(&mut self) -> Vec<&mut Self> {
         match self {
-            Self::All(parts) => Self::All(list(parts)),
-            Self::Any(parts) => Self::Any(list(parts)),
-            Self::Not(part) => Self::Not(one(part)),
-            Self::Ever(part) => Self::Ever(one(part)),
-            Self::Always(part) => Self::Always(one(part)),
-            Self::End(part) => Self::End(one(part)),
-            Self::Is(fact) => Self::Is(replace(*fact)),
+            Self::All(parts) | Self::Any(parts) => parts.iter_mut().collect(),
+            Self::Not(part) | Self::Ever(part) | Self::Always(part) | Self::End(part) => vec![part],
+            Self::Implies(premise, conclusion) => vec![premise, conclusion],
+            Self::Test(test) => test.conditions_mut(),
+            Self::Is(_) | Self::Remembered(..) => Vec::new(),
+        }
+    }
+
+    /// Itself and every condition within it, from left to right.
+    pub fn descendants(&self) -> Vec<&Self> {
+        let within = self.parts().into_iter().flat_map(Self::descendants);
+        [self].into_iter().chain(within).collect()
+    }
+
+    /// Its facts, from left to right.
+    pub fn facts(&self) -> Vec<Fact> {
+        let fact = |part: &Self| match part {
+            Self::Is(fact) => Some(*fact),
+            _ => None,
+        };
+        self.descendants().into_iter().filter_map(fact).collect()
+    }
+
+    /// Its tests, from left to right.
+    pub fn tests(&self) -> impl Iterator<Item = &Test> {
+        self.descendants()
+            .into_iter()
+            .filter_map(|part| match part {
+                Self::Test(test) => Some(test),
+                _ => None,
+            })
+    }
+
+    /// The condition with each transaction in place of `it`; `None` if it does not use `it`.
+    pub fn instances(&self, transactions: &[Txn]) -> Option<Vec<Self>> {
+        let about = |txn| {
+            let mut instance = self.clone();
+            instance.substitute(txn);
+            instance
+        };
+        // Any transaction serves to find out whether something is substituted.
+        let uses_it = about(Txn::Of(ProducerIndex(0), 0)) != *self;
+        uses_it.then(|| transactions.iter().copied().map(about).collect())
+    }
+
+    fn substitute(&mut self, txn: Txn) {
+        if let Self::Is(
+            Fact::Outcome(own @ Txn::It, _)
+            | Fact::Holds(_, _, Some(own @ Txn::It))
+            | Fact::Skipped(_, own @ Txn::It)
+            | Fact::Received(_, own @ Txn::It),
+        ) = self
+        {
+            *own = txn;
+        }
+        for part in self.parts_mut() {
+            part.substitute(txn);
         }
     }
 }
 
-/// An atomic proposition.
+/// A fixed phrase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fact {
-    /// `p0 last stable offset < p0 high watermark`
-    Compare(Term, Order, Term),
-    /// `id 0 CompleteCommit`: according to the transaction-state log.
-    Id(u8, TransactionState),
-    /// `coordinator/1 id 0 Ongoing`: according to a broker, which may have been deposed.
-    Cached(u8, u8, TransactionState),
-    /// `P Fatal`
-    Producer(Option<ProducerIndex>, Stage),
     /// `P0's commit is acknowledged`
     Outcome(Txn, Fate),
     /// `p0 has a commit marker of P0`
     Holds(Option<PartitionIndex>, Kind, Option<Txn>),
-    /// `p0 has an open transaction`
-    Open(Option<PartitionIndex>),
     /// `reader/0 skipped P0`: a record of the transaction is below the consumer's position but was not returned.
     /// `a consumer` is one that has read up to the last stable offset.
     Skipped(Option<u8>, Txn),
@@ -101,23 +130,6 @@ pub enum Fact {
     Response(Option<ProducerIndex>, Option<&'static str>, ErrorCode),
     /// `timeout happened`: at some time before.
     Happened(&'static str),
-}
-
-/// How two numbers compare.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Order {
-    /// Less than.
-    Less,
-    /// Not more than.
-    AtMost,
-    /// The same.
-    Equal,
-    /// Not the same.
-    Unequal,
-    /// Not less than.
-    AtLeast,
-    /// More than.
-    Greater,
 }
 
 /// A transaction.
@@ -157,63 +169,6 @@ pub enum Fate {
     Unknown,
 }
 
-/// A producer's state.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Stage {
-    /// Not started.
-    Unstarted,
-    /// Waiting for its first producer ID and epoch.
-    Initializing,
-    /// In a transaction.
-    InTransaction,
-    /// A send failed: only an abort may follow.
-    AbortableError,
-    /// Waiting for the external manager (KIP-939).
-    Prepared,
-    /// EndTxn is in flight.
-    Ending,
-    /// Waiting for a new epoch (KIP-360).
-    Bumping,
-    /// Finished.
-    Done,
-    /// Received a fatal error.
-    Fatal,
-    /// Crashed; never restarts.
-    Crashed,
-}
-
-impl Stage {
-    /// Every stage.
-    pub const ALL: [Self; 10] = [
-        Self::Unstarted,
-        Self::Initializing,
-        Self::InTransaction,
-        Self::AbortableError,
-        Self::Prepared,
-        Self::Ending,
-        Self::Bumping,
-        Self::Done,
-        Self::Fatal,
-        Self::Crashed,
-    ];
-
-    /// The stage of a phase.
-    pub fn of(phase: Phase) -> Self {
-        match phase {
-            Phase::Unstarted => Self::Unstarted,
-            Phase::Initializing => Self::Initializing,
-            Phase::InTransaction => Self::InTransaction,
-            Phase::AbortableError => Self::AbortableError,
-            Phase::Prepared => Self::Prepared,
-            Phase::Ending(_) => Self::Ending,
-            Phase::Bumping => Self::Bumping,
-            Phase::Done => Self::Done,
-            Phase::Fatal => Self::Fatal,
-            Phase::Crashed => Self::Crashed,
-        }
-    }
-}
-
 impl Fate {
     /// Every outcome, with its keywords.
     pub const ALL: [(&'static str, Self); 6] = [
@@ -224,35 +179,6 @@ impl Fate {
         ("told an error", Self::Refused),
         ("told nothing certain", Self::Unknown),
     ];
-}
-
-impl Order {
-    pub(super) fn holds(self, left: i32, right: i32) -> bool {
-        match self {
-            Self::Less => left < right,
-            Self::AtMost => left <= right,
-            Self::Equal => left == right,
-            Self::Unequal => left != right,
-            Self::AtLeast => left >= right,
-            Self::Greater => left > right,
-        }
-    }
-
-    /// Every comparison, with its operator.
-    pub const ALL: [(&'static str, Self); 6] = [
-        ("<", Self::Less),
-        ("<=", Self::AtMost),
-        ("=", Self::Equal),
-        ("!=", Self::Unequal),
-        (">=", Self::AtLeast),
-        (">", Self::Greater),
-    ];
-}
-
-/// The text of a value in a list.
-pub(super) fn word<T: PartialEq>(all: &[(&'static str, T)], value: &T) -> &'static str {
-    let found = all.iter().find(|(_, known)| known == value);
-    found.map_or("", |(word, _)| word)
 }
 
 impl fmt::Display for Txn {
@@ -272,15 +198,6 @@ impl fmt::Display for Fact {
             index.map_or("a partition".to_owned(), |p| format!("p{}", p.0))
         };
         match *self {
-            Self::Compare(left, order, right) => {
-                write!(f, "{left} {} {right}", word(&Order::ALL, &order))
-            }
-            Self::Id(id, state) => write!(f, "id {id} {state:?}"),
-            Self::Cached(broker, id, state) => {
-                write!(f, "coordinator/{broker} id {id} {state:?}")
-            }
-            Self::Producer(Some(producer), stage) => write!(f, "{producer} {stage:?}"),
-            Self::Producer(None, stage) => write!(f, "a producer {stage:?}"),
             Self::Outcome(txn, fate) => {
                 let whose = match txn {
                     Txn::It => "its".to_owned(),
@@ -304,7 +221,6 @@ impl fmt::Display for Fact {
                 write!(f, "{} has {kind}", partition(p))?;
                 txn.iter().try_for_each(|txn| write!(f, " of {txn}"))
             }
-            Self::Open(p) => write!(f, "{} has an open transaction", partition(p)),
             Self::Skipped(who, txn) => write!(f, "{} skipped {txn}", consumer(who)),
             Self::Received(who, txn) => write!(f, "{} received {txn}", consumer(who)),
             Self::Violated(id) => write!(f, "{} is violated", id.name()),
@@ -328,24 +244,42 @@ impl fmt::Display for Condition {
             part.fmt(f)?;
             f.write_str(close)
         };
-        let list = |f: &mut fmt::Formatter<'_>, parts: &[Self], between: &str| {
+        let list = |f: &mut fmt::Formatter<'_>, parts: &[&Self], between: &str| {
             parts.iter().enumerate().try_for_each(|(i, part)| {
                 f.write_str(if i == 0 { "" } else { between })?;
-                operand(f, part, matches!(part, Self::All(_) | Self::Any(_)))
+                operand(f, part, part.is_open_ended())
             })
         };
         let of = |f: &mut fmt::Formatter<'_>, word: &str, part: &Self| {
             write!(f, "{word} ")?;
-            operand(f, part, !matches!(part, Self::Is(_)))
+            let is_atom = matches!(part, Self::Is(_) | Self::Test(_));
+            operand(f, part, !is_atom || part.is_open_ended())
         };
         match self {
-            Self::All(parts) => list(f, parts, " and "),
-            Self::Any(parts) => list(f, parts, " or "),
-            Self::Not(part) => of(f, "not", part),
+            Self::All(_) => list(f, &self.parts(), " and "),
+            Self::Any(_) => list(f, &self.parts(), " or "),
+            Self::Implies(..) => list(f, &self.parts(), " implies "),
+            Self::Not(part) => match &**part {
+                Self::Test(Test::IsSet(path)) => write!(f, "{path} is unset"),
+                _ => of(f, "not", part),
+            },
             Self::Ever(part) => of(f, "ever", part),
             Self::Always(part) => of(f, "always", part),
             Self::End(part) => of(f, "in the end", part),
             Self::Is(fact) => fact.fmt(f),
+            Self::Test(test) => test.fmt(f),
+            Self::Remembered(_, meaning) => meaning.fmt(f),
+        }
+    }
+}
+
+impl Condition {
+    /// Whether its text would take in an operator that follows it.
+    fn is_open_ended(&self) -> bool {
+        match self {
+            Self::All(_) | Self::Any(_) | Self::Implies(..) => true,
+            Self::Test(test @ Test::Quantified(..)) => test.about_anyone().is_none(),
+            _ => false,
         }
     }
 }

@@ -1,15 +1,15 @@
 //! Facts about what consumers receive and skip.
 
-use super::condition::{Fact, Txn};
-use fencepost_spec::actors::consumer::{ConsumerStep, read_committed_view};
-use fencepost_spec::actors::partition::{Partition, Record, RecordKind, decided};
-use fencepost_spec::system::Action;
-use fencepost_spec::system::{Actors, System, World};
-use fencepost_spec::types::{IsolationLevel, Offset};
+use super::tree::{Fact, Txn};
+use crate::actors::consumer::{ConsumerStep, read_committed_view};
+use crate::actors::partition::{Partition, Record, RecordKind, decided};
+use crate::system::Action;
+use crate::system::{Actors, System, World};
+use crate::types::{IsolationLevel, Offset};
 use std::ops::Range;
 
 /// The scenario's consumers that a name stands for: `a consumer` is any that is read_committed.
-pub(super) fn named(world: &System, who: Option<u8>) -> impl Iterator<Item = u8> {
+pub fn named(world: &System, who: Option<u8>) -> impl Iterator<Item = u8> {
     let consumers = (0..).zip(&world.scenario.consumers);
     consumers.filter_map(move |(n, subscription)| {
         let is_read_committed = subscription.isolation == IsolationLevel::ReadCommitted;
@@ -41,7 +41,7 @@ pub(super) fn in_log(world: &System, state: &Actors, fact: Fact) -> bool {
 
 /// The same for one partition, whose records are durable below `durable_end`. A broker returns no others, and so no transaction
 /// whose marker is among them.
-pub(super) fn in_partition(
+pub fn in_partition(
     world: &System,
     partition: &Partition,
     durable_end: Offset,
@@ -62,7 +62,7 @@ pub(super) fn in_partition(
 }
 
 /// Whether the fact is true of the log below consumer `n`'s position, for a model that does not expose its fetches.
-pub(super) fn below_position(world: &System, state: &Actors, n: u8, fact: Fact) -> bool {
+pub fn below_position(world: &System, state: &Actors, n: u8, fact: Fact) -> bool {
     let consumer = &state.consumers[usize::from(n)];
     let partition = &state.partitions[usize::from(consumer.partition.0)];
     read(

@@ -1,0 +1,71 @@
+//! The variables of producers, consumers and the external transaction manager.
+
+use super::schema::{Kind, Type, fields};
+use super::value::*;
+use crate::properties::known_outcome;
+use crate::system::World;
+
+fields! {
+    PRODUCER: |view, Object::Producer(index)| producer = view.state.find_producer(index)?;
+    /// What it is doing. Ending awaits EndTxn's response, and Bumping a new epoch.
+    "state": Type::Enum(&PHASES) => producer.phase,
+    /// The producer ID that it holds; unset until InitProducerId returns.
+    "ProducerId": Type::Number => producer.identity?.producer_id,
+    /// The epoch that it holds.
+    "epoch" | "ProducerEpoch": Type::Number => producer.identity?.producer_epoch,
+    /// Unset for an idempotent producer.
+    "TransactionalId" | "id": Type::Object(Kind::Id) => view.system.workload(index).transactional_id,
+    /// The transaction that its script has reached.
+    "current transaction": Type::Object(Kind::Transaction) =>
+        Some(Object::Transaction(index, producer.txn)).filter(|it| view.system.has(*it)),
+    /// The version of that transaction.
+    "version": Type::Enum(&VERSIONS) => producer.version,
+    /// The request to a coordinator whose response it awaits.
+    "request": Type::Enum(&REQUESTS) => producer.request,
+    /// The batches whose response it awaits.
+    "batches": Type::List(Kind::Batch) => Value::list(
+        producer.in_flight.iter().map(|it| Object::Batch(index, it.partition, it.identity, it.sequence))
+    ),
+    /// The generation of the group that it joined.
+    "generation": Type::Number => producer.generation,
+}
+
+fields! {
+    TRANSACTION: |view, Object::Transaction(producer, number)| state = view.state;
+    /// What the application knows of it. Open until it requests a commit or an abort.
+    "outcome": Type::Enum(&OUTCOMES) => known_outcome(view.system, state, producer, number),
+    /// The producer whose script has it.
+    "producer": Type::Object(Kind::Producer) => producer,
+}
+
+fields! {
+    BATCH: |view, Object::Batch(_, partition, identity, sequence)| batch = identity;
+    /// Its partition.
+    "partition": Type::Object(Kind::Partition) => partition,
+    /// Its producer ID.
+    "ProducerId": Type::Number => batch.producer_id,
+    /// Its producer epoch.
+    "epoch" | "ProducerEpoch": Type::Number => batch.producer_epoch,
+    /// Its sequence number.
+    "sequence": Type::Number => sequence,
+}
+
+fields! {
+    CONSUMER: |view, Object::Consumer(index)| consumer = view.state.consumers.get(usize::from(index))?;
+    /// Its isolation level.
+    "isolation level": Type::Enum(&ISOLATION_LEVELS) => consumer.isolation,
+    /// The partition that it reads.
+    "partition": Type::Object(Kind::Partition) => consumer.partition,
+    /// The offset of its next fetch.
+    "position": Type::Number => consumer.position,
+}
+
+fields! {
+    MANAGER: |view, Object::Manager| manager = view.state.manager;
+    /// Its decision on the prepared transaction.
+    "decision": Type::Enum(&RESULTS) => manager.decision,
+    /// The producer ID that it has recorded as prepared.
+    "ProducerId": Type::Number => manager.prepared?.producer_id,
+    /// The epoch that it has recorded as prepared.
+    "epoch" | "ProducerEpoch": Type::Number => manager.prepared?.producer_epoch,
+}

@@ -1,0 +1,89 @@
+//! The variables of the transaction log and the coordinators.
+
+use super::View;
+use super::schema::{Kind, Type, fields};
+use super::value::*;
+use crate::actors::coordinator::{Slot, Stage, TransactionMetadata};
+use crate::protocol::types::*;
+use crate::system::World;
+
+fields! {
+    METADATA: |view, object| metadata = view.metadata(object)?;
+    /// The state of its transaction.
+    "state": Type::Enum(&STATES) => metadata.state,
+    /// While a transaction is open, the producer ID that its markers carry.
+    "ProducerId": Type::Number => metadata.producer_id,
+    /// The epoch of that producer ID.
+    "epoch" | "ProducerEpoch": Type::Number => metadata.producer_epoch,
+    /// The producer ID before the last transition. It differs from ProducerId after an epoch overflow.
+    "PrevProducerId" | "PreviousProducerId": Type::Number => metadata.prev_producer_id,
+    /// The epoch before the last bump. Kafka 4.4.0 does not log it, so `id 0` has the active coordinator's value.
+    "LastProducerEpoch": Type::Number => view.in_memory(object)?.last_producer_epoch,
+    /// The producer ID after completion, or of the client that took over a two-phase transaction; normally unset.
+    "NextProducerId": Type::Number => metadata.next?.producer_id,
+    /// The epoch of NextProducerId.
+    "NextProducerEpoch": Type::Number => metadata.next?.producer_epoch,
+    /// The partitions of its transaction.
+    "partitions": Type::List(Kind::Partition) => metadata.partitions,
+    /// Whether an external manager decides its transactions (KIP-939).
+    "two-phase": Type::Flag => metadata.two_phase,
+    /// The version under which its transaction is decided.
+    "version" | "ClientTransactionVersion": Type::Enum(&VERSIONS) => metadata.client_version,
+    /// The transaction that it describes.
+    "current transaction": Type::Object(Kind::Transaction) => view.transaction_of(metadata.ghost),
+}
+
+fields! {
+    ID: |view, Object::Id(id)| appended = view.state.log.appended.iter();
+    /// The entries that are appended to the transaction log, and not replicated yet.
+    "unreplicated": Type::List(Kind::Entry) =>
+        Value::list(appended.filter(|it| it.transactional_id == id).filter_map(|it| it.value)),
+}
+
+fields! {
+    COORDINATOR: |view, Object::Coordinator(broker)| coordinator = view.state.find_coordinator(broker)?;
+    /// Its role as far as it knows: a replaced coordinator may still be Leader.
+    "role": Type::Enum(&ROLES) => coordinator.role,
+    /// The leader epoch of that role.
+    "epoch" | "coordinator epoch": Type::Number => coordinator.epoch,
+    /// Every transactional ID, as it is in this coordinator's memory.
+    "ids": Type::List(Kind::Cached) =>
+        Value::list((0..coordinator.slots.len() as u8).map(|id| Object::Cached(broker, TransactionalId(id)))),
+}
+
+fields! {
+    CACHED: |view, Object::Cached(broker, id)| slot = view.slot(broker, id)?;
+    /// The same ID in the transaction log.
+    "TransactionalId": Type::Object(Kind::Id) => id,
+    /// The entry that the transition in progress leads to.
+    "pending": Type::Object(Kind::Entry) => slot.pending?.to,
+    /// The partitions that have not acknowledged their marker.
+    "pending markers": Type::List(Kind::Partition) => match slot.pending.map(|it| it.stage) {
+        Some(Stage::WritingMarkers { queued, awaiting }) => PartitionSet(queued.0 | awaiting.0),
+        Some(Stage::Appending(_) | Stage::Abandoned) | None => PartitionSet::EMPTY,
+    },
+}
+
+impl<'a> View<'a> {
+    fn slot(self, broker: BrokerId, id: TransactionalId) -> Option<&'a Slot> {
+        let coordinator = self.state.find_coordinator(broker)?;
+        coordinator.slots.get(usize::from(id.0))
+    }
+
+    fn metadata(self, object: Object) -> Option<TransactionMetadata> {
+        match object {
+            Object::Id(id) => *self.state.log.committed.get(usize::from(id.0))?,
+            Object::Cached(broker, id) => self.slot(broker, id)?.metadata,
+            Object::Entry(entry) => Some(entry),
+            _ => None,
+        }
+    }
+
+    /// The metadata of an object, with the active coordinator's cache in place of the log.
+    fn in_memory(self, object: Object) -> Option<TransactionMetadata> {
+        match object {
+            Object::Id(id) => self.slot(self.state.leader()?.broker, id)?.metadata,
+            _ => self.metadata(object),
+        }
+    }
+}
