@@ -97,8 +97,8 @@ fields! {
         Value::list((0..view.system.scenario.brokers).map(BrokerId)),
     /// The coordinator that leads the transaction log; unset until it has loaded the log.
     "coordinator": Type::Object(Kind::Coordinator) => state.leader()?.broker,
-    /// The leader epoch of the transaction log.
-    "coordinator epoch": Type::Number => state.log.epoch,
+    /// That of the transaction log: the newest coordinator epoch.
+    "leader epoch": Type::Number => state.log.epoch,
     /// The data partitions, then the group's offsets partition.
     "partitions": Type::List(Kind::Partition) =>
         Value::list(state.partitions.iter().zip(0..).map(|(_, at)| PartitionIndex(at))),

@@ -18,6 +18,7 @@ mod granularity;
 mod guarantees;
 mod guards;
 mod inside_broker;
+mod invariants;
 mod journal;
 mod kip_939;
 mod large;

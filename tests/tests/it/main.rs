@@ -25,6 +25,7 @@ mod fixed;
 mod harm;
 #[cfg(target_os = "linux")]
 mod hosts;
+mod invariants;
 mod java_launcher;
 mod json;
 mod kafka_classes;

@@ -4,6 +4,7 @@ mod agreement;
 mod cache;
 mod faults;
 mod generated;
+mod invariants;
 mod offsets_model;
 mod random;
 mod reach;

@@ -6,6 +6,7 @@ mod cached;
 mod condition_text;
 mod conditions;
 mod facts;
+mod invariants;
 mod naive;
 mod one_model;
 mod scenario_text;

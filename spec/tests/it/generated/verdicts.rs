@@ -285,7 +285,11 @@ fn every_clause_of_the_grammar_is_generated() {
         }
     }
     let mut grammar = Vec::from_iter(Fault::ALL.iter().map(|it| ("faults", it.name().to_owned())));
-    for (key, _) in KEYS {
+    // `invariants.rs` adds these two.
+    for (key, _) in KEYS
+        .iter()
+        .filter(|it| !["unawaited", "invariant"].contains(&it.0))
+    {
         assert!(generated.iter().any(|it| it.0 == *key), "no `{key}` line");
         let (prefix, separator) = match *key {
             "scenario" | "says" | "like" | "rules" | "breaks" | "rule" | "faults" => continue,
