@@ -56,8 +56,12 @@ fields! {
     "isolation level": Type::Enum(&ISOLATION_LEVELS) => consumer.isolation,
     /// The partition that it reads.
     "partition": Type::Object(Kind::Partition) => consumer.partition,
-    /// The offset of its next fetch.
-    "position": Type::Number => consumer.position,
+    /// The next offset to deliver or filter out; unset until a group member has fetched the committed offset.
+    "position": Type::Number => consumer.is_assigned.then_some(consumer.position),
+    /// The group member whose application polls it.
+    "member": Type::Object(Kind::Producer) => view.system.scenario.consumers[usize::from(index)].member,
+    /// Whether a fetch is in progress.
+    "fetching": Type::Flag => consumer.fetch.is_some(),
 }
 
 fields! {
@@ -68,4 +72,6 @@ fields! {
     "ProducerId": Type::Number => manager.prepared?.producer_id,
     /// The epoch that it has recorded as prepared.
     "epoch" | "ProducerEpoch": Type::Number => manager.prepared?.producer_epoch,
+    /// The transaction that it has recorded as prepared.
+    "prepared transaction": Type::Object(Kind::Transaction) => view.transaction_of(manager.ghost_prepared?),
 }
