@@ -58,18 +58,18 @@
 //! | [`system`] | The actors, the network and the fault budgets as one compact state: the model that is searched by default |
 //! | [`actor_model`] | The same actors in stateright's `ActorModel`, without reductions |
 //! | [`properties`], [`coverage`] | What a search checks and counts |
-//! | [`view`], [`condition`], [`invariant`] | A state's variables, the conditions on them, and a scenario's own invariants |
+//! | [`view`], [`condition`], [`observation`] | A state's variables, the conditions on them, and their values in a state of the system |
 //! | [`rules`] | Kafka's behaviour as a value |
 //! | [`scenario`] | The actors and fault budgets of a run |
 //! | [`types`], [`error_code`], [`message`] | The values that actors exchange |
-//! | [`trace`], [`spelling`] | A path as text, and corrections of names |
+//! | [`trace`], [`vocabulary`], [`spelling`] | A path as text, its verbs, and corrections of names |
 //!
 //! The crate `fencepost-spec-models` has the mutants, the fault combinations, and seven other models, such as those of Fencepost's journal and of Kafka's replication.
 
 pub mod actor_model;
 pub mod actors;
 pub mod condition;
-pub mod invariant;
+pub mod observation;
 pub mod properties;
 mod protocol;
 pub mod rules;
@@ -79,6 +79,7 @@ mod syntax;
 pub mod system;
 pub mod trace;
 pub mod view;
+pub mod vocabulary;
 
 pub use protocol::clone_in_place::write_over;
 pub use protocol::{coverage, error_code, message, types};

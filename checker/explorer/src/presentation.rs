@@ -5,8 +5,8 @@
 
 use crate::numbering::{Numbered, without_numbers};
 use fencepost_model::output::property_name;
-use fencepost_spec::invariant::Invariant;
 use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::Invariant;
 use maud::{Markup, PreEscaped, html};
 use stateright::{Model, Path, Property};
 use std::fmt::Debug;

@@ -2,8 +2,8 @@
 
 use crate::exit::{Exit, Failure};
 use crate::{progress, wrap};
-use fencepost_spec::invariant::Invariant;
 use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::Invariant;
 use serde::Serialize;
 use std::io::{self, ErrorKind, IsTerminal, Write};
 

@@ -1,4 +1,4 @@
-//! The models beside the protocol model of [`fencepost_spec`], and the conditions that `fencepost find` searches for in any of them.
+//! The models beside the protocol model of [`fencepost_spec`], and the search for a condition in any of them.
 //!
 //! Each model has its own state, rules, scenarios and mutants.
 //!
@@ -14,7 +14,7 @@
 //! | [`scenarios`] | The protocol model's fault combinations, known violations, and rules of `trunk`, `tv2-fixed` and `fencepost` |
 //! | [`mutants`] | Edits of the protocol model's rules that inject bugs |
 //! | [`trace_file`] | A saved path, with its scenario, rules and mutant |
-//! | [`query`] | Conditions: descriptions of the states to search for |
+//! | [`query`] | What a condition means in each model, and the model that `fencepost find` searches |
 
 pub mod cluster;
 pub mod connections;

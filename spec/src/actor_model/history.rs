@@ -1,9 +1,9 @@
 //! The model's auxiliary variable, which no actor reads.
 
-use crate::invariant::GhostHistory;
 use crate::protocol::fault::Budgets;
 use crate::protocol::property_id::Id;
 use crate::protocol::types::ProducerIndex;
+use crate::system::GhostHistory;
 use std::fmt;
 
 /// The remaining fault budgets, and what the properties need to know about the path to a state.

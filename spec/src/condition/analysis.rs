@@ -1,13 +1,11 @@
 //! What a condition refers to, which decides the reductions that are sound for it.
 
-use super::actors::is_internal;
 use super::events;
-use super::test::{Order, Path, Term, Test};
-use super::tree::{Condition, Fact, Fate};
-use crate::properties::{self, Id};
-use crate::system::{Fault, System};
-use crate::trace::vocabulary::VERBS;
-use crate::view::{Kind, Object, Type, Value};
+use super::tree::{Condition, Fact, Fate, Order, Path, Term, Test};
+use crate::protocol::fault::Fault;
+use crate::protocol::property_id::{self, Id};
+use crate::view::{Kind, Type, Value};
+use crate::vocabulary::VERBS;
 
 /// The verbs of the steps that `answers: at once` merges with the one before.
 pub const MERGED: [&str; 6] = [
@@ -47,7 +45,7 @@ impl Condition {
     /// Whether part of it is about the end of a run.
     pub fn names_end_of_run(&self) -> bool {
         self.descendants().into_iter().any(|part| match part {
-            Self::Is(Fact::Violated(id)) => id.row().kind == properties::Kind::Liveness,
+            Self::Is(Fact::Violated(id)) => id.row().kind == property_id::Kind::Liveness,
             _ => matches!(part, Self::End(_)),
         })
     }
@@ -68,7 +66,7 @@ impl Condition {
 
     /// Whether it asks for the violation of a liveness property, or of S1, which has a liveness clause.
     pub fn names_liveness_property(&self) -> bool {
-        let is_liveness = |id: Id| id.row().kind == properties::Kind::Liveness || id == Id::S1;
+        let is_liveness = |id: Id| id.row().kind == property_id::Kind::Liveness || id == Id::S1;
         let mut facts = self.facts().into_iter();
         facts.any(|fact| matches!(fact, Fact::Violated(id) if is_liveness(id)))
     }
@@ -92,7 +90,7 @@ impl Condition {
     /// Whether it names an exception, a fault inside a broker, or a step of such a fault.
     pub fn names_internal_event(&self) -> bool {
         self.facts().into_iter().any(|fact| {
-            is_internal(fact)
+            fact.is_internal()
                 || matches!(fact, Fact::Happened(word) if events::PROTOCOL.contains(&word))
         })
     }
@@ -137,32 +135,6 @@ impl Condition {
     pub fn or(&self, other: &Self) -> Self {
         let parts = [self, other].into_iter().flat_map(Self::alternatives);
         Self::Any(parts.collect())
-    }
-
-    /// The first object that it names and the scenario lacks, as in "producer Q", with the part that names it.
-    pub fn missing_object(&self, system: &System) -> Option<(String, &Self)> {
-        self.descendants().into_iter().find_map(|part| {
-            let objects = match part {
-                Self::Is(fact) => fact.objects().collect(),
-                Self::Test(test) => test.objects(),
-                _ => return None,
-            };
-            if system.all_transactions().next().is_none()
-                && matches!(part, Self::Is(_))
-                && part.instances(&[]).is_some()
-            {
-                return Some(("transaction".to_owned(), part));
-            }
-            let name = match objects.into_iter().find(|object| !system.has(*object))? {
-                Object::Id(id) => format!("transactional ID {}", id.0),
-                object @ Object::Producer(_) => format!("producer {object}"),
-                object @ Object::Transaction(..) => format!("transaction {object}"),
-                object @ Object::Partition(_) => format!("partition {object}"),
-                object @ Object::Consumer(_) => format!("consumer {object}"),
-                object => object.to_string(),
-            };
-            Some((name, part))
-        })
     }
 }
 

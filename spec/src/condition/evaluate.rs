@@ -1,7 +1,6 @@
 //! Evaluates a [compiled](super::Compiled) condition in a state.
 
-use super::test::*;
-use super::tree::{Condition, Fact};
+use super::tree::*;
 use crate::view::{Field, Object, Value};
 
 /// The value of a condition, in Kleene's three-valued logic.

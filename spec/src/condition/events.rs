@@ -1,7 +1,7 @@
 //! The words that `happened` may follow. A condition is parsed before its model is known, so those of every model are here.
 
-use crate::system::Fault;
-use crate::trace::vocabulary::VERBS;
+use crate::protocol::fault::Fault;
+use crate::vocabulary::VERBS;
 
 /// The faults that only models other than the protocol model have.
 pub const OTHER_FAULTS: [&str; 12] = [

@@ -1,8 +1,7 @@
 //! Why a condition has its value in a state.
 
 use super::evaluate::{Context, Truth};
-use super::test::*;
-use super::tree::Condition;
+use super::tree::*;
 use crate::view::Value;
 use itertools::Itertools;
 use std::fmt;

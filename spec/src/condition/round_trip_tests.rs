@@ -1,5 +1,6 @@
 //! Every condition prints as text that parses back to it, and no text makes the parser panic.
 
+use super::parse::{phrases, tokens};
 use super::*;
 use crate::error_code::ErrorCode;
 use crate::properties::PROPERTIES;

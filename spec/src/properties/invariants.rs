@@ -1,9 +1,9 @@
 //! Evaluates every property on a state of the [`System`], and makes that a stateright [`Model`].
 
 use super::{safety, terminal};
-use crate::invariant::Invariant;
 use crate::protocol::message::Message;
 use crate::protocol::property_id::{Id, Kind, PROPERTIES};
+use crate::scenario::Invariant;
 use crate::scenario::RuleSet;
 use crate::system::{Action, Actors, State, System, World};
 use stateright::{Model, Property};

@@ -1,9 +1,9 @@
 //! A named scenario with its rule sets and known violations.
 
 use super::Scenario;
+use super::invariant::Invariant;
 pub use super::rule_set::RuleSet;
 use super::variant::Variant;
-use crate::invariant::Invariant;
 use crate::protocol::fault::Fault;
 use crate::protocol::property_id::Id;
 use crate::protocol::types::*;

@@ -7,7 +7,9 @@ mod build;
 mod catalogue;
 mod entry;
 mod file_format;
+mod invariant;
 mod lookup;
+mod objects;
 #[doc(hidden)]
 pub mod overflow;
 mod rule_set;
@@ -18,6 +20,7 @@ mod variant;
 pub use catalogue::CATALOGUE;
 pub use entry::{Entry, Profile, RuleSet};
 pub use file_format::{KEYS, Purpose, SEPARATOR};
+pub use invariant::Invariant;
 pub use lookup::find;
 #[cfg(test)]
 pub(crate) use text::named;
@@ -30,7 +33,6 @@ pub const CROWDS: [&str; 2] = ["crowd", "crowd-wide"];
 use crate::actors::consumer::Subscription;
 use crate::actors::partition::Pace;
 use crate::actors::producer::Workload;
-use crate::invariant::Invariant;
 use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::message::RequestKind;
 use crate::protocol::types::*;

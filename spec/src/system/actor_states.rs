@@ -1,5 +1,6 @@
 //! The states of all actors, and the messages between them.
 
+use super::ghost_history::GhostHistory;
 use super::part::Part;
 use super::tracked::Tracked;
 use super::world::{World, WorldMut};
@@ -12,7 +13,6 @@ use crate::actors::manager::Manager;
 use crate::actors::partition::Partition;
 use crate::actors::producer::Producer;
 use crate::actors::transaction_log::tail::TimedOut;
-use crate::invariant::GhostHistory;
 use crate::protocol::clone_in_place::write_over;
 use crate::protocol::fault::Budgets;
 use crate::protocol::message::Message;

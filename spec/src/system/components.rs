@@ -3,6 +3,7 @@
 //! The first component is [`Shared`], and the second is the fault budgets. One follows for each producer, each coordinator, the transaction log, each partition, the
 //! group and each consumer.
 
+use super::ghost_history::GhostHistory;
 use super::{Actors, Part, PauseOrder, State};
 use crate::actors::consumer::Consumer;
 use crate::actors::coordinator::{Coordinator, TransactionLog};
@@ -10,7 +11,6 @@ use crate::actors::group::Group;
 use crate::actors::manager::Manager;
 use crate::actors::partition::Partition;
 use crate::actors::producer::Producer;
-use crate::invariant::GhostHistory;
 use crate::protocol::fault::Budgets;
 use crate::protocol::types::{ProducerIndex, TransactionVersion};
 

@@ -20,6 +20,7 @@ mod digest;
 pub mod encoding;
 mod environment;
 pub mod exemptions;
+mod ghost_history;
 mod late_messages;
 mod monitor;
 mod normalise;
@@ -53,6 +54,7 @@ pub(crate) use candidates::delivery_variations;
 pub use components::{Accesses, Component, Shared};
 pub use delivery::Delivery;
 pub(crate) use environment::Admission;
+pub use ghost_history::GhostHistory;
 pub use late_messages::Late;
 pub use part::Part;
 pub(crate) use pause_order::PauseOrder;
@@ -68,7 +70,7 @@ use crate::actors::consumer::ConsumerContext;
 use crate::actors::manager::Manager;
 use crate::actors::partition::LeaderContext;
 use crate::actors::producer::{ProducerContext, Workload};
-use crate::invariant::Recorder;
+use crate::condition::Recorder;
 use crate::protocol::types::{PartitionIndex, ProducerIndex, TransactionVersion};
 use crate::rules::{Client, ProtocolRules};
 use crate::scenario::{Entry, Granularity, RuleSet, Scenario};
@@ -81,14 +83,16 @@ pub struct System {
     pub scenario: Scenario,
     /// The rules.
     pub rules: ProtocolRules,
-    pub(crate) recorder: Recorder,
+    /// One for each invariant. Every engine and search mode evaluates them through the system, so their coverage is recorded here.
+    pub(crate) recorders: Vec<Recorder>,
 }
 
 impl System {
     /// The model of `scenario` under `rules`.
     pub fn new(scenario: Scenario, rules: ProtocolRules) -> Self {
+        let invariants = scenario.invariants.iter();
         Self {
-            recorder: Recorder::new(&scenario.invariants),
+            recorders: invariants.map(|it| Recorder::new(it.compiled())).collect(),
             scenario,
             rules,
         }
@@ -104,6 +108,12 @@ impl System {
     pub fn with_budgets(mut self, budgets: Budgets) -> Self {
         self.scenario.budgets = budgets;
         self
+    }
+
+    /// Whether the scenario has invariants of its own.
+    #[inline]
+    pub fn has_invariants(&self) -> bool {
+        !self.scenario.invariants.is_empty()
     }
 
     /// The initial state.

@@ -212,7 +212,7 @@ impl From<&Action> for Line {
 }
 
 /// A message in flight as a line: what its delivery would be, whichever broker it reaches.
-pub(crate) fn in_flight(message: &Message) -> Line {
+pub(super) fn in_flight(message: &Message) -> Line {
     deliver(message, None)
 }
 

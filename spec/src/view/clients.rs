@@ -1,12 +1,11 @@
 //! The variables of producers, consumers and the external transaction manager.
 
-use super::schema::{Kind, Type, fields};
+use super::field::{Field, View, fields};
+use super::kind::{Kind, Type};
 use super::value::*;
-use crate::properties::known_outcome;
-use crate::system::World;
 
 fields! {
-    PRODUCER: |view, Object::Producer(index)| producer = view.state.find_producer(index)?;
+    PRODUCER: |view, Object::Producer(index)| let (producer, script) = view.producer(index)?;
     /// What it is doing. Ending awaits EndTxn's response, and Bumping a new epoch.
     "state": Type::Enum(&PHASES) => producer.phase,
     /// The producer ID that it holds; unset until InitProducerId returns.
@@ -14,10 +13,10 @@ fields! {
     /// The epoch that it holds.
     "epoch" | "ProducerEpoch": Type::Number => producer.identity?.producer_epoch,
     /// Unset for an idempotent producer.
-    "TransactionalId" | "id": Type::Object(Kind::Id) => view.system.workload(index).transactional_id,
+    "TransactionalId" | "id": Type::Object(Kind::Id) => script.transactional_id,
     /// The transaction that its script has reached.
     "current transaction": Type::Object(Kind::Transaction) =>
-        Some(Object::Transaction(index, producer.txn)).filter(|it| view.system.has(*it)),
+        Some(Object::Transaction(index, producer.txn)).filter(|it| view.named(Kind::Transaction).contains(it)),
     /// The version of that transaction.
     "version": Type::Enum(&VERSIONS) => producer.version,
     /// The request to a coordinator whose response it awaits.
@@ -31,27 +30,27 @@ fields! {
 }
 
 fields! {
-    TRANSACTION: |view, Object::Transaction(producer, number)| state = view.state;
+    TRANSACTION: |view, Object::Transaction(producer, number)|
     /// What the application knows of it. Open until it requests a commit or an abort.
-    "outcome": Type::Enum(&OUTCOMES) => known_outcome(view.system, state, producer, number),
+    "outcome": Type::Enum(&OUTCOMES) => view.outcome(producer, number),
     /// The producer whose script has it.
     "producer": Type::Object(Kind::Producer) => producer,
 }
 
 fields! {
-    BATCH: |view, Object::Batch(_, partition, identity, sequence)| batch = identity;
+    BATCH: |_, Object::Batch(_, partition, identity, sequence)|
     /// Its partition.
     "partition": Type::Object(Kind::Partition) => partition,
     /// Its producer ID.
-    "ProducerId": Type::Number => batch.producer_id,
+    "ProducerId": Type::Number => identity.producer_id,
     /// Its producer epoch.
-    "epoch" | "ProducerEpoch": Type::Number => batch.producer_epoch,
+    "epoch" | "ProducerEpoch": Type::Number => identity.producer_epoch,
     /// Its sequence number.
     "sequence": Type::Number => sequence,
 }
 
 fields! {
-    CONSUMER: |view, Object::Consumer(index)| consumer = view.state.consumers.get(usize::from(index))?;
+    CONSUMER: |view, Object::Consumer(index)| let (consumer, subscription) = view.consumer(index)?;
     /// Its isolation level.
     "isolation level": Type::Enum(&ISOLATION_LEVELS) => consumer.isolation,
     /// The partition that it reads.
@@ -59,13 +58,13 @@ fields! {
     /// The next offset to deliver or filter out; unset until a group member has fetched the committed offset.
     "position": Type::Number => consumer.is_assigned.then_some(consumer.position),
     /// The group member whose application polls it.
-    "member": Type::Object(Kind::Producer) => view.system.scenario.consumers[usize::from(index)].member,
+    "member": Type::Object(Kind::Producer) => subscription.member,
     /// Whether a fetch is in progress.
     "fetching": Type::Flag => consumer.fetch.is_some(),
 }
 
 fields! {
-    MANAGER: |view, Object::Manager| manager = view.state.manager;
+    MANAGER: |view, Object::Manager| let manager = view.manager();
     /// Its decision on the prepared transaction.
     "decision": Type::Enum(&RESULTS) => manager.decision,
     /// The producer ID that it has recorded as prepared.
@@ -73,5 +72,5 @@ fields! {
     /// The epoch that it has recorded as prepared.
     "epoch" | "ProducerEpoch": Type::Number => manager.prepared?.producer_epoch,
     /// The transaction that it has recorded as prepared.
-    "prepared transaction": Type::Object(Kind::Transaction) => view.transaction_of(manager.ghost_prepared?),
+    "prepared transaction": Type::Object(Kind::Transaction) => view.transaction(manager.ghost_prepared?),
 }

@@ -1,14 +1,14 @@
 //! The variables of the transaction log and the coordinators.
 
-use super::View;
-use super::schema::{Kind, Type, fields};
+use super::field::{Field, View, fields};
+use super::kind::{Kind, Type};
 use super::value::*;
 use crate::actors::coordinator::{Slot, Stage, TransactionMetadata};
 use crate::protocol::types::*;
-use crate::system::World;
 
 fields! {
-    METADATA: |view, object| metadata = view.metadata(object)?;
+    METADATA: |view, object @ (Object::Id(_) | Object::Cached(..) | Object::Entry(_))|
+        let metadata = metadata(view, object)?;
     /// The state of its transaction.
     "state": Type::Enum(&STATES) => metadata.state,
     /// While a transaction is open, the producer ID that its markers carry.
@@ -18,7 +18,7 @@ fields! {
     /// The producer ID before the last transition. It differs from ProducerId after an epoch overflow.
     "PrevProducerId" | "PreviousProducerId": Type::Number => metadata.prev_producer_id,
     /// The epoch before the last bump. Kafka 4.4.0 does not log it, so `id 0` has the active coordinator's value.
-    "LastProducerEpoch": Type::Number => view.in_memory(object)?.last_producer_epoch,
+    "LastProducerEpoch": Type::Number => in_memory(view, object)?.last_producer_epoch,
     /// The producer ID after completion, or of the client that took over a two-phase transaction; normally unset.
     "NextProducerId": Type::Number => metadata.next?.producer_id,
     /// The epoch of NextProducerId.
@@ -30,18 +30,18 @@ fields! {
     /// The version under which its transaction is decided.
     "version" | "ClientTransactionVersion": Type::Enum(&VERSIONS) => metadata.client_version,
     /// The transaction that it describes.
-    "current transaction": Type::Object(Kind::Transaction) => view.transaction_of(metadata.ghost),
+    "current transaction": Type::Object(Kind::Transaction) => view.transaction(metadata.ghost),
 }
 
 fields! {
-    ID: |view, Object::Id(id)| appended = view.state.log.appended.iter();
+    ID: |view, Object::Id(id)| let appended = view.log().appended.iter();
     /// The entries that are appended to the transaction log, and not replicated yet.
     "unreplicated": Type::List(Kind::Entry) =>
         Value::list(appended.filter(|it| it.transactional_id == id).filter_map(|it| it.value)),
 }
 
 fields! {
-    COORDINATOR: |view, Object::Coordinator(broker)| coordinator = view.state.find_coordinator(broker)?;
+    COORDINATOR: |view, Object::Coordinator(broker)| let coordinator = view.coordinator(broker)?;
     /// Its role as far as it knows: a replaced coordinator may still be Leader.
     "role": Type::Enum(&ROLES) => coordinator.role,
     /// The leader epoch of that role.
@@ -52,7 +52,7 @@ fields! {
 }
 
 fields! {
-    CACHED: |view, Object::Cached(broker, id)| slot = view.slot(broker, id)?;
+    CACHED: |view, Object::Cached(broker, id)| let slot = slot(view, broker, id)?;
     /// The same ID in the transaction log.
     "TransactionalId": Type::Object(Kind::Id) => id,
     /// The entry that the transition in progress leads to.
@@ -64,26 +64,23 @@ fields! {
     },
 }
 
-impl<'a> View<'a> {
-    fn slot(self, broker: BrokerId, id: TransactionalId) -> Option<&'a Slot> {
-        let coordinator = self.state.find_coordinator(broker)?;
-        coordinator.slots.get(usize::from(id.0))
-    }
+fn slot(view: &dyn View, broker: BrokerId, id: TransactionalId) -> Option<&Slot> {
+    view.coordinator(broker)?.slots.get(usize::from(id.0))
+}
 
-    fn metadata(self, object: Object) -> Option<TransactionMetadata> {
-        match object {
-            Object::Id(id) => *self.state.log.committed.get(usize::from(id.0))?,
-            Object::Cached(broker, id) => self.slot(broker, id)?.metadata,
-            Object::Entry(entry) => Some(entry),
-            _ => None,
-        }
+fn metadata(view: &dyn View, object: Object) -> Option<TransactionMetadata> {
+    match object {
+        Object::Id(id) => *view.log().committed.get(usize::from(id.0))?,
+        Object::Cached(broker, id) => slot(view, broker, id)?.metadata,
+        Object::Entry(entry) => Some(entry),
+        _ => None,
     }
+}
 
-    /// The metadata of an object, with the active coordinator's cache in place of the log.
-    fn in_memory(self, object: Object) -> Option<TransactionMetadata> {
-        match object {
-            Object::Id(id) => self.slot(self.state.leader()?.broker, id)?.metadata,
-            _ => self.metadata(object),
-        }
+/// The metadata of an object, with the active coordinator's cache in place of the log.
+fn in_memory(view: &dyn View, object: Object) -> Option<TransactionMetadata> {
+    match object {
+        Object::Id(id) => slot(view, view.leader()?.broker, id)?.metadata,
+        _ => metadata(view, object),
     }
 }

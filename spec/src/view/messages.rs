@@ -1,20 +1,20 @@
 //! The variables of a message. Every message has the same fields, and those that its type lacks are unset.
 
-use super::schema::{Enumeration, Kind, Type, fields};
+use super::field::{Field, View, fields};
+use super::kind::{Enumeration, Kind, Type};
 use super::value::*;
 use crate::actors::coordinator::TransactionMetadata;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{Correlation, Message, RequestKind};
 use crate::protocol::types::*;
-use crate::system::Actors;
 
 fields! {
-    MESSAGE: |view, Object::Message(message)| content = Content::of(message);
+    MESSAGE: |view, Object::Message(message)| let content = Content::of(message);
     /// VerifyPartition is a leader's AddPartitionsToTxn, and AppendTxnRecord a write to the transaction log.
     "type" | "kind": Type::Enum(&MESSAGE_TYPES) => MessageType::of(message),
     /// The producer that sends the request, or receives the response.
     "client": Type::Object(Kind::Producer) =>
-        Some(Object::Producer(content.correlation?.producer)).filter(|it| view.system.has(*it)),
+        view.producer(content.correlation?.producer)?.0.index,
     /// Its transactional ID.
     "TransactionalId" | "id": Type::Object(Kind::Id) => content.id,
     /// The producer ID that it carries.
@@ -40,21 +40,32 @@ fields! {
     /// The transaction log entry that it appends; unset for a tombstone.
     "entry": Type::Object(Kind::Entry) => content.entry,
     /// The transaction that its sender means.
-    "transaction": Type::Object(Kind::Transaction) => view.transaction_of(content.ghost?),
+    "transaction": Type::Object(Kind::Transaction) => view.transaction(content.ghost?),
 }
 
 /// Sorted, because a step is checked before the network is.
-pub(super) fn in_flight(state: &Actors) -> Value {
-    let mut messages = state.network.to_vec();
+pub(super) fn in_flight(view: &dyn View) -> Value {
+    let mut messages = view.network().to_vec();
     messages.sort_short();
     Value::list(messages)
 }
 
-pub(super) fn text(message: &Message) -> String {
-    crate::trace::in_flight(message).as_message()
+/// Its type, with the fields that best tell it from others: `WriteTxnMarkers commit 1/0 for p0`.
+pub(super) fn text(message: Message) -> String {
+    let content = Content::of(message);
+    let words = [
+        Some(format!("{:?}", MessageType::of(message))),
+        content.result.map(|result| result.to_string()),
+        content.identity.map(|identity| identity.to_string()),
+        content
+            .partition
+            .map(|partition| format!("for p{}", partition.0)),
+        content.error.map(|error| format!("with {error}")),
+    ];
+    Vec::from_iter(words.into_iter().flatten()).join(" ")
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 enum MessageType {
     InitProducerId,
     InitProducerIdResponse,

@@ -7,106 +7,87 @@
 
 mod clients;
 mod coordinators;
+mod field;
+mod kind;
 mod messages;
 mod partitions;
-mod schema;
+mod text;
 mod value;
 
-pub use schema::{Enumeration, Field, Kind, Type};
+pub use field::{Field, View};
+pub use kind::{Enumeration, Kind, Type};
 pub use value::{Object, Value};
 
-use crate::protocol::types::*;
-use crate::system::{Actors, System, World};
-use schema::fields;
-
-/// A state of the protocol's actors, read by [`Field`].
-#[derive(Clone, Copy)]
-pub struct View<'a> {
-    system: &'a System,
-    state: &'a Actors,
-}
-
-impl<'a> View<'a> {
-    /// The view of a state of `system`.
-    pub fn new(system: &'a System, state: &'a Actors) -> Self {
-        Self { system, state }
-    }
-
-    /// A field of an object; unset if the object does not exist in this state.
-    pub fn read(self, object: Object, field: &Field) -> Value {
-        (field.read)(self, object).unwrap_or(Value::Unset)
-    }
-
-    fn transaction_of(self, ghost: Ghost) -> Option<Object> {
-        let (producer, number) = ghost.ghost_reveal(self.system.scenario.ghost_key)?;
-        let transaction = Object::Transaction(producer, number);
-        self.system.has(transaction).then_some(transaction)
-    }
-}
-
-impl System {
-    /// Whether the scenario has an object that a condition can name directly, such as `Q` or `p1`.
-    pub fn has(&self, object: Object) -> bool {
-        let scenario = &self.scenario;
-        match object {
-            Object::Producer(producer) => usize::from(producer.0) < scenario.workloads.len(),
-            Object::Transaction(producer, number) => {
-                let workload = scenario.workloads.get(usize::from(producer.0));
-                workload.is_some_and(|it| it.transactional_id.is_some() && number < it.transactions)
-            }
-            Object::Id(id) => usize::from(id.0) < scenario.ids,
-            Object::Coordinator(broker) => broker.0 < scenario.brokers,
-            Object::Partition(partition) => {
-                partition.0 < scenario.partitions + u8::from(scenario.offsets)
-            }
-            Object::Consumer(index) => usize::from(index) < scenario.consumers.len(),
-            Object::Group => scenario.offsets,
-            Object::State | Object::Manager => true,
-            Object::Batch(..)
-            | Object::Cached(..)
-            | Object::Entry(_)
-            | Object::Record(..)
-            | Object::ProducerState(..)
-            | Object::Aborted(..)
-            | Object::PendingOffset(..)
-            | Object::Message(_) => false,
-        }
-    }
-
-    /// The transactions of the scenario's scripts.
-    pub(crate) fn all_transactions(&self) -> impl Iterator<Item = (ProducerIndex, u8)> {
-        let workloads = (0..).map(ProducerIndex).zip(&self.scenario.workloads);
-        let transactional = workloads.filter(|(_, it)| it.transactional_id.is_some());
-        transactional.flat_map(|(producer, it)| (0..it.transactions).map(move |n| (producer, n)))
-    }
-}
+use field::fields;
 
 fields! {
-    STATE: |view, Object::State| state = view.state;
+    STATE: |view, Object::State|
     /// Every producer instance.
-    "producers": Type::List(Kind::Producer) =>
-        Value::list(state.producers.iter().zip(0..).map(|(_, at)| ProducerIndex(at))),
+    "producers": Type::List(Kind::Producer) => Value::List(view.named(Kind::Producer)),
     /// Every transaction of the scripts, begun or not.
-    "transactions": Type::List(Kind::Transaction) =>
-        Value::list(view.system.all_transactions().map(|(who, n)| Object::Transaction(who, n))),
+    "transactions": Type::List(Kind::Transaction) => Value::List(view.named(Kind::Transaction)),
     /// Every transactional ID.
-    "ids": Type::List(Kind::Id) =>
-        Value::list((0..view.system.scenario.ids as u8).map(TransactionalId)),
+    "ids": Type::List(Kind::Id) => Value::List(view.named(Kind::Id)),
     /// Every broker's coordinator.
-    "coordinators": Type::List(Kind::Coordinator) =>
-        Value::list((0..view.system.scenario.brokers).map(BrokerId)),
+    "coordinators": Type::List(Kind::Coordinator) => Value::List(view.named(Kind::Coordinator)),
     /// The coordinator that leads the transaction log; unset until it has loaded the log.
-    "coordinator": Type::Object(Kind::Coordinator) => state.leader()?.broker,
+    "coordinator": Type::Object(Kind::Coordinator) => view.leader()?.broker,
     /// That of the transaction log: the newest coordinator epoch.
-    "leader epoch": Type::Number => state.log.epoch,
+    "leader epoch": Type::Number => view.log().epoch,
     /// The data partitions, then the group's offsets partition.
-    "partitions": Type::List(Kind::Partition) =>
-        Value::list(state.partitions.iter().zip(0..).map(|(_, at)| PartitionIndex(at))),
+    "partitions": Type::List(Kind::Partition) => Value::List(view.named(Kind::Partition)),
     /// Every consumer.
-    "consumers" | "readers": Type::List(Kind::Consumer) =>
-        Value::list(state.consumers.iter().zip(0..).map(|(_, at)| Object::Consumer(at))),
+    "consumers" | "readers": Type::List(Kind::Consumer) => Value::List(view.named(Kind::Consumer)),
     /// Each copy of each request and response in flight.
-    "messages": Type::List(Kind::Message) => messages::in_flight(state),
+    "messages": Type::List(Kind::Message) => messages::in_flight(view),
     /// The finalized `transaction.version`.
-    "version": Type::Enum(&value::VERSIONS) => state.version,
+    "version": Type::Enum(&value::VERSIONS) => view.version(),
+}
+
+impl Kind {
+    /// Its fields.
+    pub fn fields(self) -> impl Iterator<Item = &'static Field> + Clone {
+        let (shared, own): (&[Field], &[Field]) = match self {
+            Self::State => (&[], STATE),
+            Self::Producer => (&[], clients::PRODUCER),
+            Self::Transaction => (&[], clients::TRANSACTION),
+            Self::Batch => (&[], clients::BATCH),
+            Self::Id => (coordinators::METADATA, coordinators::ID),
+            Self::Coordinator => (&[], coordinators::COORDINATOR),
+            Self::Cached => (coordinators::METADATA, coordinators::CACHED),
+            Self::Entry => (coordinators::METADATA, &[]),
+            Self::Partition => (&[], partitions::PARTITION),
+            Self::Record => (&[], partitions::RECORD),
+            Self::ProducerState => (&[], partitions::PRODUCER_STATE),
+            Self::Aborted => (&[], partitions::ABORTED),
+            Self::Group => (&[], partitions::GROUP),
+            Self::PendingOffset => (&[], partitions::PENDING_OFFSET),
+            Self::Consumer => (&[], clients::CONSUMER),
+            Self::Manager => (&[], clients::MANAGER),
+            Self::Message => (&[], messages::MESSAGE),
+        };
+        shared.iter().chain(own)
+    }
+
+    /// The field with this name.
+    pub fn field(self, name: &str) -> Option<&'static Field> {
+        self.fields().find(|field| field.name() == name)
+    }
+
+    /// The field that a bare name is compared with: `P Fatal` is `P state = Fatal`.
+    pub fn main_field(self) -> Option<&'static Field> {
+        let first = self.fields().next()?;
+        matches!(first.of_type, Type::Enum(_)).then_some(first)
+    }
+
+    /// The word that selects one element of a list of them, and the field that identifies it: `p0 producer 1`.
+    pub fn selector(self) -> Option<(&'static str, &'static Field)> {
+        let (word, key) = match self {
+            Self::Cached => ("id", "TransactionalId"),
+            Self::Record => ("record", "offset"),
+            Self::ProducerState => ("producer", "ProducerId"),
+            _ => return None,
+        };
+        Some((word, self.field(key)?))
+    }
 }

@@ -1,15 +1,14 @@
 //! The variables of the partitions and the group.
 
-use super::View;
-use super::schema::{Enumeration, Kind, Type, fields};
+use super::field::{Field, View, fields};
+use super::kind::{Enumeration, Kind, Type};
 use super::value::*;
 use crate::actors::partition::{Partition, ProducerEntry, RecordKind, decided};
 use crate::protocol::types::*;
-use crate::system::World;
 use std::borrow::Cow;
 
 fields! {
-    PARTITION: |view, Object::Partition(index)| partition = view.partition(index)?;
+    PARTITION: |view, Object::Partition(index)| let partition = view.partition(index)?;
     /// The offset after its last record.
     "log end" | "log end offset": Type::Number => partition.log_end,
     /// Every record below it is replicated.
@@ -18,13 +17,13 @@ fields! {
     "last stable offset" | "LSO": Type::Number => (!partition.recovering).then(|| partition.last_stable_offset()),
     /// Whether a transaction has records here, and no marker.
     "has an open transaction" | "open transaction": Type::Flag =>
-        view.producer_states(partition).iter().any(|entry| entry.open.is_some()),
+        producer_states(view, partition).iter().any(|entry| entry.open.is_some()),
     /// Its log, markers included. `p0 record 2` is the one at offset 2.
     "records": Type::List(Kind::Record) =>
         Value::list(partition.log.iter().map(|record| Object::Record(index, record.offset))),
     /// Its state of each producer ID. `p0 producer 1` is that of ID 1, and `p0 producer P` that of P's present ID.
     "producers": Type::List(Kind::ProducerState) =>
-        Value::list(view.producer_states(partition).iter().map(|it| Object::ProducerState(index, it.producer_id))),
+        Value::list(producer_states(view, partition).iter().map(|it| Object::ProducerState(index, it.producer_id))),
     /// Its index of aborted transactions.
     "aborted transactions": Type::List(Kind::Aborted) =>
         Value::list(partition.aborted.iter().map(|range| Object::Aborted(index, range.first))),
@@ -35,7 +34,7 @@ fields! {
 }
 
 fields! {
-    RECORD: |view, Object::Record(index, offset)| record = view.partition(index)?.record_at(offset)?;
+    RECORD: |view, Object::Record(index, offset)| let record = view.partition(index)?.record_at(offset)?;
     /// Emptied is a batch whose record compaction has removed.
     "type" | "kind": Type::Enum(&RECORD_TYPES) => RecordType::of(record.kind),
     /// Whether it is a CommitMarker or an AbortMarker.
@@ -53,7 +52,7 @@ fields! {
     /// Whether its batch has the transactional flag.
     "transactional": Type::Flag => record.transactional,
     /// The transaction that wrote it, or that the marker was meant for.
-    "transaction": Type::Object(Kind::Transaction) => view.transaction_of(record.ghost),
+    "transaction": Type::Object(Kind::Transaction) => view.transaction(record.ghost),
     /// A marker's result, or that of the marker which ends this data; unset while there is none.
     "result": Type::Enum(&RESULTS) => match record.kind {
         RecordKind::Marker(result) => Some(result),
@@ -62,7 +61,7 @@ fields! {
 }
 
 fields! {
-    PRODUCER_STATE: |view, Object::ProducerState(index, id)| entry = view.producer_state(index, id)?;
+    PRODUCER_STATE: |view, Object::ProducerState(index, id)| let entry = producer_state(view, index, id)?;
     /// The producer ID.
     "ProducerId": Type::Number => id,
     /// The epoch of its last batch or marker.
@@ -79,7 +78,7 @@ fields! {
 
 fields! {
     ABORTED: |view, Object::Aborted(index, first)|
-        range = view.partition(index)?.aborted.iter().find(|range| range.first == first)?;
+        let range = view.partition(index)?.aborted.iter().find(|range| range.first == first)?;
     /// Its producer ID.
     "ProducerId": Type::Number => range.producer_id,
     /// The offset of its first record.
@@ -89,7 +88,7 @@ fields! {
 }
 
 fields! {
-    GROUP: |view, Object::Group| group = view.state.group.as_ref()?;
+    GROUP: |view, Object::Group| let (group, offsets) = view.group()?;
     /// Whether it is between two generations.
     "state": Type::Enum(&GROUP_STATES) => group.state,
     /// Its generation.
@@ -97,7 +96,7 @@ fields! {
     /// The member that owns the input.
     "member": Type::Object(Kind::Producer) => group.member,
     /// 0 if there is none; unset while the leader reloads the log.
-    "committed offset": Type::Number => (!view.state.offsets_partition()?.recovering).then_some(group.committed),
+    "committed offset": Type::Number => (!offsets.recovering).then_some(group.committed),
     /// The offsets of transactions whose marker it has not applied.
     "pending offsets": Type::List(Kind::PendingOffset) => Value::list(
         group.staged.iter().filter(|it| !it.is_tombstone()).map(|it| Object::PendingOffset(it.identity, it.offset))
@@ -105,7 +104,7 @@ fields! {
 }
 
 fields! {
-    PENDING_OFFSET: |view, Object::PendingOffset(identity, offset)| committer = identity;
+    PENDING_OFFSET: |_, Object::PendingOffset(committer, offset)|
     /// The offset.
     "offset": Type::Number => offset,
     /// The committer's producer ID.
@@ -136,22 +135,16 @@ impl RecordType {
     }
 }
 
-impl<'a> View<'a> {
-    fn partition(self, index: PartitionIndex) -> Option<&'a Partition> {
-        Some(self.state.partitions.get(usize::from(index.0))?)
+/// A new leader has no producer state yet, but the transactions are in its log.
+fn producer_states<'a>(view: &dyn View, partition: &'a Partition) -> Cow<'a, [ProducerEntry]> {
+    if !partition.recovering {
+        return Cow::Borrowed(&partition.producers);
     }
+    let replayed = Partition::from_log(view.rules(), partition);
+    Cow::Owned(replayed.producers.to_vec())
+}
 
-    /// A new leader has no producer state yet, but the transactions are in its log.
-    fn producer_states(self, partition: &'a Partition) -> Cow<'a, [ProducerEntry]> {
-        if !partition.recovering {
-            return Cow::Borrowed(&partition.producers);
-        }
-        let replayed = Partition::from_log(&self.system.rules, partition);
-        Cow::Owned(replayed.producers.to_vec())
-    }
-
-    fn producer_state(self, index: PartitionIndex, id: ProducerId) -> Option<ProducerEntry> {
-        let states = self.producer_states(self.partition(index)?);
-        states.iter().find(|it| it.producer_id == id).cloned()
-    }
+fn producer_state(view: &dyn View, index: PartitionIndex, id: ProducerId) -> Option<ProducerEntry> {
+    let states = producer_states(view, view.partition(index)?);
+    states.iter().find(|it| it.producer_id == id).cloned()
 }

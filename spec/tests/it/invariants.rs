@@ -5,7 +5,7 @@ use fencepost_runs::instrumented::Instrumented;
 use fencepost_search::Options;
 use fencepost_spec::actor_model::ActorSystem;
 use fencepost_spec::condition::Condition;
-use fencepost_spec::invariant::Coverage;
+use fencepost_spec::condition::Coverage;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet::Tv2;
 use fencepost_spec::system::System;

@@ -5,9 +5,8 @@ use crate::exit::{Exit, Failure};
 use crate::model::{self, scenario_files::is_scenario_file};
 use crate::output::{bold, print_report};
 use crate::wrap;
-use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::system::System;
-use fencepost_spec::view::{Field, Kind, Object, Type, View};
+use fencepost_spec::scenario::{RuleSet, Scenario};
+use fencepost_spec::view::{Field, Kind, Object, Type};
 use serde::Serialize;
 
 #[derive(Serialize)]
@@ -38,9 +37,9 @@ struct Variable {
 
 /// Lists the variables of a scenario, or without one all of them.
 pub(super) fn run(names: &[String], json: bool) -> Result<Exit, Failure> {
-    let system = match names {
+    let scenario = match names {
         [] => None,
-        [name] => Some(system(name)?),
+        [name] => Some(scenario(name)?),
         _ => {
             let message =
                 "--variables takes one scenario; expected one, or none for every variable";
@@ -48,7 +47,7 @@ pub(super) fn run(names: &[String], json: bool) -> Result<Exit, Failure> {
         }
     };
     let objects = Kind::ALL.into_iter();
-    let objects = objects.filter_map(|kind| Objects::of(kind, system.as_ref()));
+    let objects = objects.filter_map(|kind| Objects::of(kind, scenario.as_ref()));
     let report = Report {
         objects: objects.collect(),
     };
@@ -57,39 +56,41 @@ pub(super) fn run(names: &[String], json: bool) -> Result<Exit, Failure> {
     })
 }
 
-fn system(name: &str) -> Result<System, Failure> {
+fn scenario(name: &str) -> Result<Scenario, Failure> {
     if is_scenario_file(name) {
         let file = UserInputs {
             files: vec![name.into()],
             changes: Vec::new(),
         };
-        return Ok(System::of(&file.entries()?[0], RuleSet::Tv2));
+        return Ok(file.entries()?[0].scenario(RuleSet::Tv2));
     }
-    let scenario = model::scenario(name)?;
-    let entry = scenario.entry().ok_or_else(|| {
+    let found = model::scenario(name)?;
+    let entry = found.entry().ok_or_else(|| {
         Failure::Usage(format!(
             "--variables applies to the protocol model, but scenario `{name}` belongs to the {} model",
-            scenario.kind.name()
+            found.kind.name()
         ))
     })?;
-    Ok(System::of(entry, RuleSet::Tv2))
+    Ok(entry.scenario(RuleSet::Tv2))
 }
 
 impl Objects {
     /// `None` if the scenario has no such object.
-    fn of(kind: Kind, system: Option<&System>) -> Option<Self> {
+    fn of(kind: Kind, scenario: Option<&Scenario>) -> Option<Self> {
         let owner = match kind {
             Kind::PendingOffset => Kind::Group,
             Kind::Cached | Kind::Entry => Kind::Id,
             _ => kind,
         };
-        if system
-            .and_then(|it| named(owner, it))
+        if scenario
+            .and_then(|it| it.named(owner))
             .is_some_and(|all| all.is_empty())
         {
             return None;
         }
-        let names = system.and_then(|it| named(kind, it)).unwrap_or_default();
+        let mut names = scenario.and_then(|it| it.named(kind)).unwrap_or_default();
+        // Its variables have no prefix.
+        names.retain(|object| *object != Object::State);
         let (name, example) = kind.name_and_example();
         Some(Self {
             kind: name,
@@ -118,28 +119,6 @@ impl Objects {
             String::from_iter(self.variables.iter().map(line))
         )
     }
-}
-
-/// The scenario's objects of a kind; `None` if such objects have no names, because they come and go.
-fn named(kind: Kind, system: &System) -> Option<Vec<Object>> {
-    match kind {
-        Kind::Group => {
-            return Some(Vec::from_iter(
-                Some(Object::Group).filter(|it| system.has(*it)),
-            ));
-        }
-        Kind::Message => return None,
-        _ => {}
-    }
-    let list = Kind::State
-        .fields()
-        .find(|it| it.of_type == Type::List(kind))?;
-    let initial = system.initial();
-    Some(
-        View::new(system, &initial)
-            .read(Object::State, list)
-            .into_elements(),
-    )
 }
 
 impl Variable {

@@ -14,8 +14,8 @@ mod progress;
 pub(crate) use history::Evidence;
 pub use history::{Harm, History};
 
-use fencepost_spec::invariant::Invariant;
 use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::Invariant;
 use fencepost_spec::system::{State, System};
 
 /// The harm in the protocol model, or in one that wraps it.

@@ -17,7 +17,7 @@ use crate::select::Run;
 use fencepost_runs::FaultCoverage;
 use fencepost_runs::protocol::{self, FaultInteraction, Found, Instrumented, Search};
 use fencepost_search::{Options, Storage, StorageError};
-use fencepost_spec::invariant::Coverage;
+use fencepost_spec::condition::Coverage;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{RuleSet, Seed};
 use fencepost_spec::system::{Budgets, Fault, Idle, State, System};

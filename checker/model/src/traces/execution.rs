@@ -5,9 +5,9 @@ use crate::harm::{Harm, History};
 use crate::model::Model;
 use crate::notation::{Event, Meaning, Row};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::invariant::Invariant;
 use fencepost_spec::message::Message;
 use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::Invariant;
 use fencepost_spec::system::Actors;
 use fencepost_spec::trace::{Change, Fact, Line, changes};
 

@@ -4,8 +4,8 @@ use super::divergence::names;
 use super::exclusion::counts_responses;
 use crate::catalogue::keeps_one_state;
 use crate::{CrashPoints, Deviation, Divergence, Exclusions, PropertyVerdicts};
-use fencepost_spec::invariant::Invariant;
 use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::Invariant;
 use serde::Serialize;
 
 /// One row of the exclusions table.

@@ -2,11 +2,12 @@
 
 use super::observable::{Observable, has_verb, observes_actors};
 use crate::journal::{Action, Node, Record, State};
-use fencepost_spec::condition::{Fact, Test, Txn, actors, consumers, events};
+use fencepost_spec::condition::{Fact, Test, Txn, events};
 use fencepost_spec::coverage::Cell;
+use fencepost_spec::observation::{actors, consumers};
 use fencepost_spec::system::System;
 use fencepost_spec::types::Offset;
-use fencepost_spec::view::{Field, Object, Value, View};
+use fencepost_spec::view::{Field, Object, Value};
 
 impl Observable for Node {
     const WORDS: &[&str] = events::JOURNAL;
@@ -49,7 +50,7 @@ impl Observable for Node {
     }
 
     fn read(&self, state: &State, object: Object, field: &Field) -> Value {
-        View::new(&self.system, &state.world).read(object, field)
+        self.system.read(&state.world, object, field)
     }
 
     fn happens(&self, fact: Fact, _: &State, action: &Action) -> bool {

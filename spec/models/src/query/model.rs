@@ -204,7 +204,8 @@ pub fn obstacle<M: Observable>(
     if QueryModel::new(world.clone(), condition).is_some() {
         return None;
     }
-    if let Some((name, part)) = actors.and_then(|actors| condition.missing_object(actors)) {
+    if let Some((name, part)) = actors.and_then(|actors| actors.scenario.missing_object(condition))
+    {
         return Some(format!("has no {name}, which `{part}` refers to"));
     }
     Some(match unobserved(world, condition) {

@@ -1,7 +1,8 @@
 //! What a model must provide for conditions to be evaluated on it.
 
-use fencepost_spec::condition::{Fact, Root, Step, Term, Test, Txn, actors};
+use fencepost_spec::condition::{Fact, Root, Step, Term, Test, Txn};
 use fencepost_spec::coverage::Cell;
+use fencepost_spec::observation::actors;
 use fencepost_spec::system::System;
 use fencepost_spec::view::{Field, Object, Value};
 use stateright::Model;

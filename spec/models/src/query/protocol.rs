@@ -1,11 +1,12 @@
 //! Conditions on the protocol model.
 
 use super::observable::Observable;
-use fencepost_spec::condition::{Fact, Test, Txn, actors, events};
+use fencepost_spec::condition::{Fact, Test, Txn, events};
 use fencepost_spec::coverage::Cell;
+use fencepost_spec::observation::actors;
 use fencepost_spec::system::Action;
 use fencepost_spec::system::{State, System};
-use fencepost_spec::view::{Field, Object, Value, View};
+use fencepost_spec::view::{Field, Object, Value};
 
 impl Observable for System {
     const WORDS: &[&str] = events::PROTOCOL;
@@ -15,7 +16,7 @@ impl Observable for System {
     }
 
     fn observes(&self, fact: Fact) -> bool {
-        actors::is_internal(fact) || actors::observes(self, fact)
+        fact.is_internal() || actors::observes(self, fact)
     }
 
     fn transactions(&self) -> Vec<Txn> {
@@ -34,7 +35,7 @@ impl Observable for System {
     }
 
     fn read(&self, state: &State, object: Object, field: &Field) -> Value {
-        View::new(self, &state.world).read(object, field)
+        System::read(self, &state.world, object, field)
     }
 
     fn is_event(&self, fact: Fact) -> bool {

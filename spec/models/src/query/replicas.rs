@@ -2,9 +2,10 @@
 
 use super::observable::{Observable, has_verb, observes_actors};
 use crate::replicas::{Action, Replicas, State};
-use fencepost_spec::condition::{Fact, MERGED, Test, Txn, actors, events};
+use fencepost_spec::condition::{Fact, MERGED, Test, Txn, events};
 use fencepost_spec::coverage::Cell;
-use fencepost_spec::view::{Field, Object, Value, View};
+use fencepost_spec::observation::actors;
+use fencepost_spec::view::{Field, Object, Value};
 use stateright::Model;
 
 impl Observable for Replicas {
@@ -44,7 +45,7 @@ impl Observable for Replicas {
     }
 
     fn read(&self, state: &State, object: Object, field: &Field) -> Value {
-        View::new(&self.system, &state.world).read(object, field)
+        self.system.read(&state.world, object, field)
     }
 
     fn happens(&self, fact: Fact, from: &State, action: &Action) -> bool {

@@ -2,10 +2,11 @@
 
 use super::observable::{Observable, has_verb, observes_actors};
 use crate::shards::{Action, Event, Shards, State};
-use fencepost_spec::condition::{Fact, MERGED, Test, Txn, actors, consumers, events, responses};
+use fencepost_spec::condition::{Fact, MERGED, Test, Txn, events};
 use fencepost_spec::coverage::Cell;
+use fencepost_spec::observation::{actors, consumers, responses};
 use fencepost_spec::system;
-use fencepost_spec::view::{Field, Object, Value, View};
+use fencepost_spec::view::{Field, Object, Value};
 use stateright::Model;
 
 impl Observable for Shards {
@@ -48,7 +49,7 @@ impl Observable for Shards {
     }
 
     fn read(&self, state: &State, object: Object, field: &Field) -> Value {
-        View::new(&self.system, &state.world).read(object, field)
+        self.system.read(&state.world, object, field)
     }
 
     fn happens(&self, fact: Fact, from: &State, action: &Action) -> bool {

@@ -31,7 +31,7 @@ pub const KEYS: &[(&str, &str)] = &[
     ("follower", "yes"),
     ("routing", "stale"),
     ("rule", "log.timer_bumps_epoch=off"),
-    ("invariant", "epoch is positive: id 0 epoch >= 0"),
+    ("invariant", "no overflow: id 0 epoch >= 0"),
 ];
 
 /// Enough to set every rule and every cell of EndTxn's table, one per line.

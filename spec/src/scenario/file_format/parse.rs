@@ -4,16 +4,14 @@ use super::bounds::{Purpose, within};
 use super::clauses::{self, Wrong, number, one_of, producer};
 use super::fields::{Field, fields};
 use crate::actors::producer::{Item, Workload};
-use crate::invariant::Invariant;
 use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::property_id::{Id, PROPERTIES};
 use crate::protocol::short_list::ShortList;
 use crate::rules::{Client, Clients, NoSetting, Setting};
 use crate::scenario::variant::{TRUNK, Variant};
-use crate::scenario::{Entry, Granularity, RuleSet, Scenario};
+use crate::scenario::{Entry, Granularity, Invariant, RuleSet, Scenario};
 use crate::spelling;
 use crate::syntax::Unreadable;
-use crate::system::System;
 
 /// Parses a file that extends no other scenario, and runs under Kafka's rules.
 pub(in crate::scenario) fn read_self_contained(text: &str) -> Result<Entry, Unreadable> {
@@ -209,9 +207,9 @@ impl Entry {
                 self.set(setting);
             }
             "invariant" => {
-                let invariant = Invariant::parse(value, &System::of(self, RuleSet::Tv2));
+                let invariant = Invariant::parse(value, scenario);
                 let invariant = invariant.map_err(|error| (error.what, error.expected))?;
-                self.scenario.add_invariant(invariant);
+                scenario.add_invariant(invariant);
             }
             // The producers and `like` were read first.
             _ => {}

@@ -412,7 +412,8 @@ impl FactGenerator<'_> {
         }
         if let Some(at) = self.random.below(scenario.consumers.len()) {
             terms.push(term(format!("reader/{at} position"), move |s| {
-                Some(s.consumers[at].position.0.into())
+                let consumer = &s.consumers[at];
+                consumer.is_assigned.then_some(consumer.position.0.into())
             }));
         }
         if scenario.offsets {

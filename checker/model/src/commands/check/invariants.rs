@@ -5,7 +5,8 @@ use crate::model::Target;
 use crate::search::Searched;
 use crate::wrap;
 use fencepost_junit::{Case, Verdict as CaseVerdict};
-use fencepost_spec::invariant::{Coverage, Invariant};
+use fencepost_spec::condition::Coverage;
+use fencepost_spec::scenario::Invariant;
 use serde::Serialize;
 
 /// An application leaves this state in the step that enters it, unless a request is in flight.

@@ -64,6 +64,7 @@ where
         hidden_reasons: Vec::new(),
         complete,
         properties: Properties::new(&search.verdicts, known, complete),
+        invariants: Vec::new(),
         crash_points: Vec::new(),
         exclusions: Vec::new(),
         seconds: began.elapsed().as_secs_f64(),

@@ -82,6 +82,7 @@ pub(super) fn run(model: Replicas, entry: &Entry, rules: RuleSet, options: Optio
         hidden_reasons: Vec::new(),
         complete,
         properties: Properties::new(&search.verdicts, known, has_all),
+        invariants: Vec::new(),
         crash_points: crash_rows(&search.counters.crash_points),
         exclusions: rows(&search.counters.exclusions),
         seconds: began.elapsed().as_secs_f64(),

@@ -1,18 +1,18 @@
 //! Parses the fixed phrases of a [`Fact`], and guesses the one that was meant.
 
-use super::events;
-use super::examples::EXAMPLES;
-use super::parse::ParseError;
+use super::ParseError;
 use super::tokens::{FILLERS, KEYWORDS, is_filler};
-use super::tree::*;
+use crate::condition::events;
+use crate::condition::examples::EXAMPLES;
+use crate::condition::tree::*;
 use crate::error_code::ErrorCode;
-use crate::properties::{Id, PROPERTIES};
+use crate::protocol::fault::Fault;
+use crate::protocol::property_id::{Id, PROPERTIES};
 use crate::spelling::nearest;
-use crate::system::Fault;
 use crate::types::{PartitionIndex, ProducerIndex};
 
 /// The requests that have responses, by their trace keywords.
-pub(super) const REQUESTS: [&str; 9] = [
+pub(in crate::condition) const REQUESTS: [&str; 9] = [
     "init_producer_id",
     "add_partitions_to_txn",
     "add_offsets_to_txn",

@@ -1,9 +1,14 @@
 //! The syntax tree of a condition, and its text form, which round-trips through the parser.
 
-use super::test::Test;
+mod test;
+
+pub use test::{Binder, Fold, Order, Path, Quantifier, Root, Sign, Step, Term, Test};
+
 use crate::error_code::ErrorCode;
-use crate::properties::Id;
+use crate::protocol::fault::Fault;
+use crate::protocol::property_id::Id;
 use crate::types::{PartitionIndex, ProducerIndex};
+use crate::view::Object;
 use std::fmt;
 
 /// A predicate on a state and the path to it.
@@ -49,7 +54,7 @@ impl Condition {
         }
     }
 
-    pub(super) fn parts_mut(&mut self) -> Vec<&mut Self> {
+    pub(crate) fn parts_mut(&mut self) -> Vec<&mut Self> {
         match self {
             Self::All(parts) | Self::Any(parts) => parts.iter_mut().collect(),
             Self::Not(part) | Self::Ever(part) | Self::Always(part) | Self::End(part) => vec![part],
@@ -167,6 +172,32 @@ pub enum Fate {
     Refused,
     /// An error that leaves the outcome unknown.
     Unknown,
+}
+
+impl Fact {
+    /// The objects that it names.
+    pub(crate) fn objects(self) -> impl Iterator<Item = Object> {
+        let (actor, txn) = match self {
+            Self::Response(who, ..) => (who.map(Object::Producer), None),
+            Self::Outcome(txn, _) => (None, Some(txn)),
+            Self::Holds(partition, _, txn) => (partition.map(Object::Partition), txn),
+            Self::Skipped(who, txn) | Self::Received(who, txn) => {
+                (who.map(Object::Consumer), Some(txn))
+            }
+            Self::Violated(_) | Self::Happened(_) => (None, None),
+        };
+        let txn = match txn {
+            Some(Txn::Of(producer, number)) => Some(Object::Transaction(producer, number)),
+            Some(Txn::It) | None => None,
+        };
+        actor.into_iter().chain(txn)
+    }
+
+    /// Whether it is about a fault or an exception inside a broker, which only the protocol model has.
+    pub fn is_internal(self) -> bool {
+        self == Fact::Violated(Id::S15)
+            || Fault::variations().any(|fault| self == Fact::Happened(fault.name()))
+    }
 }
 
 impl Fate {

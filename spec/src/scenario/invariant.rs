@@ -1,26 +1,21 @@
 //! A scenario's own invariants: `invariant: NAME: CONDITION`.
 //!
 //! One is violated where its condition is false. A comparison with an unset number is neither true nor false, so a variable that has
-//! no value yet violates nothing; [`Coverage`] reports where that, or a premise that never holds, has kept an invariant from being checked.
+//! no value yet violates nothing; [`Coverage`](crate::condition::Coverage) reports where that, or a premise that never holds, has kept an invariant from being checked.
 
-mod check;
-mod coverage;
-
-pub use check::GhostHistory;
-pub use coverage::Coverage;
-pub(crate) use coverage::Recorder;
-
-use crate::condition::{Compiled, Condition, Fact, Order, ParseError, Term, Test, actors, events};
-use crate::properties::Id;
-use crate::scenario::{Granularity, Scenario};
+use super::{Granularity, Scenario};
+use crate::condition::{Compiled, Condition, Fact, Order, ParseError, Term, Test, events};
+use crate::protocol::property_id::Id;
 use crate::spelling::is_same_name;
-use crate::system::System;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 /// The longest name, in bytes.
 const LONGEST_NAME: usize = 60;
+
+/// The bits of history that a state has for all invariants together.
+const HISTORY_BITS: usize = u64::BITS as usize;
 
 /// A named condition that must hold in every state of a scenario.
 #[derive(Clone)]
@@ -34,16 +29,16 @@ struct Definition {
     condition: Condition,
     /// With `it` standing for every transaction.
     compiled: Compiled,
-    /// Where its bits begin in the [`GhostHistory`].
+    /// Where its bits begin in the history that all invariants share.
     first_bit: usize,
     /// Whether it reads values before the step, so that a state alone does not decide it.
     is_of_steps: bool,
 }
 
 impl Invariant {
-    /// Parses `NAME: CONDITION` as the next invariant of a system's scenario.
-    pub(crate) fn parse(line: &str, system: &System) -> Result<Self, ParseError> {
-        let earlier = &system.scenario.invariants;
+    /// Parses `NAME: CONDITION` as the next invariant of a scenario.
+    pub(crate) fn parse(line: &str, scenario: &Scenario) -> Result<Self, ParseError> {
+        let earlier = &scenario.invariants;
         let Some(id) = Id::INVARIANTS.get(earlier.len()).copied() else {
             let expected = format!("at most {} in one scenario", Id::INVARIANTS.len());
             return Err(error("too many invariants", expected));
@@ -51,14 +46,18 @@ impl Invariant {
         let (name, text) = line.split_once(':').unwrap_or_default();
         let name = checked_name(name.trim(), earlier)?;
         let condition: Condition = text.parse()?;
-        check_meaning(&condition, system)?;
-        let instances = condition.instances(&actors::transactions(system));
+        check_meaning(&condition, scenario)?;
+        let instances = condition.instances(&scenario.transactions());
         let whole = instances.map_or_else(|| condition.clone(), Condition::All);
         let first_bit = earlier.iter().map(|it| it.0.compiled.bits()).sum();
-        let compiled = Compiled::for_steps(&whole, &|fact| actors::is_event(system, fact))
-            .filter(|compiled| first_bit + compiled.bits() <= GhostHistory::BITS)
+        let is_event = |fact| match fact {
+            Fact::Skipped(..) | Fact::Received(..) => !scenario.consumers.is_empty(),
+            _ => matches!(fact, Fact::Response(..) | Fact::Happened(_)),
+        };
+        let compiled = Compiled::for_steps(&whole, &is_event)
+            .filter(|compiled| first_bit + compiled.bits() <= HISTORY_BITS)
             .ok_or_else(|| {
-                let expected = format!("at most {} in one scenario", GhostHistory::BITS);
+                let expected = format!("at most {} in one scenario", HISTORY_BITS);
                 error("too many facts about the past", expected)
             })?;
         Ok(Self(Arc::new(Definition {
@@ -91,6 +90,18 @@ impl Invariant {
     pub fn condition(&self) -> &Condition {
         &self.0.condition
     }
+
+    pub(crate) fn compiled(&self) -> &Compiled {
+        &self.0.compiled
+    }
+
+    pub(crate) fn first_bit(&self) -> u32 {
+        self.0.first_bit as u32
+    }
+
+    pub(crate) fn is_of_steps(&self) -> bool {
+        self.0.is_of_steps
+    }
 }
 
 fn error(what: impl Into<String>, expected: impl Into<String>) -> ParseError {
@@ -102,7 +113,7 @@ fn error(what: impl Into<String>, expected: impl Into<String>) -> ParseError {
 
 /// The name appears in pages, reports and printed commands, so it has no character that any of them would interpret.
 fn checked_name(name: &str, earlier: &[Invariant]) -> Result<String, ParseError> {
-    const EXAMPLE: &str = "as in `invariant: epoch is positive: id 0 epoch >= 0`";
+    const EXAMPLE: &str = "as in `invariant: no overflow: id 0 epoch >= 0`";
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || " -_.".contains(letter);
     if name.is_empty() {
         let expected = format!("NAME: CONDITION, {EXAMPLE}");
@@ -124,8 +135,8 @@ fn checked_name(name: &str, earlier: &[Invariant]) -> Result<String, ParseError>
 }
 
 /// Rejects what an invariant cannot refer to, and what would keep it from ever being checked.
-fn check_meaning(condition: &Condition, system: &System) -> Result<(), ParseError> {
-    if let Some((object, part)) = condition.missing_object(system) {
+fn check_meaning(condition: &Condition, scenario: &Scenario) -> Result<(), ParseError> {
+    if let Some((object, part)) = scenario.missing_object(condition) {
         let what = format!("the scenario has no {object}, which `{part}` refers to");
         return Err(error(what, "a name that `scenarios --variables` lists"));
     }

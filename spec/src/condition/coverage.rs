@@ -1,11 +1,8 @@
-//! Whether the states that a system has evaluated exercise its invariants.
-//!
-//! Every engine and search mode evaluates an invariant through the same system, so that is where this is recorded. It never affects a step.
+//! Whether the evaluations of an invariant's condition have exercised it.
 
-use super::Invariant;
-use crate::condition::{Condition, Note, Path};
-use crate::properties::Id;
-use crate::system::System;
+use super::compile::Compiled;
+use super::evaluate::Note;
+use super::tree::{Condition, Path};
 use crate::view::Type;
 use itertools::Itertools;
 use std::sync::Arc;
@@ -20,9 +17,9 @@ pub struct Coverage {
     pub unset: Vec<String>,
 }
 
-/// Shared by a system and its clones.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Recorder(Option<Arc<[Vec<Requirement>]>>);
+/// Collects the coverage of one condition, together with its clones.
+#[derive(Clone, Debug)]
+pub(crate) struct Recorder(Arc<[Requirement]>);
 
 /// Something that must be met at some time for an invariant to be exercised.
 #[derive(Debug)]
@@ -48,22 +45,13 @@ const UNMET: u8 = 2;
 const SKIPPED: u8 = 4;
 
 impl Recorder {
-    pub(crate) fn new(invariants: &[Invariant]) -> Self {
-        Self((!invariants.is_empty()).then(|| invariants.iter().map(requirements).collect()))
-    }
-
-    fn of(&self, id: Id) -> &[Requirement] {
-        let position = Id::INVARIANTS.iter().position(|it| *it == id);
-        let own = self
-            .0
-            .as_ref()
-            .zip(position)
-            .and_then(|(all, at)| all.get(at));
-        own.map_or(&[], Vec::as_slice)
+    /// The condition must stay where it is for as long as it is evaluated.
+    pub(crate) fn new(compiled: &Compiled) -> Self {
+        Self(requirements(compiled).into())
     }
 
     /// Records a note. Returns the bit of its requirement if that is unmet.
-    pub(super) fn note(&self, invariant: &Invariant, note: Note<'_>) -> u64 {
+    pub(crate) fn note(&self, note: Note<'_>) -> u64 {
         let (node, kinds, is_met): (_, &[_], _) = match note {
             Note::Variable(path, is_set) => {
                 (address(path), &[Kind::Number, Kind::OtherVariable], is_set)
@@ -71,7 +59,7 @@ impl Recorder {
             Note::Elements(path, has_any) => (address(path), &[Kind::Elements], has_any),
             Note::Premise(premise, holds) => (address(premise), &[Kind::Premise], holds),
         };
-        let mut all = self.of(invariant.id()).iter().zip(0..);
+        let mut all = self.0.iter().zip(0..);
         let Some((own, at)) = all.find(|(it, _)| it.node == node && kinds.contains(&it.kind))
         else {
             return 0;
@@ -82,11 +70,29 @@ impl Recorder {
     }
 
     /// Records that an evaluation with these unmet requirements has decided nothing.
-    pub(super) fn skipped(&self, invariant: &Invariant, unmet: u64) {
-        for (requirement, at) in self.of(invariant.id()).iter().zip(0..) {
+    pub(crate) fn skipped(&self, unmet: u64) {
+        for (requirement, at) in self.0.iter().zip(0..) {
             if unmet >> at.min(63) & 1 == 1 {
                 requirement.set(SKIPPED);
             }
+        }
+    }
+
+    pub(crate) fn coverage(&self) -> Coverage {
+        let requirements = &self.0;
+        let never_met = requirements
+            .iter()
+            .filter(|it| it.has(UNMET) && !it.has(MET));
+        let gaps = never_met.map(|Requirement { kind, text, .. }| match kind {
+            Kind::Number | Kind::OtherVariable => format!("`{text}` is never set"),
+            Kind::Elements => format!("`{text}` is always empty"),
+            Kind::Premise => format!("`{text}` never holds"),
+        });
+        let skipped = requirements.iter().filter(|it| it.kind == Kind::Number);
+        let skipped = skipped.filter(|it| it.has(SKIPPED) && it.has(UNMET));
+        Coverage {
+            gaps: gaps.unique().collect(),
+            unset: skipped.map(|it| it.text.clone()).unique().collect(),
         }
     }
 }
@@ -108,8 +114,7 @@ fn address<T>(node: &T) -> usize {
     std::ptr::from_ref(node).addr()
 }
 
-fn requirements(invariant: &Invariant) -> Vec<Requirement> {
-    let compiled = &invariant.0.compiled;
+fn requirements(compiled: &Compiled) -> Vec<Requirement> {
     let new = |node, kind, text| Requirement {
         node,
         kind,
@@ -137,30 +142,4 @@ fn requirements(invariant: &Invariant) -> Vec<Requirement> {
         }
     }
     requirements
-}
-
-impl System {
-    /// How far each invariant has been checked in the states and steps that this system and its clones have evaluated.
-    pub fn coverage(&self) -> Vec<Coverage> {
-        let invariants = self.scenario.invariants.iter();
-        invariants.map(|it| self.coverage_of(it)).collect()
-    }
-
-    fn coverage_of(&self, invariant: &Invariant) -> Coverage {
-        let requirements = self.recorder.of(invariant.id());
-        let never_met = requirements
-            .iter()
-            .filter(|it| it.has(UNMET) && !it.has(MET));
-        let gaps = never_met.map(|Requirement { kind, text, .. }| match kind {
-            Kind::Number | Kind::OtherVariable => format!("`{text}` is never set"),
-            Kind::Elements => format!("`{text}` is always empty"),
-            Kind::Premise => format!("`{text}` never holds"),
-        });
-        let skipped = requirements.iter().filter(|it| it.kind == Kind::Number);
-        let skipped = skipped.filter(|it| it.has(SKIPPED) && it.has(UNMET));
-        Coverage {
-            gaps: gaps.unique().collect(),
-            unset: skipped.map(|it| it.text.clone()).unique().collect(),
-        }
-    }
 }

@@ -1,8 +1,8 @@
 //! Facts about what consumers receive and skip.
 
-use super::tree::{Fact, Txn};
 use crate::actors::consumer::{ConsumerStep, read_committed_view};
 use crate::actors::partition::{Partition, Record, RecordKind, decided};
+use crate::condition::{Fact, Txn};
 use crate::system::Action;
 use crate::system::{Actors, System, World};
 use crate::types::{IsolationLevel, Offset};

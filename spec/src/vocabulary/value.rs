@@ -1,9 +1,9 @@
 //! The value types in a trace.
 
-use super::request_word;
 use crate::actors::coordinator::TransactionState;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::RequestKind;
+use crate::syntax::request_word;
 
 /// The type of a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -1,49 +1,19 @@
 //! Evaluates a scenario's invariants. Both engines call these functions, on the compact form of a state.
 
-use super::Invariant;
-use crate::condition::{Context, Fact, Note, Reason, Truth, actors, responses};
+use super::{actors, responses};
+use crate::condition::{Context, Coverage, Fact, Note, Reason, Recorder, Truth};
 use crate::protocol::message::Message;
+use crate::protocol::property_id::Id;
+use crate::scenario::Invariant;
 use crate::system::{Action, State, System};
-use crate::view::View;
-use serde::{Deserialize, Serialize};
 use std::cell::Cell;
-use std::hash::{Hash, Hasher};
-
-/// What the invariants remember of the path to a state: a bit for each `ever`, `always` and fact about an earlier step.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct GhostHistory(u64);
-
-impl GhostHistory {
-    pub(super) const BITS: usize = u64::BITS as usize;
-
-    /// The history with an invariant's own bits lowest.
-    fn of(self, invariant: &Invariant) -> u64 {
-        self.0.unbounded_shr(invariant.0.first_bit as u32)
-    }
-}
-
-/// An empty history adds nothing to a hash, so the digests of scenarios without invariants, which checkpoints store, do not depend on it.
-impl Hash for GhostHistory {
-    #[inline]
-    fn hash<H: Hasher>(&self, hasher: &mut H) {
-        if self.0 != 0 {
-            self.0.hash(hasher);
-        }
-    }
-}
 
 impl System {
-    /// Whether the scenario has invariants of its own.
-    #[inline]
-    pub fn has_invariants(&self) -> bool {
-        !self.scenario.invariants.is_empty()
-    }
-
     /// The invariants that are false in a state, as a mask. Those that read values before the step are not among them:
     /// the step has recorded their violation.
     pub fn violated_invariants(&self, state: &State) -> u32 {
         let invariants = self.scenario.invariants.iter();
-        let of_states = invariants.filter(|it| !it.0.is_of_steps);
+        let of_states = invariants.filter(|it| !it.is_of_steps());
         let violated = of_states.filter(|it| self.is_false(it, state, state));
         violated.map(|it| it.id().bit()).sum()
     }
@@ -66,29 +36,41 @@ impl System {
             (_, Some((action, _))) => actors::happens(self, fact, before, action),
         };
         for invariant in &self.scenario.invariants {
-            let definition = &invariant.0;
             let (own, _) = self.in_context(invariant, before, after, |context| {
-                definition.compiled.history(context, Some(&happens))
+                invariant.compiled().history(context, Some(&happens))
             });
-            after.ghost_history.0 |= own.unbounded_shl(definition.first_bit as u32);
-            if definition.is_of_steps && self.is_false(invariant, before, after) {
-                after.ghost_violated |= definition.id.bit();
+            after.ghost_history.0 |= own.unbounded_shl(invariant.first_bit());
+            if invariant.is_of_steps() && self.is_false(invariant, before, after) {
+                after.ghost_violated |= invariant.id().bit();
             }
         }
     }
 
     /// The values that make an invariant false after a step.
     pub fn reasons(&self, invariant: &Invariant, before: &State, after: &State) -> Vec<Reason> {
-        let condition = &invariant.0.compiled.at_end;
+        let condition = &invariant.compiled().at_end;
         let (reasons, _) = self.in_context(invariant, before, after, |it| it.reasons(condition));
         reasons
     }
 
+    /// How far each invariant has been checked in the states and steps that this system and its clones have evaluated.
+    pub fn coverage(&self) -> Vec<Coverage> {
+        self.recorders.iter().map(Recorder::coverage).collect()
+    }
+
+    /// `None` if the scenario was replaced after the system was built.
+    fn recorder(&self, invariant: &Invariant) -> Option<&Recorder> {
+        self.recorders
+            .get(invariant.id() as usize - Id::I1 as usize)
+    }
+
     fn is_false(&self, invariant: &Invariant, before: &State, after: &State) -> bool {
-        let condition = &invariant.0.compiled.at_end;
+        let condition = &invariant.compiled().at_end;
         let (truth, unmet) = self.in_context(invariant, before, after, |it| it.truth(condition));
-        if truth == Truth::Unknown {
-            self.recorder.skipped(invariant, unmet);
+        if truth == Truth::Unknown
+            && let Some(recorder) = self.recorder(invariant)
+        {
+            recorder.skipped(unmet);
         }
         truth == Truth::False
     }
@@ -101,12 +83,17 @@ impl System {
         after: &State,
         evaluate: impl FnOnce(Context<'_>) -> T,
     ) -> (T, u64) {
-        let now = |object, field: &_| View::new(self, after).read(object, field);
-        let earlier = |object, field: &_| View::new(self, before).read(object, field);
+        let now = |object, field: &_| self.read(after, object, field);
+        let earlier = |object, field: &_| self.read(before, object, field);
         let is = |fact| actors::holds_in(self, fact, after);
         let unmet = Cell::new(0);
-        let observer = |note: Note<'_>| unmet.update(|it| it | self.recorder.note(invariant, note));
-        let context = Context::new(&now, &is, after.ghost_history.of(invariant));
+        let observer = |note: Note<'_>| {
+            if let Some(recorder) = self.recorder(invariant) {
+                unmet.set(unmet.get() | recorder.note(note));
+            }
+        };
+        let history = after.ghost_history.0.unbounded_shr(invariant.first_bit());
+        let context = Context::new(&now, &is, history);
         let result = evaluate(context.after(&earlier).of_invariant(&observer));
         (result, unmet.get())
     }

@@ -1,6 +1,6 @@
 //! Tests of variables, and their text form.
 
-use super::tree::Condition;
+use super::Condition;
 use crate::view::{Field, Kind, Object, Type, Value};
 use std::fmt;
 
@@ -105,7 +105,7 @@ keywords! {
 }
 
 impl Path {
-    pub(super) fn of(root: Root) -> Self {
+    pub(in crate::condition) fn of(root: Root) -> Self {
         Self {
             root,
             steps: Vec::new(),
@@ -113,7 +113,7 @@ impl Path {
         }
     }
 
-    pub(super) fn then(mut self, field: &'static Field) -> Self {
+    pub(in crate::condition) fn then(mut self, field: &'static Field) -> Self {
         self.steps.push(Step::Field(field));
         self
     }
@@ -137,7 +137,7 @@ impl Path {
     }
 
     /// The path to the object that has its last field, in the present state.
-    pub(super) fn owner(&self) -> Option<Self> {
+    pub(in crate::condition) fn owner(&self) -> Option<Self> {
         let (_, steps) = self.steps.split_last()?;
         Some(Self {
             steps: steps.to_vec(),
@@ -218,7 +218,7 @@ impl Test {
         self.paths().into_iter().filter_map(root).collect()
     }
 
-    pub(super) fn conditions(&self) -> Vec<&Condition> {
+    pub(in crate::condition) fn conditions(&self) -> Vec<&Condition> {
         match self {
             Self::Compare(left, _, right) => [left.conditions(), right.conditions()].concat(),
             Self::Flag(_) | Self::IsSet(_) | Self::Member(..) => Vec::new(),
@@ -226,7 +226,7 @@ impl Test {
         }
     }
 
-    pub(super) fn conditions_mut(&mut self) -> Vec<&mut Condition> {
+    pub(in crate::condition) fn conditions_mut(&mut self) -> Vec<&mut Condition> {
         match self {
             Self::Compare(left, _, right) => {
                 let terms = [left, right].into_iter();
@@ -238,7 +238,7 @@ impl Test {
     }
 
     /// The test within it, if it can be written as `a producer ...` or `a partition ...`.
-    pub(super) fn about_anyone(&self) -> Option<&Self> {
+    pub(in crate::condition) fn about_anyone(&self) -> Option<&Self> {
         let Self::Quantified(Quantifier::Some, binder, condition) = self else {
             return None;
         };
@@ -252,7 +252,7 @@ impl Test {
 
 impl Binder {
     /// The binder that `a producer` or `a partition` stands for.
-    pub(super) fn of_anyone(word: &str) -> Option<Self> {
+    pub(in crate::condition) fn of_anyone(word: &str) -> Option<Self> {
         let name = word.to_ascii_lowercase();
         let list = match name.as_str() {
             "producer" => Kind::State.field("producers")?,

@@ -1,12 +1,15 @@
 //! Parses the logical structure of a condition.
 
-use super::phrases;
-use super::test::{Binder, Quantifier, Test};
-use super::tokens::{KEYWORDS, is_among, is_filler, words};
-use super::tree::Condition;
+mod path;
+pub(super) mod phrases;
+mod test;
+pub(super) mod tokens;
+
+use super::tree::{Binder, Condition, Quantifier, Test};
 use crate::view::{Kind, Type};
 use std::str::FromStr;
 use thiserror::Error;
+use tokens::{KEYWORDS, is_among, is_filler, words};
 
 /// The longest condition, in bytes.
 const LONGEST: usize = 16_384;
@@ -18,7 +21,7 @@ const DEEPEST: usize = 32;
 const MAX_BOUND: usize = 5;
 
 /// Takes the place of a word that the parser has dealt with, so that no position changes.
-pub(super) const BLANK: &str = "the";
+const BLANK: &str = "the";
 
 /// A condition that could not be parsed.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -30,14 +33,14 @@ pub struct ParseError {
     pub expected: String,
 }
 
-pub(super) fn error<T>(what: impl Into<String>, expected: impl Into<String>) -> Parsed<T> {
+fn error<T>(what: impl Into<String>, expected: impl Into<String>) -> Parsed<T> {
     Err(ParseError {
         what: what.into(),
         expected: expected.into(),
     })
 }
 
-pub(super) type Parsed<T> = Result<T, ParseError>;
+type Parsed<T> = Result<T, ParseError>;
 
 impl FromStr for Condition {
     type Err = ParseError;
@@ -64,43 +67,43 @@ impl FromStr for Condition {
 }
 
 #[derive(Default)]
-pub(super) struct Parser {
-    pub words: Vec<String>,
-    pub at: usize,
+struct Parser {
+    words: Vec<String>,
+    at: usize,
     depth: usize,
     /// What was wrong with the first word that was replaced by a guess, in order to suggest a whole condition.
-    pub repaired: Option<String>,
+    repaired: Option<String>,
     /// The names that stand for elements of lists, the innermost last.
-    pub bound: Vec<(String, Kind)>,
+    bound: Vec<(String, Kind)>,
     /// How many of those were bound outside the innermost `ever` or `always`, whose history cannot depend on them.
-    pub out_of_reach: usize,
+    out_of_reach: usize,
 }
 
 impl Parser {
     /// The position of the next word that is not a filler.
-    pub(super) fn next_position(&self) -> usize {
+    fn next_position(&self) -> usize {
         let rest = self.words[self.at..].iter();
         self.at + rest.take_while(|word| self.is_skipped(word)).count()
     }
 
-    pub(super) fn is_skipped(&self, word: &str) -> bool {
+    fn is_skipped(&self, word: &str) -> bool {
         is_filler(word) && !self.is_bound(word)
     }
 
-    pub(super) fn is_bound(&self, word: &str) -> bool {
+    fn is_bound(&self, word: &str) -> bool {
         self.bound.iter().any(|(name, _)| name == word)
     }
 
-    pub(super) fn peek(&self) -> Option<&str> {
+    fn peek(&self) -> Option<&str> {
         self.words.get(self.next_position()).map(String::as_str)
     }
 
-    pub(super) fn is_at(&self, wanted: &str) -> bool {
+    fn is_at(&self, wanted: &str) -> bool {
         self.peek()
             .is_some_and(|it| it.eq_ignore_ascii_case(wanted))
     }
 
-    pub(super) fn takes(&mut self, wanted: &str) -> bool {
+    fn takes(&mut self, wanted: &str) -> bool {
         let is_it = self.is_at(wanted);
         if is_it {
             self.at = self.next_position() + 1;
@@ -109,14 +112,14 @@ impl Parser {
     }
 
     /// Takes a word that must come next.
-    pub(super) fn expect(&mut self, wanted: &str, example: &str) -> Parsed<()> {
+    fn expect(&mut self, wanted: &str, example: &str) -> Parsed<()> {
         match self.takes(wanted) {
             true => Ok(()),
             false => self.unexpected(format!("`{wanted}`, as in `{example}`")),
         }
     }
 
-    pub(super) fn unexpected<T>(&self, expected: impl Into<String>) -> Parsed<T> {
+    fn unexpected<T>(&self, expected: impl Into<String>) -> Parsed<T> {
         match self.peek() {
             Some(word) => error(format!("unexpected `{word}`"), expected),
             None => error("the condition ends too early", expected),
@@ -124,7 +127,7 @@ impl Parser {
     }
 
     /// Parses something that can contain itself.
-    pub(super) fn nested<T>(&mut self, parse: impl FnOnce(&mut Self) -> Parsed<T>) -> Parsed<T> {
+    fn nested<T>(&mut self, parse: impl FnOnce(&mut Self) -> Parsed<T>) -> Parsed<T> {
         if self.depth == DEEPEST {
             let expected = format!("at most {DEEPEST}");
             return error("conditions are nested too deeply", expected);
@@ -135,7 +138,7 @@ impl Parser {
         parsed
     }
 
-    pub(super) fn condition(&mut self) -> Parsed<Condition> {
+    fn condition(&mut self) -> Parsed<Condition> {
         let has_if = self.takes("if");
         let premise = self.any()?;
         if has_if {
@@ -250,13 +253,13 @@ impl Parser {
     }
 
     /// A name for the elements of a list.
-    pub(super) fn new_name(&mut self) -> Parsed<String> {
+    fn new_name(&mut self) -> Parsed<String> {
         let word = self.words.get(self.at).cloned().unwrap_or_default();
         let is_plain = word.starts_with(|it: char| it.is_ascii_alphabetic())
             && word.chars().all(|it| it.is_ascii_alphanumeric());
         let is_taken = is_among(KEYWORDS, &word)
             || is_among(&[BLANK, "it", "its"], &word)
-            || super::parse_path::named(&word).is_some();
+            || path::named(&word).is_some();
         if !is_plain || is_taken {
             return error(
                 format!("`{word}` cannot name the elements of a list"),
@@ -268,7 +271,7 @@ impl Parser {
     }
 
     /// `in LIST:`, after the names.
-    pub(super) fn binders(&mut self, names: Vec<String>) -> Parsed<Vec<Binder>> {
+    fn binders(&mut self, names: Vec<String>) -> Parsed<Vec<Binder>> {
         self.expect("in", QUANTIFIED)?;
         let list = self.list()?;
         self.expect(":", QUANTIFIED)?;
@@ -280,7 +283,7 @@ impl Parser {
     }
 
     /// Parses something in which these names are bound.
-    pub(super) fn within<T>(
+    fn within<T>(
         &mut self,
         binders: &[Binder],
         parse: impl FnOnce(&mut Self) -> Parsed<T>,
@@ -346,14 +349,14 @@ impl Parser {
 
 const QUANTIFIED: &str = "every x in producers: x epoch <= id 0 epoch";
 
-pub(super) fn ends_atom(word: &str) -> bool {
+fn ends_atom(word: &str) -> bool {
     is_among(
         &["and", "or", "implies", "then", ",", "(", ")", "forever"],
         word,
     )
 }
 
-pub(super) fn one_or<T>(mut parts: Vec<T>, list: fn(Vec<T>) -> T) -> T {
+fn one_or<T>(mut parts: Vec<T>, list: fn(Vec<T>) -> T) -> T {
     match parts.len() {
         1 => parts.remove(0),
         _ => list(parts),

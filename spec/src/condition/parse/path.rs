@@ -1,10 +1,9 @@
 //! Parses the name of a variable. Its vocabulary is that of the [view](crate::view).
 
-use super::parse::{BLANK, Parsed, Parser, ends_atom, error};
 use super::phrases;
-use super::test::{Path, Root, Step, Term};
 use super::tokens::{KEYWORDS, is_among};
-use super::tree::Txn;
+use super::{BLANK, Parsed, Parser, ends_atom, error};
+use crate::condition::tree::{Path, Root, Step, Term, Txn};
 use crate::protocol::types::*;
 use crate::view::{Field, Kind, Object, Type, Value};
 use itertools::Itertools;

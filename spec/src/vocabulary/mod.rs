@@ -3,11 +3,15 @@
 //! The list is closed. Any other word is a syntax error, which distinguishes a typo from a step that the protocol does
 //! not allow.
 
-use super::ValueKind::*;
-use super::keys::*;
-use ActorKind::*;
+mod keys;
+mod value;
 
-pub use super::keys::Key;
+use ActorKind::*;
+use ValueKind::*;
+use keys::*;
+
+pub use keys::Key;
+pub use value::ValueKind;
 
 /// What kind of actor a line begins with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

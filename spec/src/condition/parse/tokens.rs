@@ -1,17 +1,17 @@
 //! Splits a condition into words.
 
-use crate::properties::{Id, PROPERTIES};
+use crate::protocol::property_id::{Id, PROPERTIES};
 
 /// Words that are skipped wherever they mean nothing else.
 #[rustfmt::skip]
-pub(super) const FILLERS: &[&str] = &[
+pub(in crate::condition) const FILLERS: &[&str] = &[
     "a", "an", "the", "was", "were", "is", "has", "have", "had", "been", "of", "from", "by", "that", "state", "phase", "transaction",
     "log", "with",
 ];
 
 /// The words of the grammar.
 #[rustfmt::skip]
-pub(super) const KEYWORDS: &[&str] = &[
+pub(in crate::condition) const KEYWORDS: &[&str] = &[
     "and", "or", "not", "implies", "if", "then", "ever", "never", "always", "forever", "every", "some", "no", "in", "contains",
     "count", "sum", "min", "max", "before", "changed", "set", "unset", "empty", "true", "false",
 ];

@@ -1,8 +1,7 @@
 //! Parses tests and their terms, and checks their types.
 
-use super::parse::{Parsed, Parser, ends_atom, error, one_or};
-use super::test::*;
-use super::tree::Condition;
+use super::{Parsed, Parser, ends_atom, error, one_or};
+use crate::condition::tree::*;
 use crate::view::{Type, Value};
 use itertools::Itertools;
 

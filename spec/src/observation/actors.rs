@@ -1,64 +1,35 @@
-//! Conditions on the actors' states and ordinary steps, for every model that has these actors.
+//! Facts about the actors' states and ordinary steps, for every model that has these actors.
 
-use super::events::OTHER_FAULTS;
-use super::test::Test;
-use super::tree::*;
 use super::{consumers, responses};
 use crate::actors::partition::RecordKind;
 use crate::actors::producer::Outcome;
-use crate::properties::Id;
+use crate::condition::events::{OTHER_FAULTS, PROTOCOL};
+use crate::condition::{Fact, Fate, Kind, Test, Txn};
 use crate::properties::known_outcome;
 use crate::system::Action;
-use crate::system::Fault;
 use crate::system::{State, System};
 use crate::types::*;
-use crate::view::Object;
 
 /// Whether a model with these actors has everything that a fact refers to.
 pub fn observes(system: &System, fact: Fact) -> bool {
     match fact {
-        Fact::Happened(word) => !OTHER_FAULTS.contains(&word) && !is_internal(fact),
+        Fact::Happened(word) => !OTHER_FAULTS.contains(&word) && !fact.is_internal(),
         Fact::Violated(id) if id.is_invariant() => system.scenario.invariant(id).is_some(),
-        Fact::Violated(_) => !is_internal(fact),
-        _ => fact.objects().all(|object| system.has(object)),
+        Fact::Violated(_) => !fact.is_internal(),
+        _ => fact.objects().all(|object| system.scenario.has(object)),
     }
 }
 
 /// Whether the scenario has every object that a test names.
 pub fn has_objects(system: &System, test: &Test) -> bool {
-    test.objects().into_iter().all(|object| system.has(object))
+    test.objects()
+        .into_iter()
+        .all(|object| system.scenario.has(object))
 }
 
 /// The transactions that `it` ranges over.
 pub fn transactions(system: &System) -> Vec<Txn> {
-    let all = system.all_transactions();
-    all.map(|(producer, n)| Txn::Of(producer, n)).collect()
-}
-
-impl Fact {
-    /// The objects that it names.
-    pub(super) fn objects(self) -> impl Iterator<Item = Object> {
-        let (actor, txn) = match self {
-            Self::Response(who, ..) => (who.map(Object::Producer), None),
-            Self::Outcome(txn, _) => (None, Some(txn)),
-            Self::Holds(partition, _, txn) => (partition.map(Object::Partition), txn),
-            Self::Skipped(who, txn) | Self::Received(who, txn) => {
-                (who.map(Object::Consumer), Some(txn))
-            }
-            Self::Violated(_) | Self::Happened(_) => (None, None),
-        };
-        let txn = match txn {
-            Some(Txn::Of(producer, number)) => Some(Object::Transaction(producer, number)),
-            Some(Txn::It) | None => None,
-        };
-        actor.into_iter().chain(txn)
-    }
-}
-
-/// Whether the fact is about a fault or an exception inside a broker, which only the protocol model has.
-pub fn is_internal(fact: Fact) -> bool {
-    fact == Fact::Violated(Id::S15)
-        || Fault::variations().any(|fault| fact == Fact::Happened(fault.name()))
+    system.scenario.transactions()
 }
 
 /// Whether the fact is that this step, or one of its faults, has happened.
@@ -70,9 +41,9 @@ pub fn is_named(action: &Action, fact: Fact) -> bool {
     action.verb().word == word || faults.any(|fault| fault.name() == word)
 }
 
-/// Whether a step has one of the words in [`PROTOCOL`](super::events::PROTOCOL).
+/// Whether a step has one of the words in [`PROTOCOL`].
 pub fn has_word(action: &Action, word: &str) -> bool {
-    if !super::events::PROTOCOL.contains(&word) {
+    if !PROTOCOL.contains(&word) {
         return false;
     }
     let line = action.line();
