@@ -32,6 +32,7 @@ pub(super) fn steps(divergence: &Divergence) -> String {
         return format!("{divergence}\n");
     };
     // The remarks would point at differences from Kafka, which both sides share.
+    let invariants = replayed.execution.invariants.clone();
     let mut text = all_steps(&replayed.execution.without_remarks(), None);
     text += "  In the last step, the model and the implementation (\"production\") differ:\n";
     if let Some(request) = &divergence.waiting {
@@ -41,7 +42,7 @@ pub(super) fn steps(divergence: &Divergence) -> String {
         text += &wrap::after("  - ", difference);
     }
     if !divergence.broken.is_empty() {
-        let properties = names_among(&run.invariants, &divergence.broken);
+        let properties = names_among(&invariants, &divergence.broken);
         text += &wrap::after("  ", &format!("The implementation violates {properties}."));
     }
     text

@@ -3,8 +3,7 @@
 use super::history::History;
 use super::node::Node;
 use super::packet::{Packet, Timer};
-use super::state::{SystemState, in_flight};
-use super::system::compact;
+use super::state::{SystemState, compact, in_flight};
 use super::topology::Topology;
 use crate::actors::{Address, Input};
 use crate::properties::terminal;

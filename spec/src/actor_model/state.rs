@@ -13,7 +13,7 @@ use crate::actors::partition::Partition;
 use crate::actors::producer::Producer;
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
-use crate::system::{Action, Budgets, Part, World, WorldMut};
+use crate::system::{Action, Actors, Budgets, Part, State, World, WorldMut};
 use stateright::actor::{ActorModelState, Envelope, Network};
 use std::sync::Arc;
 
@@ -28,6 +28,33 @@ pub(super) fn in_flight(state: &SystemState) -> impl Iterator<Item = (&Envelope<
     envelopes
         .iter()
         .map(|(envelope, copies)| (envelope, *copies))
+}
+
+/// A copy of the state as the compact system stores it, for display, comparison and a scenario's invariants.
+pub(super) fn compact(state: &SystemState) -> State {
+    let mut network = List::from_iter(state.network().copied());
+    network.sort_short();
+    let threads = state
+        .coordinators()
+        .flat_map(|it| it.paused.iter().map(|_| it.broker));
+    State {
+        world: Actors {
+            producers: state.producers().cloned().collect(),
+            coordinators: state.coordinators().cloned().collect(),
+            log: state.log().clone(),
+            partitions: state.partitions().cloned().collect(),
+            group: state.group().cloned(),
+            consumers: state.consumers().cloned().collect(),
+            manager: state.manager(),
+            network: network.into(),
+            version: state.version(),
+            budgets: state.history.budgets.into(),
+            ghost_newest: state.history.newest_instance,
+            ghost_violated: state.history.violated_by_steps,
+            ghost_history: state.history.of_invariants,
+        },
+        pause_order: threads.collect(),
+    }
 }
 
 /// The states of the actors that match a pattern.

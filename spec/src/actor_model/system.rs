@@ -3,14 +3,12 @@
 use super::environment::{self, Actors, SystemAction};
 use super::history::History;
 use super::node::Node;
-use super::state::SystemState;
+use super::state::{SystemState, compact};
 use super::topology::Topology;
 use crate::properties::{self, Id};
 use crate::protocol::property_id::NAMES;
-use crate::protocol::short_list::ShortList;
-use crate::protocol::types::List;
 use crate::scenario::Granularity;
-use crate::system::{self, Action, State, System, World};
+use crate::system::{Action, State, System};
 use crate::trace::changes;
 use itertools::Itertools;
 use stateright::actor::{ActorModel, ActorModelAction, Network};
@@ -113,33 +111,6 @@ impl ActorSystem {
         let name = NAMES[bit.trailing_zeros() as usize];
         let mut declared = self.actors.properties.iter().filter(|it| it.name == name);
         declared.all(|property| (property.condition)(&self.actors, state))
-    }
-}
-
-/// A copy of the state as the compact system stores it, for display and comparison.
-pub(super) fn compact(state: &SystemState) -> State {
-    let mut network = List::from_iter(state.network().copied());
-    network.sort_short();
-    let threads = state
-        .coordinators()
-        .flat_map(|it| it.paused.iter().map(|_| it.broker));
-    State {
-        world: system::Actors {
-            producers: state.producers().cloned().collect(),
-            coordinators: state.coordinators().cloned().collect(),
-            log: state.log().clone(),
-            partitions: state.partitions().cloned().collect(),
-            group: state.group().cloned(),
-            consumers: state.consumers().cloned().collect(),
-            manager: state.manager(),
-            network: network.into(),
-            version: state.version(),
-            budgets: state.history.budgets.into(),
-            ghost_newest: state.history.newest_instance,
-            ghost_violated: state.history.violated_by_steps,
-            ghost_history: state.history.of_invariants,
-        },
-        pause_order: threads.collect(),
     }
 }
 

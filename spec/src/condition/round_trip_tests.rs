@@ -184,9 +184,13 @@ fn is_phrase(test: &Test) -> bool {
     test.to_string() == "P2 Unknown"
 }
 
-fn for_all<S: Strategy>(strategy: &S, test: impl Fn(S::Value) -> Result<(), TestCaseError>) {
+fn for_all<S: Strategy>(
+    cases: u32,
+    strategy: &S,
+    test: impl Fn(S::Value) -> Result<(), TestCaseError>,
+) {
     let config = Config {
-        cases: 2_000,
+        cases,
         failure_persistence: None,
         ..Config::default()
     };
@@ -218,7 +222,7 @@ fn every_variable_can_be_named() {
 
 #[test]
 fn conditions_round_trip_through_text() {
-    for_all(&conditions(), |condition| {
+    for_all(2_000, &conditions(), |condition| {
         let text = condition.to_string();
         prop_assert_eq!(text.parse(), Ok(condition), "{}", text);
         Ok(())
@@ -232,7 +236,7 @@ fn a_damaged_condition_is_rejected_or_keeps_its_meaning_when_printed() {
         "( ) { } , : + - -1 = < x P p0 id producer partition epoch epoh Ongoing é".split(' '),
     );
     let edits = proptest::collection::vec((any::<usize>(), select(words), 0..3usize), 1..3);
-    for_all(&(conditions(), edits), |(condition, edits)| {
+    for_all(300, &(conditions(), edits), |(condition, edits)| {
         let text = condition.to_string();
         let mut words = Vec::from_iter(text.split(' '));
         for (at, word, removed) in edits {

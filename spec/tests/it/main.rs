@@ -33,6 +33,7 @@ mod shards;
 mod spilled;
 mod stepping;
 mod symmetry;
+mod view;
 
 // As in the binary: these tests spend much of their time allocating.
 #[global_allocator]

@@ -33,3 +33,17 @@ fn a_violated_invariant_fails_a_run_unless_the_scenario_declares_it() {
     assert_violates_every_other(&run);
     assert!(run.is_ok());
 }
+
+#[test]
+fn the_history_of_an_invariant_is_no_difference_between_the_sides() {
+    let text = "P: send p0;faults: timer 1;answers: at once;\
+        invariant: a: id 0 CompleteCommit implies ever id 0 PrepareCommit and EndTxn returns NONE;\
+        invariant: b: id 0 CompleteAbort implies timer happened";
+    let run = run_case(
+        &named(text).expect("a scenario"),
+        RuleSet::Tv2,
+        Options::default(),
+    );
+    assert_eq!(run.divergence, None);
+    assert_eq!(run.properties.violated, ["I2"]);
+}

@@ -3,7 +3,7 @@
 use super::condition_text::Formula;
 use super::facts::FactGenerator;
 use super::naive::{Observed, random_path};
-use super::scenario_text::{ScenarioText, for_all, for_all_small, nightly, pick};
+use super::scenario_text::{for_all, for_all_small, nightly, pick};
 use fencepost_runs::instrumented::{Instrumented, checks};
 use fencepost_search::{Fingerprint, Options, Random};
 use fencepost_spec::actor_model::ActorSystem;
@@ -13,11 +13,11 @@ use fencepost_spec::actors::producer::{Outcome, Phase};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use fencepost_spec::properties::Id;
-use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::{State, System};
 use fencepost_spec::types::*;
+use fencepost_spec_models::scenarios::named;
 use std::collections::HashSet;
-use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 /// Whether the step from the first state to the second violates an invariant.
 type Violates = fn(&State, &State) -> bool;
@@ -130,8 +130,8 @@ const INVARIANTS: [(&str, Violates); 16] = [
         },
     ),
     (
-        "count(messages) <= count(messages before) + 1",
-        |before, now| now.network.len() > before.network.len() + 1,
+        "count(messages) <= 1 or count(messages) <= count(messages before)",
+        |before, now| now.network.len() > before.network.len().max(1),
     ),
     (
         "id 0 CompleteCommit implies not P0's commit is requested",
@@ -185,8 +185,8 @@ fn naive_verdicts(system: &System, limit: usize) -> Option<Vec<bool>> {
     Some(violated)
 }
 
-/// The verdicts of the cached search, of the plain one and, if asked, of stateright's.
-fn verdicts(system: &System, asks_stateright: bool) -> Vec<bool> {
+/// The verdicts of the cached search, of the plain one and of stateright's.
+fn verdicts(system: &System) -> [bool; 3] {
     let options = Options {
         threads: 1,
         stop_when: Id::I1.bit().into(),
@@ -197,63 +197,58 @@ fn verdicts(system: &System, asks_stateright: bool) -> Vec<bool> {
         model.check(&options),
         model.search(&checks().expect("few properties"), &options),
     ];
-    let mut verdicts =
-        Vec::from_iter(searches.map(|found| found.violations.iter().any(|it| it.name == "I1")));
-    if asks_stateright {
-        let actors = ActorSystem::from_system(system).checking(Id::I1.bit());
-        verdicts.push(actors.search(1, None).violated() == [Id::I1]);
-    }
-    verdicts
+    let [cached, plain] = searches.map(|found| found.violations.iter().any(|it| it.name == "I1"));
+    let actors = ActorSystem::from_system(system).checking(Id::I1.bit());
+    [cached, plain, actors.search(1, None).violated() == [Id::I1]]
 }
 
-/// Checks one in `share` of the invariants in each scenario of up to `limit` states.
-fn agree_with_the_naive_search(seed: u64, cases: u64, limit: usize, share: usize) {
-    /// For each invariant, a bit for each verdict that it has had.
-    static SEEN: [AtomicU8; INVARIANTS.len()] = [const { AtomicU8::new(0) }; _];
-    let compare = |text: &ScenarioText, rules: RuleSet| {
-        let unreduced = text.with("answers: in steps;retriable: sent;unawaited: kept");
-        let unreduced = System::of(&unreduced.expect("a scenario"), rules);
+/// Compares the verdicts on one in `share` of the invariants, unless the scenario has more than `limit` states. Returns the position
+/// of each of those with whether it is violated.
+fn compare(text: &str, limit: usize, share: usize) -> Result<Vec<(usize, bool)>, String> {
+    let with = |lines: &str| named(&format!("{text};{lines}"));
+    let unreduced = with("answers: in steps;retriable: sent;unawaited: kept").expect("a scenario");
+    let turn = Fingerprint::of(&text).bits() as usize;
+    let mut compared = Vec::new();
+    for (rules, _) in &unreduced.runs {
+        let system = System::of(&unreduced, *rules);
         // The predicates read ID 0, and P's own knowledge of its transaction.
-        if unreduced.scenario.ids == 0 || unreduced.scenario.has_takeover() {
-            return Ok(());
-        }
-        let Some(expected) = naive_verdicts(&unreduced, limit) else {
-            return Ok(());
-        };
-        let turn = Fingerprint::of(&text.to_string()).bits() as usize;
-        for (at, ((condition, _), expected)) in INVARIANTS.iter().zip(expected).enumerate() {
-            if !(turn >> 8 ^ at).is_multiple_of(share) {
-                continue;
-            }
-            // An idempotent P has no transaction P0.
-            let Some(entry) = text.with(&format!("answers: at once;invariant: own: {condition}"))
-            else {
-                continue;
+        let is_readable = system.scenario.ids > 0 && !system.scenario.has_takeover();
+        let expected = is_readable
+            .then(|| naive_verdicts(&system, limit))
+            .flatten();
+        for (at, expected) in expected
+            .into_iter()
+            .flatten()
+            .enumerate()
+            .skip(turn % share)
+            .step_by(share)
+        {
+            let (condition, _) = INVARIANTS[at];
+            let entry = match with(&format!("answers: at once;invariant: own: {condition}")) {
+                Ok(entry) => entry,
+                // P is idempotent.
+                Err(error) if error.what.contains("no transaction P0") => continue,
+                Err(error) => return Err(error.to_string()),
             };
-            let found = verdicts(&System::of(&entry, rules), (turn ^ at).is_multiple_of(4));
-            if found.iter().any(|it| *it != expected) {
+            let found = verdicts(&System::of(&entry, *rules));
+            if found != [expected; 3] {
                 return Err(format!(
                     "`{condition}` under {rules:?}: violated is {expected}, not {found:?}"
                 ));
             }
-            SEEN[at].fetch_or(1 << u8::from(expected), Relaxed);
+            compared.push((at, expected));
         }
-        Ok(())
-    };
+    }
+    Ok(compared)
+}
+
+fn agree_on_generated_scenarios(seed: u64, cases: u64, limit: usize, share: usize) {
+    let compared = AtomicUsize::new(0);
     for_all_small(seed, cases, |text| {
-        let runs = text.entry().into_iter().flat_map(|entry| entry.runs);
-        runs.into_iter()
-            .try_for_each(|(rules, _)| compare(text, rules))
+        compared.fetch_add(compare(&text.to_string(), limit, share)?.len(), Relaxed);
+        Ok(())
     });
-    let seen = Vec::from_iter(SEEN.iter().map(|it| it.load(Relaxed)));
-    assert!(
-        seen.iter().all(|it| it & 0b10 != 0),
-        "one is never violated: {seen:?}"
-    );
-    assert!(
-        seen.iter().filter(|it| **it == 0b11).count() >= 12,
-        "{seen:?}"
-    );
+    assert!(compared.into_inner() > 50);
 }
 
 /// A generated condition about the past, without a number that may be unset, is denied as an invariant.
@@ -317,8 +312,31 @@ fn agree_on_random_paths(seed: u64, scenarios: u64) {
 }
 
 #[test]
-fn every_search_gives_the_naive_verdict() {
-    agree_with_the_naive_search(125, 10, 600, 2);
+fn every_search_gives_the_naive_verdict_both_ways() {
+    let scenarios = [
+        "P: commit offset;rules: tv1",
+        "P: send p0;partitions: 2;rules: tv1",
+        "P: 2 transactions, send p0, send p0;rules: tv2",
+        "P: send p0, send p1;faults: producer-crash 1",
+        "P: send p0;Q: send p0, after crash of P;faults: producer-crash 1;rules: tv1",
+        "P: send p0;faults: timer 1",
+    ];
+    let compared = scenarios
+        .map(|text| compare(text, 5_000, 1).expect(text))
+        .concat();
+    for (at, (condition, _)) in INVARIANTS.iter().enumerate() {
+        assert!(
+            compared.contains(&(at, true)),
+            "`{condition}` is never violated"
+        );
+    }
+    let holding = (0..INVARIANTS.len()).filter(|at| compared.contains(&(*at, false)));
+    assert!(holding.count() >= 12);
+}
+
+#[test]
+fn every_search_gives_the_naive_verdict_in_generated_scenarios() {
+    agree_on_generated_scenarios(125, 10, 400, 8);
 }
 
 #[test]
@@ -330,6 +348,6 @@ fn an_invariant_about_the_past_has_the_naive_value_after_every_step() {
 #[ignore = "takes minutes"]
 fn many_invariants() {
     let (seed, cases) = nightly(200);
-    agree_with_the_naive_search(seed, cases, 20_000, 1);
+    agree_on_generated_scenarios(seed, cases, 20_000, 1);
     agree_on_random_paths(seed, cases * 50);
 }

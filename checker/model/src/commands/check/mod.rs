@@ -9,6 +9,7 @@ mod fault_interaction;
 mod fault_sampling;
 mod guarantees;
 mod hidden_defects;
+mod invariant_verdict;
 mod invariants;
 mod outcome;
 mod repair;

@@ -3,7 +3,7 @@
 use super::actor_search::CrossCheck;
 use super::fault_interaction::Interaction;
 use super::fault_sampling::{self, CombinationCoverage};
-use super::invariants::InvariantReport;
+use super::invariant_verdict::InvariantReport;
 use super::selection::Selection;
 use crate::args::{Check, CheckProfile, Engine, Mode};
 use crate::bounds::Bounds;
