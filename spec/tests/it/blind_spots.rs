@@ -82,7 +82,7 @@ fn an_end_txn_that_overtakes_its_batches_keeps_fencing_and_liveness() {
     for scenario in ["retry", "zombie", "timer", "late", "rotation", "pipeline"] {
         let text = format!("like: {scenario};rule: client.end_waits_for_registration=off");
         let violated = broken(&search(&world(&text, Tv2)));
-        let of_outcome = ["S1", "S2", "S3", "S4", "S7"];
+        let of_outcome = ["S1", "S2", "S3", "S4", "S7", "S18"];
         assert!(
             violated.iter().any(|id| id == "S7")
                 && violated.iter().all(|id| of_outcome.contains(&&**id)),

@@ -57,7 +57,10 @@ fn librdkafka_has_its_defects_on_a_tv2_broker_too() {
 #[test]
 fn the_java_client_has_the_sender_race() {
     let scenario = "P: client java, 2 transactions, send p0";
-    assert_eq!(violations(scenario, RuleSet::Tv2), ["S1", "S2", "S4", "S7"]);
+    assert_eq!(
+        violations(scenario, RuleSet::Tv2),
+        ["S1", "S2", "S4", "S7", "S18"]
+    );
     assert_eq!(violations(scenario, RuleSet::Tv1), [""; 0]);
     // An application can abort before it commits its offset.
     for script in [

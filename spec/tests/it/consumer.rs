@@ -61,6 +61,8 @@ fn the_next_owner_continues_at_the_committed_offset() {
     let outputs = of_consumer(scenario, |state, _| {
         let log = &state.partitions[1].log;
         let data = log.iter().filter(|it| it.kind == RecordKind::Data);
+        // The group may have a transaction's marker before p1 does.
+        data.clone().try_for_each(|it| decided(log, it).map(drop))?;
         let committed = data.filter(|it| decided(log, it) == Some(Commit));
         let inputs = committed.map(|it| Some((it.ghost.ghost_reveal(0)?.0.0, it.payload.0)));
         inputs.collect::<Option<Vec<_>>>()

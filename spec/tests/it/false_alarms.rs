@@ -67,7 +67,7 @@ fn unusual_scripts_and_fault_triples_violate_nothing() {
 #[test]
 fn a_takeover_is_attributed_to_the_transaction_that_was_prepared() {
     for scenario in [
-        "P: send p0, two-phase, 2 transactions;Q: takes over P, 0 transactions;faults: producer-crash 1",
+        "P: send p0, two-phase, 2 transactions;Q: two-phase, takes over P, 0 transactions;faults: producer-crash 1",
         "P: send p0, two-phase;Q: takes over P, 0 transactions;R: takes over P, 0 transactions;answers: at once",
         "P: send p1, commit offset;Q: takes over P;start: id 0 ongoing at 42/5, client 42/6, next producer id 73",
     ] {

@@ -10,7 +10,7 @@ use fencepost_spec_models::scenarios::Edit;
 use fencepost_spec_models::scenarios::named;
 
 /// The line that reverts each fix, a scenario, and the violations that return there.
-const REVERTED: [(&str, &str, &[&str]); 7] = [
+const REVERTED: [(&str, &str, &[&str]); 9] = [
     (
         "rule: markers.drop_leaderless=on",
         "leaderless",
@@ -33,7 +33,17 @@ const REVERTED: [(&str, &str, &[&str]); 7] = [
         &["S2", "S4", "S10", "L1"],
     ),
     ("rule: client.drain_before_bump=off", "idempotent", &["S6"]),
-    (RACE, "sender-race", &["S1", "S2", "S4", "S7"]),
+    (RACE, "sender-race", &["S1", "S2", "S4", "S7", "S18"]),
+    (
+        "rule: repair.two_phase_init_fence=off",
+        "two-phase",
+        &["S16"],
+    ),
+    (
+        "rule: repair.batches_stay_in_window=off",
+        "idempotent-window;P: 2 in flight, send p0, send p0, send p0, send p0, send p0, send p0;faults: broker-restart 0",
+        &["S7"],
+    ),
 ];
 
 /// Scenarios other than `sender-race` assume this fix under every rule set.

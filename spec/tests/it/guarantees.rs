@@ -1,8 +1,10 @@
 //! Guarantees that span partitions or systems, and the assumptions that they rest on.
 
 use super::search::{broken, search, world};
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet::{self, Tv1, Tv2};
 use fencepost_spec::system::{Action, System};
+use fencepost_spec_models::scenarios::waiver;
 use fencepost_spec_models::trace_file::TraceFile;
 use itertools::Itertools;
 
@@ -52,6 +54,19 @@ fn the_database_must_not_commit_after_a_recovery_has_aborted() {
     assert_eq!(violated(TAKEOVER, Tv2), [""; 0]);
     let lifted = format!("{TAKEOVER};rule: allow.commit_after_recovery=on");
     assert_eq!(violated(&lifted, Tv2), ["S16"]);
+}
+
+#[test]
+fn an_instance_that_does_not_keep_the_transaction_prepared_is_a_waived_violation() {
+    for successor in [
+        "Q: 0 transactions",
+        "Q: 0 transactions, takes over P;faults: timer",
+    ] {
+        let scenario = format!("P: two-phase, send p0;{successor};rules: tv2-fixed");
+        assert_eq!(violated(&scenario, Tv2), ["S16"], "{scenario}");
+        assert!(waiver(&world(&scenario, Tv2).scenario, Id::S16).is_some());
+    }
+    assert_eq!(waiver(&world("two-phase", Tv2).scenario, Id::S16), None);
 }
 
 const PIPELINED: &str = "P: no id, 2 in flight, send p0, send p0;faults: partition-fail-over;\

@@ -100,6 +100,16 @@ fn check_finds_exactly_the_known_violations() {
         let is_among_them = cross_checked.iter().any(|run| run["scenario"] == overflow);
         assert!(is_among_them, "{overflow}");
     }
+    let bounds = Vec::from_iter(cross_checked.iter().map(|run| run["bounds"].to_string()));
+    for part in [
+        "consumers of",
+        "poll p0",
+        "rebalance 1",
+        "election 1",
+        "two-phase",
+    ] {
+        assert!(bounds.iter().any(|it| it.contains(part)), "{part}");
+    }
 }
 
 #[test]

@@ -5,7 +5,7 @@ use super::fencepost;
 use fencepost_spec::actors::producer::{Item, Workload, misuse_of_offsets};
 use fencepost_spec::properties::Id::{self, *};
 use fencepost_spec::rules::Setting;
-use fencepost_spec::scenario::{Scenario, Variant};
+use fencepost_spec::scenario::{Scenario, Seed, Variant};
 use fencepost_spec::system::Fault;
 
 /// What a result under `trunk` is about.
@@ -110,7 +110,7 @@ pub fn waiver(scenario: &Scenario, property: Id) -> Option<&'static str> {
     }
     if property == S16 && may_terminate_by_force(scenario) {
         return Some(
-            "a new instance without keepPreparedTxn aborts even a prepared transaction, which is how KIP-939 lets an operator end one (KAFKA-19003)",
+            "a new instance without both enable2Pc and keepPreparedTxn may abort even a prepared transaction, which is how KIP-939 lets an operator end one (KAFKA-19003)",
         );
     }
     let pipelines = |it: &Workload| it.transactional_id.is_none() && it.max_in_flight > 1;
@@ -135,16 +135,20 @@ pub fn waiver(scenario: &Scenario, property: Id) -> Option<&'static str> {
     waiver.map(|(.., why)| why)
 }
 
-/// Whether an instance that takes nothing over can start after another has prepared a transaction.
+/// Whether an instance that does not keep the transaction prepared can start after another has prepared one.
 fn may_terminate_by_force(scenario: &Scenario) -> bool {
     let scripts = || scenario.workloads.iter().enumerate();
-    let mut preparing = scripts().filter(|(_, it)| it.two_phase && it.transactions > 0);
+    let is_seeded = matches!(scenario.seed, Seed::TakenOver { .. });
+    let mut preparing = scripts()
+        .filter(|(index, it)| it.two_phase && it.transactions > 0 || *index == 0 && is_seeded);
     preparing.any(|(own, prepares)| {
         scripts().any(|(other, starts)| {
             let has_crashed = other < own && prepares.starts_after_crash_of.is_some();
+            // Without enable2Pc, a transaction that is kept can time out.
+            let keeps_prepared = starts.takes_over.is_some() && starts.two_phase;
             starts.transactional_id == prepares.transactional_id
-                && starts.takes_over.is_none()
                 && other != own
+                && !keeps_prepared
                 && !has_crashed
         })
     })

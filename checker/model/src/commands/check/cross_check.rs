@@ -13,8 +13,8 @@ use fencepost_spec::system::Fault;
 use itertools::Itertools;
 
 /// Beside those that [`REQUIRED`] selects, the runs have at most one in this many of the states that our engine generated. Without
-/// reductions they have several times as many, and each costs much more, so the cross-check adds about a fifth to the time.
-const SHARE: u64 = 400;
+/// reductions they have several times as many, and each costs much more.
+const SHARE: u64 = 160;
 
 type Test = fn(&RunReport, &Scenario) -> bool;
 

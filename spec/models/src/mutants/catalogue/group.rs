@@ -84,7 +84,11 @@ pub(super) const M25: Mutant = Mutant {
     bug: "B25",
     description: "OffsetFetch does not wait for pending offsets.",
     edit: |r| r.group.fetch_waits_for_staged = false,
-    plans: &[killed(Tv1, "rebalance", S6), killed(Tv2, "rebalance", S6)],
+    plans: &[
+        killed(Tv1, "rebalance", S6),
+        killed(Tv2, "rebalance", S6),
+        killed(Tv2, "inputs", S17),
+    ],
 };
 
 pub(super) const M26: Mutant = Mutant {
