@@ -216,8 +216,14 @@ impl<'a> Context<'a> {
             value = match step {
                 Step::Field(field) => read(object, field),
                 Step::Element(list, kind, key) => {
-                    // A key is read in the same state as its path, unless it has a `before` of its own.
-                    let key = Context { now: read, ..*self }.value(key);
+                    // A key is read in the same state as its path, unless it has a `before` of its own. If it is unset,
+                    // so is the path, which is all that the observer needs to know.
+                    let key = Context {
+                        now: read,
+                        observer: None,
+                        ..*self
+                    }
+                    .value(key);
                     let (_, field) = kind.selector().expect("its elements have keys");
                     let mut elements = read(object, list).into_elements().into_iter();
                     elements.find(|it| read(*it, field) == key).into()

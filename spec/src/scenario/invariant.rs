@@ -46,6 +46,7 @@ impl Invariant {
         let (name, text) = line.split_once(':').unwrap_or_default();
         let name = checked_name(name.trim(), earlier)?;
         let condition: Condition = text.parse()?;
+        check_tense(text)?;
         check_meaning(&condition, scenario)?;
         let instances = condition.instances(&scenario.transactions());
         let whole = instances.map_or_else(|| condition.clone(), Condition::All);
@@ -132,6 +133,22 @@ fn checked_name(name: &str, earlier: &[Invariant]) -> Result<String, ParseError>
         return Err(error(what, "another name"));
     }
     Ok(name)
+}
+
+/// The parser skips these words, so `id 0 was Ongoing` would be about the present state, and could hold for that reason alone.
+fn check_tense(text: &str) -> Result<(), ParseError> {
+    let is_past = |word: &&str| {
+        ["was", "were", "had"]
+            .iter()
+            .any(|it| word.eq_ignore_ascii_case(it))
+    };
+    match text.split_whitespace().find(is_past) {
+        Some(word) => Err(error(
+            format!("`{word}` does not say when"),
+            "`id 0 is Ongoing` for now, `id 0 Ongoing before` for before the step, or `ever id 0 Ongoing`",
+        )),
+        None => Ok(()),
+    }
 }
 
 /// Rejects what an invariant cannot refer to, and what would keep it from ever being checked.

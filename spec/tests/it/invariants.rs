@@ -189,6 +189,14 @@ fn an_error_names_the_line_and_the_cause() {
             "no transactional ID 1",
         ),
         ("own: never P Fatal", "`not` in place of `never`"),
+        (
+            "own: id 0 was Ongoing implies P Done",
+            "`was` does not say when",
+        ),
+        (
+            "own: for all p in partitions: p HW >= 0",
+            "`every x in producers: x Done`",
+        ),
         ("own: not S1 is violated", "refers to a property"),
         ("own: not flush happened", "only in another model"),
         (

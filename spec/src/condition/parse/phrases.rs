@@ -89,6 +89,11 @@ const MEANT: &[(&[&str], &str)] = &[
         ],
         "S6 violated",
     ),
+    (
+        &["all", "for", "forall", "each"],
+        "every x in producers: x Done",
+    ),
+    (&["exists", "any"], "some x in producers: x Done"),
     (&["timed_out"], "timer happened"),
     (&["fenced"], "P receives PRODUCER_FENCED"),
     (&["REQUEST_TIMED_OUT"], "REQUEST_TIMED_OUT happened"),

@@ -272,6 +272,12 @@ impl fmt::Display for Test {
             let when = if path.is_before { " before" } else { "" };
             return write!(f, "{owner} {name}{when}");
         }
+        if let Self::Compare(Term::Variable(now), Order::Unequal, Term::Variable(before)) = self
+            && (now.is_before, before.is_before) == (false, true)
+            && (&now.root, &now.steps) == (&before.root, &before.steps)
+        {
+            return write!(f, "{now} changed");
+        }
         if let Some(test) = self.about_anyone() {
             return write!(f, "a {test}");
         }
