@@ -11,8 +11,8 @@ use std::sync::LazyLock;
 
 const SUFFIX: &str = "-overflow";
 
-/// The default scenarios with more than 30,000 states in a run. Their variants would double the time of `check`.
-const LARGE: [&str; 14] = [
+/// The largest default scenarios. Their variants would double the time of `check`.
+const LARGE: [&str; 17] = [
     "retry",
     "markers",
     "election",
@@ -27,6 +27,9 @@ const LARGE: [&str; 14] = [
     "uncommitted-add",
     "lost-fence",
     "late-load",
+    "reader-interleaved",
+    "poll-rebalance",
+    "offsets-two-writers",
 ];
 
 /// The variants. They belong to the default profile.
@@ -93,8 +96,9 @@ fn changed_violations(original: &str, rules: RuleSet) -> Option<&'static [Id]> {
         ("leaderless", RuleSet::Tv2) => Some(&[S1, L1]),
         ("compaction-replica", RuleSet::Tv2) => Some(&[S10, L1]),
         ("stale-coordinator", RuleSet::Tv1) => Some(&[S7, L1]),
-        // These violations need two instances with the same producer ID.
-        ("two-phase" | "late-bump", _) => Some(&[]),
+        // Their violations of S7 need two instances with the same producer ID.
+        ("two-phase", _) => Some(&[S16]),
+        ("late-bump", _) => Some(&[]),
         _ => None,
     }
 }

@@ -201,6 +201,7 @@ pub(crate) fn event(
             *actor = leader.clone();
         }
     }
+    let request_text = headline.text.clone();
     if let Meaning::Request(request) = headline.meaning
         && let Some(note) = delay(world, before, request)
     {
@@ -221,7 +222,7 @@ pub(crate) fn event(
                 format!("decides to log {}", world.entry(append.value.as_ref()))
             }
             // The model keeps a request in flight in place of a retriable error and a retry.
-            _ if row.text == headline.text && row.sender == headline.sender => {
+            _ if row.text == request_text && row.sender == headline.sender => {
                 "will retry that request".to_owned()
             }
             // A request is drawn where it arrives.
