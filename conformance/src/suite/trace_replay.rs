@@ -196,7 +196,7 @@ fn command(action: &Action) -> Result<Option<TraceRequest>, &'static str> {
         | Action::Start(_)
         | Action::End(..)
         | Action::Prepare(_)
-        | Action::ManagerDecides(_)
+        | Action::ManagerDecides(..)
         | Action::Decided(_)
         | Action::ResendRequest(_)
         | Action::ResendBatch(..)

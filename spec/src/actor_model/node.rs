@@ -38,13 +38,12 @@ impl Node {
         Step::Handled
     }
 
-    /// Announces the manager's decision to the producers, and the finalized version to them and the brokers.
+    /// Announces the manager's records to the producers, and the finalized version to them and the brokers.
     fn broadcast(&self, input: &Input, state: &NodeState, o: &mut actor::Out<Self>) {
         let signal = match input {
-            Input::Action(Action::ManagerDecides(_)) => Input::Decision {
-                prepared: state.manager.prepared,
-                result: state.manager.decision,
-            },
+            Input::Prepared(..) | Input::Action(Action::ManagerDecides(..)) => {
+                Input::Decisions(Box::new(state.manager))
+            }
             Input::Action(Action::Upgrade) => Input::FinalizedVersion(state.version),
             _ => return,
         };

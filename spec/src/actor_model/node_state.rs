@@ -18,7 +18,7 @@ pub struct NodeState {
     pub(super) actor: Kind,
     /// The finalized version that it knows of. This is the controller's whole state.
     pub(super) version: TransactionVersion,
-    /// The external manager's state, which a producer learns when it has decided (KIP-939).
+    /// The external manager's state, which it announces to the producers (KIP-939).
     pub(super) manager: Manager,
 }
 
@@ -105,7 +105,7 @@ impl NodeState {
             Kind::Consumer(index, consumer) => {
                 consumer.timers(&system.consumer_context(*index), budgets, arm)
             }
-            Kind::Manager => self.manager.timers(&(), budgets, arm),
+            Kind::Manager => self.manager.timers(&system.rules.assume, budgets, arm),
             Kind::Controller => self.version.timers(&scenario.brokers, budgets, arm),
             // The environment supplies the arbitrary requests, because they use the producer IDs and epochs that other actors hold.
             Kind::ArbitraryClient => {}
@@ -119,12 +119,8 @@ impl NodeState {
                 self.version = version;
                 Step::Handled
             }
-            (_, &Input::Decision { prepared, result }) => {
-                self.manager = Manager {
-                    prepared,
-                    decision: result,
-                    ghost_prepared: None,
-                };
+            (_, Input::Decisions(manager)) => {
+                self.manager = **manager;
                 Step::Handled
             }
             (Kind::Producer(producer), _) => {
@@ -136,7 +132,7 @@ impl NodeState {
             }
             (Kind::Log(log), _) => log.step(&system.rules, (), input, out),
             (Kind::Leader(leader), _) => leader.step(system, self.version, input, out),
-            (Kind::Manager, _) => self.manager.step(&(), (), input, out),
+            (Kind::Manager, _) => self.manager.step(&system.rules.assume, (), input, out),
             (Kind::Controller, _) => self.version.step(&system.scenario.brokers, (), input, out),
             (Kind::Consumer(index, consumer), _) => {
                 consumer.step(&system.consumer_context(*index), (), input, out)
@@ -204,10 +200,7 @@ impl fmt::Debug for NodeState {
                 }
             }
             Kind::Consumer(index, consumer) => facts.consumer(usize::from(*index), consumer),
-            Kind::Manager => {
-                facts.some("manager", "prepared", self.manager.prepared);
-                facts.some("manager", "decision", self.manager.decision);
-            }
+            Kind::Manager => facts.manager(&self.manager),
             Kind::Controller => facts.add("cluster", "transaction.version", self.version),
             Kind::ArbitraryClient => {}
         }

@@ -80,11 +80,10 @@ impl fmt::Debug for Packet {
             Input::Disconnected(marker) => {
                 write!(f, "disconnected partition=p{}", marker.partition.0)
             }
-            Input::Prepared(identity, _) => {
-                write!(f, "prepared identity={}", identity.iter().format(""))
-            }
-            Input::Decision { result, .. } => {
-                write!(f, "decision result={}", result.iter().format(""))
+            Input::Prepared(_, identity) => write!(f, "prepared identity={identity}"),
+            Input::Decisions(manager) => {
+                let decisions = manager.prepared().filter_map(|(_, it)| it.decision);
+                write!(f, "decisions {{{}}}", decisions.format(","))
             }
             Input::FinalizedVersion(version) => write!(f, "finalized_version version={version}"),
         }

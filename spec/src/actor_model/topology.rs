@@ -23,7 +23,7 @@ impl Topology {
         let optional = [
             (
                 Address::Manager,
-                two_phase || start.manager.prepared.is_some(),
+                two_phase || start.manager.prepared().next().is_some(),
             ),
             (
                 Address::Controller,

@@ -3,6 +3,7 @@
 use crate::protocol::action::Action;
 use crate::protocol::fetch::{ConsumerStep, Fetch, FetchResponse};
 use crate::protocol::message::{AppendTxnRecord, WriteTxnMarkers};
+use crate::protocol::prepared::{Manager, TransactionName};
 use crate::protocol::transaction_metadata::TransactionMetadata;
 use crate::protocol::types::*;
 use crate::protocol::variation::{AppendError, LoadError};
@@ -57,12 +58,9 @@ pub(crate) enum Input {
     /// Signal to a coordinator: the connection closed before the response to this marker.
     Disconnected(WriteTxnMarkers),
     /// Signal to the external manager: a producer has prepared its transaction (KIP-939).
-    Prepared(Option<Identity>, Ghost),
-    /// Signal to every producer: the external manager has decided. In the compact system, they share its state.
-    Decision {
-        prepared: Option<Identity>,
-        result: Option<TransactionResult>,
-    },
+    Prepared(TransactionName, Identity),
+    /// Signal to every producer: the external manager's new state. In the compact system, they share it.
+    Decisions(Box<Manager>),
     /// Signal to every producer and broker: the new `transaction.version`. In the compact system, they share it.
     FinalizedVersion(TransactionVersion),
     /// Signal from the arbitrary client: a [`Action::ArbitraryRequest`].

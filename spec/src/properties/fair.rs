@@ -92,7 +92,7 @@ pub fn fair_class(action: &Action) -> Option<usize> {
         Action::Start(p) | Action::End(p, _) | Action::Prepare(p) | Action::Decided(p) => {
             Some(17 + second(*p))
         }
-        Action::ManagerDecides(_) => Some(17),
+        Action::ManagerDecides(..) => Some(17),
         Action::Timeout(..) => Some(35),
         Action::FailAppend(_)
         | Action::FailVerification(_)

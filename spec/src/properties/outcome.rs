@@ -1,8 +1,7 @@
 //! What the applications know of a transaction, which several instances may have tried to end (KIP-939).
 
-use crate::actors::partition::RecordKind;
 use crate::actors::producer::{Outcome, Producer};
-use crate::protocol::types::ProducerIndex;
+use crate::protocol::types::{ProducerIndex, TransactionResult};
 use crate::system::{System, World};
 
 /// The outcome of transaction `txn` of `producer`, as known to its application or to the instances that took it over.
@@ -63,7 +62,7 @@ fn is_of_commit(outcome: Outcome) -> bool {
     }
 }
 
-/// The transaction that `taker` has taken over, if any. It commits only the one that the manager recorded.
+/// The transaction that `taker` has taken over, if any. It commits only the last one that the manager has committed.
 fn taken_over(
     system: &System,
     state: &impl World,
@@ -76,13 +75,12 @@ fn taken_over(
     if !is_of_commit(taker.takeover) {
         return Some((predecessor, state.producer(predecessor).txn));
     }
-    let mut records = state.partitions().flat_map(|it| &it.log);
-    let prepared = records
-        .find(|it| it.kind == RecordKind::Data && Some(it.identity) == state.manager().prepared);
-    match prepared {
-        Some(record) => record.ghost.ghost_reveal(system.scenario.ghost_key),
-        // Its records have gone with their topic, and it may have been another producer's.
-        None if state.partitions().any(|partition| partition.deleted) => None,
-        None => Some((predecessor, 0)),
-    }
+    let id = system.workload(taker.index).transactional_id;
+    let manager = state.manager();
+    let mut committed = manager.prepared().filter(|((owner, _), record)| {
+        record.decision == Some(TransactionResult::Commit)
+            && system.workload(*owner).transactional_id == id
+            && (*owner < taker.index || *owner == predecessor)
+    });
+    committed.next_back().map(|(name, _)| name)
 }

@@ -32,7 +32,7 @@ pub(super) fn violated_by_logs(system: &System, state: &impl World) -> u32 {
         | check(Id::S6, exactly_once_and_in_order(system, state, logs))
         | check(Id::S7, errors_are_definite(system, state, logs))
         | check(Id::S11, bounded_last_stable_offset(state, logs))
-        | check(Id::S16, one_outcome_with_the_database(system, state, logs))
+        | check(Id::S16, one_outcome_with_the_database(state, logs))
         | check(Id::S18, one_transaction_for_each_epoch(system, logs))
 }
 
@@ -233,17 +233,15 @@ fn transitions_are_valid(system: &System, state: &impl World) -> bool {
     })
 }
 
-/// S16: the records of the prepared transaction are committed only after the manager's commit, and then none is aborted.
-fn one_outcome_with_the_database(system: &System, state: &impl World, logs: &Logs<'_>) -> bool {
+/// S16: the records of a prepared transaction are committed only after the manager's commit, and then none is aborted.
+fn one_outcome_with_the_database(state: &impl World, logs: &Logs<'_>) -> bool {
     let manager = state.manager();
-    let prepared = manager.ghost_prepared;
-    let Some(prepared) = prepared.and_then(|it| it.ghost_reveal(system.scenario.ghost_key)) else {
-        return true;
-    };
-    match manager.decision {
-        Some(TransactionResult::Commit) => !logs.has_aborted(prepared),
-        Some(TransactionResult::Abort) | None => !logs.has_committed(prepared),
-    }
+    manager
+        .prepared()
+        .all(|(name, record)| match record.decision {
+            Some(TransactionResult::Commit) => !logs.has_aborted(name),
+            Some(TransactionResult::Abort) | None => !logs.has_committed(name),
+        })
 }
 
 /// S18: in a cluster that has TV2 from the start, records with the same producer ID and epoch belong to one transaction.

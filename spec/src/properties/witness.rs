@@ -266,12 +266,13 @@ fn second_transaction_begins(_: &System, state: &Actors) -> bool {
         .any(|p| p.txn >= 1 && p.phase == Phase::InTransaction)
 }
 
-fn decision_of_the_manager_is_applied(_: &System, state: &Actors) -> bool {
+fn decision_of_the_manager_is_applied(world: &System, state: &Actors) -> bool {
     let mut records = state.partitions.iter().flat_map(|it| verdicts(it));
-    state.manager.decision == Some(TransactionResult::Commit)
-        && records.any(|(record, result)| {
-            Some(record.ghost) == state.manager.ghost_prepared && result.is_some()
-        })
+    records.any(|(record, result)| {
+        let name = record.ghost.ghost_reveal(world.scenario.ghost_key);
+        let decision = name.and_then(|it| state.manager.get(it)?.decision);
+        decision == Some(TransactionResult::Commit) && result.is_some()
+    })
 }
 
 fn committed_offset_was_fetched(world: &System, state: &Actors) -> bool {

@@ -3,6 +3,7 @@
 use crate::protocol::fault::Fault;
 use crate::protocol::fetch::ConsumerStep;
 use crate::protocol::message::{AppendTxnRecord, MarkerResponse, Message, WriteTxnMarkers};
+use crate::protocol::prepared::TransactionName;
 use crate::protocol::types::*;
 use crate::protocol::variation::Variation;
 
@@ -45,7 +46,7 @@ pub enum Action {
     /// The application flushes and prepares (KIP-939).
     Prepare(ProducerIndex),
     /// The external manager decides (KIP-939).
-    ManagerDecides(TransactionResult),
+    ManagerDecides(TransactionName, TransactionResult),
     /// The manager's decision reaches the instance that prepared (KIP-939).
     Decided(ProducerIndex),
     /// A client sends its request again.

@@ -9,6 +9,7 @@ pub(crate) mod fault;
 pub(crate) mod fetch;
 pub(crate) mod guard;
 pub mod message;
+pub(crate) mod prepared;
 pub(crate) mod property_id;
 pub(crate) mod record;
 pub(crate) mod short_list;

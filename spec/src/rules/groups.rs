@@ -352,7 +352,7 @@ rules! {
         deposed_group_acknowledges: bool = false, "KAFKA-20634";
     }
 
-    /// Assumptions that no message is late. They are no repairs, but separate TV1's known violations from any others.
+    /// Further assumptions. They are no repairs; those that no message is late separate TV1's known violations from any others.
     assume: AssumeRules {
         /// No EndTxn arrives after its transaction has finished, and no request adds a partition after the application has ended it.
         no_late_coordinator_request: bool = false, "KAFKA-17754";
@@ -360,6 +360,8 @@ rules! {
         no_late_write: bool = false, "KAFKA-12671";
         /// No marker arrives after its transaction has completed.
         no_late_marker: bool = false, "KIP-890";
+        /// The external transaction manager decides only the first prepared transaction, and all others get that outcome.
+        one_database_decision: bool = false, "KIP-939";
     }
 
     /// Each lifts an assumption that the model otherwise makes about clients and operators.

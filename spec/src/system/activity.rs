@@ -176,7 +176,7 @@ impl Activity {
             }
             _ if !workload.writes() || workload.transactions == 0 => ": its script sends nothing",
             _ if workload.polled_partition().is_some() => {
-                ": it needs a committed record to poll, and P owns the input until a rebalance"
+                ": it needs a committed record to poll, and P owns the input without `faults: rebalance`"
             }
             (true, 0) => ": it fetches the offset, but has no `1 input`",
             (true, _) => ": P owns the input until a rebalance",

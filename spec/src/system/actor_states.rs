@@ -9,7 +9,7 @@ use crate::actors::coordinator::{
     Coordinator, TransactionLog, TransactionMetadata, TransactionState,
 };
 use crate::actors::group::Group;
-use crate::actors::manager::Manager;
+use crate::actors::manager::{Manager, Prepared};
 use crate::actors::partition::Partition;
 use crate::actors::producer::Producer;
 use crate::actors::transaction_log::tail::TimedOut;
@@ -191,8 +191,11 @@ impl Actors {
                     (Payload(1), ghost),
                 );
                 self.producers[0].crash_before_start();
-                self.manager.prepared = Some(ongoing);
-                self.manager.ghost_prepared = Some(ghost);
+                let prepared = Prepared {
+                    identity: ongoing,
+                    decision: None,
+                };
+                self.manager.set((ProducerIndex(0), 0), prepared);
             }
         }
     }

@@ -48,8 +48,8 @@ impl System {
                 let member = subscription.and_then(|it| it.member);
                 member.is_none_or(|it| state.producer(it).is_polling(self.workload(it)))
             }
-            ManagerDecides(TransactionResult::Commit) => {
-                self.rules.allow.commit_after_recovery || !self.is_presumed_aborted(state)
+            ManagerDecides((owner, _), TransactionResult::Commit) => {
+                self.rules.allow.commit_after_recovery || !self.is_presumed_aborted(state, owner)
             }
             Elect(broker) => state.log().leader != broker,
             // A deposed coordinator's crash or clock changes nothing that its resignation does not.
@@ -107,14 +107,9 @@ impl System {
         self.scenario.blocking && coordinator.role == Role::Follower
     }
 
-    /// Whether a later instance has found the prepared transaction without a decision, and is aborting it. KIP-939 needs the database
+    /// Whether a later instance has found the transaction of `owner` without a decision, and is aborting it. KIP-939 needs the database
     /// to reject the old instance's commit from then on.
-    fn is_presumed_aborted(&self, state: &impl World) -> bool {
-        let prepared = state.manager().ghost_prepared;
-        let Some((owner, _)) = prepared.and_then(|it| it.ghost_reveal(self.scenario.ghost_key))
-        else {
-            return false;
-        };
+    fn is_presumed_aborted(&self, state: &impl World, owner: ProducerIndex) -> bool {
         let id = self.workload(owner).transactional_id;
         state.producers().any(|later| {
             later.index > owner

@@ -188,7 +188,7 @@ impl System {
             self.arbitrary_requests(world, &mut requests);
             requests.into_iter().for_each(&mut *offer);
         }
-        world.manager().timers(&(), budgets, offer);
+        world.manager().timers(&self.rules.assume, budgets, offer);
     }
 
     #[inline]

@@ -189,9 +189,7 @@ impl System {
             consumer: self.scenario.consumer_of(producer),
             tagged: self.scenario.granularity == Granularity::E2,
             ghost_key: self.scenario.ghost_key,
-            prepared: manager
-                .prepared
-                .map(|identity| (identity, manager.decision)),
+            manager,
             resend_only: self.scenario.resend_only,
         }
     }

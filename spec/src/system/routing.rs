@@ -67,7 +67,7 @@ impl System {
             | ExpireOffsets => Address::Partition(self.offsets_index()),
 
             Consume(consumer, _) => Address::Consumer(consumer),
-            ManagerDecides(_) => Address::Manager,
+            ManagerDecides(..) => Address::Manager,
             Elect(_) | Upgrade => Address::Controller,
             Varied(_) => return self.recipient(&action.ordinary()),
         })

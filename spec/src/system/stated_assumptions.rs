@@ -160,6 +160,10 @@ impl System {
                 ),
             ),
             (
+                scenario.consumers.iter().any(|it| it.seeks > 0) && scenario.pace.replica_behind,
+                "A consumer seeks to no offset above the high watermark.",
+            ),
+            (
                 scripts().any(|it| it.inputs > 0),
                 liftable!(
                     "The input records are committed from the start, and no consumer fetches them",
@@ -228,8 +232,8 @@ impl System {
                 "The broker has `transaction.two.phase.commit.enable=true`, and goes beyond Kafka 4.4.0 by accepting keepPreparedTxn (KIP-939).",
             ),
             (
-                scenario.workloads.iter().any(|it| it.two_phase),
-                "The external transaction manager records one prepared transaction, and makes one decision, as KIP-939 requires.",
+                self.rules.assume.one_database_decision,
+                "Every two-phase transaction gets the outcome of the first one, and no other is compared with the database.",
             ),
             (
                 scenario.has_takeover() && !self.rules.allow.commit_after_recovery,

@@ -204,7 +204,7 @@ impl System {
                 Address::Log => world.log.step(&self.rules, (), &input, out),
                 Address::Partition(index) => self.run_partition(index, &input, world, out),
                 Address::Consumer(index) => self.run_consumer(index, &input, world, out),
-                Address::Manager => world.manager.step(&(), (), &input, out),
+                Address::Manager => world.manager.step(&self.rules.assume, (), &input, out),
                 Address::Controller => world.version.step(&self.scenario.brokers, (), &input, out),
                 // It discards every response.
                 Address::ArbitraryClient => Step::Handled,

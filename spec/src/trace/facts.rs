@@ -7,6 +7,7 @@ use crate::actors::coordinator::{
     Coordinator, Pending, Slot, Stage, TransactionLog, TransactionMetadata,
 };
 use crate::actors::group::Group;
+use crate::actors::manager::Manager;
 use crate::actors::partition::{Partition, Record, RecordKind};
 use crate::actors::producer::{Outcome, Producer};
 use crate::protocol::short_list::ShortList;
@@ -57,8 +58,7 @@ pub fn fact_list(state: &Actors) -> FactList {
     for (i, consumer) in state.consumers.iter().enumerate() {
         list.consumer(i, consumer);
     }
-    list.some("manager", "prepared", state.manager.prepared);
-    list.some("manager", "decision", state.manager.decision);
+    list.manager(&state.manager);
     list.add("cluster", "transaction.version", state.version);
     for (fault, left) in state
         .budgets
@@ -285,6 +285,14 @@ impl FactList {
                 format!("marker not applied: {}", marker.identity),
                 marker.result,
             );
+        }
+    }
+
+    /// Several transactions' values are listed in the order of the producers and their scripts.
+    pub(crate) fn manager(&mut self, manager: &Manager) {
+        for (_, record) in manager.prepared() {
+            self.add("manager", "prepared", record.identity);
+            self.some("manager", "decision", record.decision);
         }
     }
 

@@ -145,7 +145,13 @@ impl From<&Action> for Line {
             Action::Start(p) => Self::new(p, "start"),
             Action::End(p, result) => Self::new(p, "end").with("result", result),
             Action::Prepare(p) => Self::new(p, "prepare"),
-            Action::ManagerDecides(result) => Self::new("manager", "decide").with("result", result),
+            Action::ManagerDecides((producer, number), result) => {
+                let is_first = (producer.0, *number) == (0, 0);
+                let name = (!is_first).then(|| format!("{producer}{number}"));
+                Self::new("manager", "decide")
+                    .with("result", result)
+                    .with_some("txn", name)
+            }
             Action::Decided(p) => Self::new(p, "decided"),
             Action::ResendRequest(p) => Self::new(p, "resend_request"),
             Action::ResendBatch(p, at) => Self::new(p, "resend_batch").with("at", at),

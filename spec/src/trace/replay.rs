@@ -39,9 +39,14 @@ pub fn position_of_line(line: &str, enabled: &[String]) -> Option<usize> {
     if let Some(exact) = position(&line) {
         return Some(exact);
     }
-    // The request of an arbitrary client had no transactional ID.
-    let with_id = format!("{line} id=");
-    if let Some(found) = enabled.iter().position(|it| it.starts_with(&with_id)) {
+    // The request of an arbitrary client had no transactional ID, and the manager's decision named no transaction.
+    let key = if line.starts_with("manager") {
+        "txn"
+    } else {
+        "id"
+    };
+    let longer = format!("{line} {key}=");
+    if let Some(found) = enabled.iter().position(|it| it.starts_with(&longer)) {
         return Some(found);
     }
     // The model returned a similar error in place of each of these two.

@@ -50,7 +50,7 @@ impl Action {
             Self::Start(_) => const { at(Producer, "start") },
             Self::End(..) => const { at(Producer, "end") },
             Self::Prepare(_) => const { at(Producer, "prepare") },
-            Self::ManagerDecides(_) => const { at(Manager, "decide") },
+            Self::ManagerDecides(..) => const { at(Manager, "decide") },
             Self::Decided(_) => const { at(Producer, "decided") },
             Self::ResendRequest(_) => const { at(Producer, "resend_request") },
             Self::ResendBatch(..) => const { at(Producer, "resend_batch") },

@@ -33,6 +33,8 @@ fields! {
     TRANSACTION: |view, Object::Transaction(producer, number)|
     /// What the application knows of it. Open until it requests a commit or an abort.
     "outcome": Type::Enum(&OUTCOMES) => view.outcome(producer, number),
+    /// What the external transaction manager has decided (KIP-939).
+    "decision": Type::Enum(&RESULTS) => view.manager().get((producer, number))?.decision,
     /// The producer whose script has it.
     "producer": Type::Object(Kind::Producer) => producer,
 }
@@ -65,12 +67,8 @@ fields! {
 
 fields! {
     MANAGER: |view, Object::Manager| let manager = view.manager();
-    /// Its decision on the prepared transaction.
-    "decision": Type::Enum(&RESULTS) => manager.decision,
-    /// The producer ID that it has recorded as prepared.
-    "ProducerId": Type::Number => manager.prepared?.producer_id,
-    /// The epoch that it has recorded as prepared.
-    "epoch" | "ProducerEpoch": Type::Number => manager.prepared?.producer_epoch,
-    /// The transaction that it has recorded as prepared.
-    "prepared transaction": Type::Object(Kind::Transaction) => view.transaction(manager.ghost_prepared?),
+    /// The transactions that it has recorded as prepared. Each has its `decision`.
+    "prepared transactions": Type::List(Kind::Transaction) => Value::list(
+        manager.prepared().map(|((producer, number), _)| Object::Transaction(producer, number))
+    ),
 }

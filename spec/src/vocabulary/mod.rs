@@ -356,7 +356,7 @@ pub const VERBS: &[Verb] = &[
         Manager,
         "decide",
         "decides the prepared transaction (KIP-939)",
-        &[RESULT],
+        &[RESULT, TXN],
     ),
     verb(
         Cluster,

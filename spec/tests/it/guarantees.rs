@@ -1,9 +1,11 @@
 //! Guarantees that span partitions or systems, and the assumptions that they rest on.
 
 use super::search::{broken, search, world};
+use fencepost_spec::actors::producer::Outcome::{AbortAcknowledged, CommitAcknowledged};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet::{self, Tv1, Tv2};
 use fencepost_spec::system::{Action, System};
+use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use fencepost_spec_models::scenarios::waiver;
 use fencepost_spec_models::trace_file::TraceFile;
 use itertools::Itertools;
@@ -44,6 +46,33 @@ fn a_late_init_producer_id_contradicts_the_database_unless_it_is_fenced() {
             assert_eq!(violated(&repaired, Tv2), [""; 0], "{repaired}");
         }
     }
+}
+
+#[test]
+fn the_database_decides_each_transaction_and_each_is_compared() {
+    // R can abort only the transaction of P, which needs a record that Q has prepared and committed.
+    let second = "P: fetch offset, poll p0, send p1, commit offset, two-phase;\
+        Q: id 1, send p0, two-phase;R: 0 transactions;answers: at once";
+    assert_eq!(violated(second, Tv2), ["S16"]);
+
+    let system = world("P: 2 transactions, two-phase, send p0", Tv2);
+    let mut state = system.initial();
+    for result in [Abort, Commit] {
+        let is_allowed =
+            |action: &Action| !matches!(action, Action::ManagerDecides(_, it) if *it != result);
+        let finished = state.producers[0].txn;
+        while state.producers[0].txn == finished {
+            let next = system
+                .enabled(&state)
+                .into_iter()
+                .find(|(it, _)| is_allowed(it));
+            (_, state) = next.expect("the transaction can end");
+        }
+    }
+    assert_eq!(
+        state.producers[0].outcome[..2],
+        [AbortAcknowledged, CommitAcknowledged]
+    );
 }
 
 const TAKEOVER: &str = "P: two-phase, send p0;\
@@ -143,4 +172,24 @@ fn a_trace_that_needs_former_behaviour_replays_with_the_rule_for_it() {
         let mut settings = trace.scenario.settings().iter();
         assert!(settings.any(|it| it.to_string() == rule), "{text}");
     }
+}
+
+#[test]
+fn a_trace_with_one_decision_for_two_transactions_replays() {
+    let scenario = "P: id 1, two-phase;Q: 2 transactions, two-phase, send p0";
+    let system = world(
+        &format!("{scenario};rule: assume.one_database_decision=on"),
+        Tv2,
+    );
+    let (mut state, mut lines) = (system.initial(), Vec::new());
+    let is_of_q = |(action, _): &(Action, _)| action.line().actor != "P";
+    while let Some((action, next)) = system.enabled(&state).into_iter().find(is_of_q) {
+        let line = action.line().to_string();
+        lines.push(line.replace("decide result=abort txn=Q0", "decide result=abort"));
+        state = next;
+    }
+    assert_eq!(state.producers[1].txn, 2);
+    let header = format!("story: -\nscenario: {scenario}\nrules: tv2\nmutant: none\nexpect: holds");
+    let trace = TraceFile::read(&format!("{header}\n{}", lines.join("\n"))).expect("a trace");
+    assert_eq!(trace.replay().expect("it replays").last(), &state);
 }

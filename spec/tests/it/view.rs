@@ -111,7 +111,7 @@ const REACHABLE: &[(&str, &str)] = &[
     ),
     (
         TWO_PHASE,
-        "manager Commit, manager ProducerId = 42, manager epoch = 6, manager prepared transaction = P0, id 0 two-phase",
+        "P0 decision = Commit, P0 in manager prepared transactions, id 0 two-phase",
     ),
     (
         TWO_WRITES,

@@ -205,27 +205,21 @@ fn shared_producer_id(run: &Evidence<'_>) -> Option<Harm> {
 
 /// S16.
 pub(super) fn contradicts_database(run: &Evidence<'_>) -> Option<Harm> {
-    let manager = run.last.manager;
-    let prepared = manager.ghost_prepared?;
-    let (wrong, outcomes) = match manager.decision {
-        Some(Commit) => (Abort, "The database has committed, but Kafka has aborted"),
-        Some(Abort) => (
-            Commit,
-            "The database has rolled back, but Kafka has committed",
-        ),
-        None => (
-            Commit,
-            "The database can still roll back, but Kafka has committed",
-        ),
-    };
-    let mut own = run.writes().filter(|write| write.record.ghost == prepared);
-    let write = own.find(|write| write.result == Some(wrong))?;
-    let text = format!(
-        "{outcomes} the {} in {}. The two systems disagree, and two-phase commit cannot repair that.",
-        write.name(),
-        run.world.transaction(prepared)
-    );
-    Some(Harm::to(&[prepared], text))
+    run.writes().find_map(|write| {
+        let prepared = run.last.manager.get(run.owner(write.record.ghost)?)?;
+        let outcomes = match (prepared.decision, write.result?) {
+            (Some(Commit), Abort) => "The database has committed, but Kafka has aborted",
+            (Some(Abort), Commit) => "The database has rolled back, but Kafka has committed",
+            (None, Commit) => "The database can still roll back, but Kafka has committed",
+            (Some(Commit), Commit) | (Some(Abort) | None, Abort) => return None,
+        };
+        let text = format!(
+            "{outcomes} the {} in {}. The two systems disagree, and two-phase commit cannot repair that.",
+            write.name(),
+            run.world.transaction(write.record.ghost)
+        );
+        Some(Harm::to(&[write.record.ghost], text))
+    })
 }
 
 /// S18.

@@ -53,12 +53,11 @@ pub(crate) fn headline(world: &System, action: &Action) -> Row {
         Action::Decided(index) => {
             Row::at(producer(index), "learns the database's decision", Internal)
         }
-        Action::ManagerDecides(result) => Row::at(
-            Actor::named("database"),
-            format!("decides to {result}"),
-            Routine,
-        ),
-
+        Action::ManagerDecides((owner, number), result) => {
+            let ghost = Ghost::of(owner, number, world.scenario.ghost_key);
+            let text = format!("decides to {result} {}", world.transaction(ghost));
+            Row::at(Actor::named("database"), text, Routine)
+        }
         Action::CommitRecord => Row::at(
             Actor::Coordinator(None),
             "replicates its next log entry",

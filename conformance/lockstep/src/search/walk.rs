@@ -332,7 +332,7 @@ fn class(action: &Action) -> Class {
         | Action::Start(_)
         | Action::End(..)
         | Action::Prepare(_)
-        | Action::ManagerDecides(_)
+        | Action::ManagerDecides(..)
         | Action::Decided(_)
         | Action::SendMarker(..)
         | Action::LearnElected(_)

@@ -33,6 +33,10 @@ impl TraceFile {
         let pipelines = scenario.workloads.iter().any(|it| it.max_in_flight > 1);
         let rules = [
             (pipelines, "allow.reordered_responses=on"),
+            (
+                scenario.workloads.iter().any(|it| it.two_phase),
+                "assume.one_database_decision=on",
+            ),
             (scenario.has_takeover(), "allow.commit_after_recovery=on"),
             (
                 scenario.offsets && scenario.ids > 1,

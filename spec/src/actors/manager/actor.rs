@@ -1,41 +1,39 @@
 //! The external manager's timers and steps.
 
-use super::Manager;
+use super::{Manager, Prepared};
 use crate::actors::{Actor, Input, Out, Step};
 use crate::protocol::action::Action::{self, ManagerDecides};
 use crate::protocol::fault::Budgets;
 use crate::protocol::types::TransactionResult;
+use crate::rules::groups::AssumeRules;
 
 impl Actor for Manager {
-    type Context<'a> = ();
+    type Context<'a> = AssumeRules;
     type Host<'a> = ();
 
-    fn timers(&self, (): &(), _: &Budgets, mut arm: impl FnMut(Action)) {
-        if self.is_undecided() {
-            arm(ManagerDecides(TransactionResult::Abort));
-            arm(ManagerDecides(TransactionResult::Commit));
+    fn timers(&self, _: &AssumeRules, _: &Budgets, mut arm: impl FnMut(Action)) {
+        for (name, _) in self.prepared().filter(|(_, it)| it.decision.is_none()) {
+            arm(ManagerDecides(name, TransactionResult::Abort));
+            arm(ManagerDecides(name, TransactionResult::Commit));
         }
     }
 
-    fn step(&mut self, (): &(), (): (), input: &Input, _: &mut Out) -> Step {
+    fn step(&mut self, assume: &AssumeRules, (): (), input: &Input, _: &mut Out) -> Step {
         match *input {
-            Input::Prepared(identity, ghost) => {
-                if self.prepared.is_none() {
-                    self.prepared = identity;
-                    self.ghost_prepared = Some(ghost);
-                }
+            Input::Prepared(..) if assume.one_database_decision && *self != Self::default() => {}
+            Input::Prepared(name, identity) => {
+                let decision = None;
+                self.set(name, Prepared { identity, decision });
             }
-            Input::Action(ManagerDecides(result)) if self.is_undecided() => {
-                self.decision = Some(result)
+            Input::Action(ManagerDecides(name, result)) => {
+                let Some(mut prepared) = self.get(name).filter(|it| it.decision.is_none()) else {
+                    return Step::NotEnabled;
+                };
+                prepared.decision = Some(result);
+                self.set(name, prepared);
             }
             _ => return Step::NotEnabled,
         }
         Step::Handled
-    }
-}
-
-impl Manager {
-    fn is_undecided(&self) -> bool {
-        self.prepared.is_some() && self.decision.is_none()
     }
 }

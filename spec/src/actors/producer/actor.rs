@@ -1,7 +1,7 @@
 //! The timers and steps of a producer instance and its application.
 
 use super::{Phase, Producer, ProducerContext};
-use crate::actors::{Actor, Address, Input, Out, Step};
+use crate::actors::{Actor, Input, Out, Step};
 use crate::protocol::action::Action::{self, *};
 use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::message::RequestKind;
@@ -59,11 +59,7 @@ impl Actor for Producer {
             Input::Action(Start(_)) => self.on_start(ctx, out),
             Input::Action(End(_, result)) => self.end_transaction(ctx, result, out),
             Input::Polled(offset) => self.process_record(ctx, offset, out),
-            Input::Action(Prepare(_)) => {
-                let prepared = Input::Prepared(self.identity, self.ghost(ctx));
-                out.signal(Address::Manager, prepared);
-                self.prepare_transaction(ctx)
-            }
+            Input::Action(Prepare(_)) => self.prepare_transaction(ctx, out),
             Input::Action(Decided(_)) => self.complete_transaction(ctx, out),
 
             // Faults.

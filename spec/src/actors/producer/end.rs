@@ -4,7 +4,7 @@
 
 use super::deviations::bug;
 use super::{InFlight, Outcome, Phase, Producer, ProducerContext};
-use crate::actors::{Out, Step};
+use crate::actors::{Address, Input, Out, Step};
 use crate::protocol::message::{Message, RequestKind};
 use crate::protocol::types::*;
 use crate::rules::Client;
@@ -120,17 +120,18 @@ impl Producer {
     }
 
     /// KIP-939: everything is flushed; the manager may record it and decide.
-    pub fn prepare_transaction(&mut self, ctx: &ProducerContext<'_>) -> Step {
-        if !self.can_prepare(ctx) {
+    pub fn prepare_transaction(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) -> Step {
+        let Some(identity) = self.identity.filter(|_| self.can_prepare(ctx)) else {
             return Step::NotEnabled;
-        }
+        };
         self.phase = Phase::Prepared;
-        Step::Handled
+        let prepared = Input::Prepared((self.index, self.txn), identity);
+        out.signal(Address::Manager, prepared)
     }
 
     /// KIP-939: delivers the manager's decision to the instance that prepared.
     pub fn complete_transaction(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) -> Step {
-        let Some((_, Some(result))) = ctx.prepared else {
+        let Some(result) = ctx.manager.decision_for((self.index, self.txn)) else {
             return Step::NotEnabled;
         };
         if self.phase != Phase::Prepared {
@@ -140,17 +141,16 @@ impl Producer {
         Step::Handled
     }
 
-    /// KIP-939: a new instance ends its predecessor's transaction. It applies the manager's decision if this is the
-    /// prepared transaction, and aborts otherwise.
+    /// KIP-939: a new instance ends its predecessor's transaction. It commits if the database has, and aborts otherwise.
     pub(super) fn take_over(
         &mut self,
         ctx: &ProducerContext<'_>,
         ongoing: Identity,
         out: &mut Out,
     ) {
-        let result = match ctx.prepared {
-            Some((prepared, Some(result))) if prepared == ongoing => result,
-            Some(_) | None => TransactionResult::Abort,
+        let result = match ctx.manager.has_committed(ongoing) {
+            true => TransactionResult::Commit,
+            false => TransactionResult::Abort,
         };
         self.takeover = requested_outcome(result);
         self.phase = Phase::Ending(result);

@@ -21,6 +21,7 @@ pub use workload::{Item, Workload, misuse_of_offsets};
 
 use crate::clone_in_place;
 use crate::protocol::message::{Correlation, RequestKind};
+use crate::protocol::prepared::Manager;
 use crate::protocol::types::*;
 use crate::rules::{Client, ProtocolRules};
 use serde::{Deserialize, Serialize};
@@ -227,8 +228,8 @@ pub struct ProducerContext<'a> {
     pub tagged: bool,
     /// The ghost numbering.
     pub ghost_key: u8,
-    /// KIP-939: the external manager's record of the prepared producer ID and epoch, and its decision.
-    pub prepared: Option<(Identity, Option<TransactionResult>)>,
+    /// KIP-939: the external manager's records and decisions.
+    pub manager: Manager,
     /// The only kind of request that the scenario lets it resend before a response; `None` for all.
     pub resend_only: Option<RequestKind>,
 }

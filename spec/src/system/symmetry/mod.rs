@@ -216,7 +216,10 @@ impl Renaming {
         for consumer in &mut state.consumers {
             consumer.partition = self.partition(consumer.partition);
         }
-        state.manager.ghost_prepared = old.manager.ghost_prepared.map(|it| self.ghost(it));
+        state.manager = Default::default();
+        for ((producer, number), record) in old.manager.prepared() {
+            state.manager.set((self.producer(producer), number), record);
+        }
         for message in state.network.iter_mut() {
             *message = self.message(*message);
         }

@@ -14,7 +14,8 @@ impl Running {
         context: StepContext<'_>,
         output: &mut ClientOutput,
     ) -> Result<(), Difference> {
-        match context.manager.decision.filter(|_| self.core.is_prepared()) {
+        let decision = context.manager.decision_for((context.index, self.txn));
+        match decision.filter(|_| self.core.is_prepared()) {
             Some(result) => self.end(context, result, output),
             None => self.drive_any(context, TwoPhaseInput::PrepareTransaction, output),
         }
@@ -33,8 +34,7 @@ impl Running {
             ongoing: map::identity(ongoing)?,
         };
         self.drive_any(context, resumed, output)?;
-        let commits = context.manager.decision == Some(TransactionResult::Commit);
-        let stored = context.manager.prepared.filter(|_| commits);
+        let stored = Some(ongoing).filter(|it| context.manager.has_committed(*it));
         let complete = TwoPhaseInput::CompleteTransaction(stored.map(map::identity).transpose()?);
         self.drive_any(context, complete, output)?;
         self.ending = true;

@@ -125,7 +125,7 @@ impl Production {
             Action::CrashProducer(p) => return self.client(frame, p, &ClientInput::Crash),
             Action::FailAppend(_)
             | Action::CommitRecord
-            | Action::ManagerDecides(_)
+            | Action::ManagerDecides(..)
             | Action::Elect(_)
             | Action::ApplyRecord(_)
             | Action::Consume(..) => return Ok(StepOutput::Own),
