@@ -124,6 +124,13 @@ impl<'a> Context<'a> {
     fn compare(&self, left: &Term, order: Order, right: &Term) -> Truth {
         let ordering = match (self.value(left), self.value(right)) {
             (Value::Number(one), Value::Number(other)) => one.cmp(&other),
+            // For `changed`, a number that gains or loses its value differs from what it was.
+            (one, other)
+                if matches!(order, Order::Equal | Order::Unequal)
+                    && left.is_other_time_of(right) =>
+            {
+                return ((one == other) == (order == Order::Equal)).into();
+            }
             (_, _) if left.is_number() => return self.if_unset,
             // An unset name, object or list differs from every value, so `not id 0 Ongoing` holds before the ID exists.
             (one, other) => return ((one == other) == (order == Order::Equal)).into(),

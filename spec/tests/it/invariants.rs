@@ -29,6 +29,28 @@ fn check(scenario: &str, condition: &str) -> (Option<usize>, Coverage) {
 const ONE: &str = "P: send p0";
 
 #[test]
+fn a_number_changes_when_it_gains_or_loses_its_value() {
+    let overflow = "P: send p0;start: id 0 at 42/32765, next producer id 73";
+    for (condition, is_violated) in [
+        ("not id 0 NextProducerId changed", true),
+        (
+            "id 0 NextProducerId changed implies id 0 NextProducerId is set",
+            true,
+        ),
+        (
+            "id 0 NextProducerId changed implies id 0 state changed",
+            false,
+        ),
+    ] {
+        assert_eq!(
+            check(overflow, condition).0.is_some(),
+            is_violated,
+            "{condition}"
+        );
+    }
+}
+
+#[test]
 fn an_unset_number_violates_nothing_and_is_reported() {
     let (steps, coverage) = check(ONE, "P epoch <= id 0 epoch");
     assert_eq!(steps, None);

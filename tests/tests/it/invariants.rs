@@ -165,3 +165,19 @@ fn a_scenario_lists_only_its_own_variables() {
     assert!(plain.contains("PrevProducerId") && !plain.contains("committed offset"));
     assert!(with_group.contains("Of a producer: P, Q") && with_group.contains("committed offset"));
 }
+
+#[test]
+fn an_invariant_that_holds_is_reported_with_the_assumptions() {
+    let scenario = "P: send p0;invariant: replicated: p0 high watermark = p0 log end";
+    let report = stdout(&fencepost(&["check", scenario]));
+    assert!(
+        report.contains("`replication: in steps` lifts this"),
+        "{report}"
+    );
+    let lifted = format!("{scenario};replication: in steps");
+    let report = stdout(&fencepost(&["check", &lifted]));
+    assert!(
+        report.contains("Violated: replicated") && !report.contains("Assumed"),
+        "{report}"
+    );
+}

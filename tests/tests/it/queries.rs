@@ -116,6 +116,7 @@ fn a_scenario_file_as_a_positional_argument_is_read_or_suggests_the_option() {
     }
     let report = json(&fencepost(&["check", path(&file), "--json"]));
     assert_eq!(report["runs"][0]["scenario"], "mine");
+    assert_eq!(code(&fencepost(&["find", "P Done", path(&file)])), 0);
     // Another process may be using the default port.
     let explore = ["explore", path(&file), "--at=S1", "--address=127.0.0.1:0"];
     let output = fencepost(&explore);

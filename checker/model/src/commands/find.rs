@@ -94,7 +94,9 @@ struct IdleInRun {
 
 /// The plan for the named targets, or for those of the default profile to which the mutant and the rule changes apply.
 fn plan(args: &Find, condition: &Condition) -> Result<Plan, Failure> {
-    let named = model::named_targets(&args.scenarios, &args.inputs.entries()?, args.rules)?;
+    let (mut names, mut inputs) = (args.scenarios.clone(), args.inputs.clone());
+    model::scenario_files::take_files(&mut names, &mut inputs);
+    let named = model::named_targets(&names, &inputs.entries()?, args.rules)?;
     let settings = args.inputs.settings()?;
     let mutant = args.mutant.as_deref().map(model::mutant).transpose()?;
     let modify = |target: &Target| target.with_settings(&settings)?.with_mutant(mutant);

@@ -6,6 +6,12 @@ use crate::file_kind::is_scenario;
 use crate::{input, select};
 use std::path::{Path, PathBuf};
 
+/// Moves the positional arguments that are scenario files to `inputs`, as if each followed `--scenario`.
+pub(crate) fn take_files(names: &mut Vec<String>, inputs: &mut UserInputs) {
+    let files = names.extract_if(.., |name| is_scenario_file(name));
+    inputs.files.extend(files.map(PathBuf::from));
+}
+
 /// Whether a positional argument is a scenario file. A built-in name takes precedence.
 pub fn is_scenario_file(name: &str) -> bool {
     let path = Path::new(name);

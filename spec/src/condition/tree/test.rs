@@ -156,6 +156,14 @@ impl Path {
 }
 
 impl Term {
+    /// Whether both are the same variable, once before the step and once after it.
+    pub(crate) fn is_other_time_of(&self, other: &Self) -> bool {
+        let (Self::Variable(one), Self::Variable(other)) = (self, other) else {
+            return false;
+        };
+        one.is_before != other.is_before && (&one.root, &one.steps) == (&other.root, &other.steps)
+    }
+
     /// Its own variables, without those of a condition within it.
     fn paths(&self) -> Vec<&Path> {
         match self {
@@ -272,9 +280,9 @@ impl fmt::Display for Test {
             let when = if path.is_before { " before" } else { "" };
             return write!(f, "{owner} {name}{when}");
         }
-        if let Self::Compare(Term::Variable(now), Order::Unequal, Term::Variable(before)) = self
-            && (now.is_before, before.is_before) == (false, true)
-            && (&now.root, &now.steps) == (&before.root, &before.steps)
+        if let Self::Compare(left @ Term::Variable(now), Order::Unequal, before) = self
+            && !now.is_before
+            && left.is_other_time_of(before)
         {
             return write!(f, "{now} changed");
         }

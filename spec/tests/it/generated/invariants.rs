@@ -26,7 +26,7 @@ type Violates = fn(&State, &State) -> bool;
 const INVARIANTS: [(&str, Violates); 16] = [
     ("id 0 epoch <= 1", |_, now| epoch(now) > Some(1)),
     (
-        "id 0 epoch changed implies id 0 epoch = epoch before + 1 and id 0 in {PrepareCommit, PrepareAbort}",
+        "id 0 epoch changed and id 0 epoch before is set and id 0 epoch is set implies id 0 epoch = epoch before + 1 and id 0 in {PrepareCommit, PrepareAbort}",
         |before, now| {
             let is_prepared = logged_state(now).is_some_and(|it| it.prepared().is_some());
             let epochs = epoch(before).zip(epoch(now));

@@ -69,6 +69,10 @@ impl InvariantReport {
         matches!(self.verdict, Verdict::Holds | Verdict::Violated)
     }
 
+    pub(super) fn holds(&self) -> bool {
+        matches!(self.verdict, Verdict::Holds)
+    }
+
     /// A skipped case, if the run has not decided it.
     pub(super) fn case(&self, run: &str) -> Option<Case> {
         let name = format!("{run} {} ({})", self.name, self.property);

@@ -2,7 +2,9 @@
 
 use super::invariant_verdict::InvariantReport;
 use super::report::{Report, RunReport};
+use crate::model::Model;
 use crate::wrap;
+use itertools::Itertools;
 
 /// Each invariant once, with its result in every run that has it.
 fn by_invariant(report: &Report) -> Vec<Vec<(&RunReport, &InvariantReport)>> {
@@ -29,7 +31,7 @@ pub(super) fn are_decided(report: &Report) -> bool {
     by_invariant(report).iter().all(is_decided)
 }
 
-/// A paragraph for each invariant.
+/// A paragraph for each invariant, and one for what those that hold rest on.
 pub(super) fn summary(report: &Report) -> String {
     let mut out = String::new();
     for group in by_invariant(report) {
@@ -43,6 +45,15 @@ pub(super) fn summary(report: &Report) -> String {
             let label = format!("  {} {}: ", run.scenario, run.rules);
             out += &wrap::after(&label, &format!("{}.", own.result()));
         }
+    }
+    let has_one_that_holds = |run: &&RunReport| run.invariants.iter().any(InvariantReport::holds);
+    let runs = report.runs.iter().filter(has_one_that_holds);
+    let assumptions = runs.flat_map(|run| run.target.model().assumptions());
+    for (number, assumption) in assumptions.unique().enumerate() {
+        if number == 0 {
+            out += "\nAssumed where an invariant holds:\n";
+        }
+        out += &wrap::after("  - ", assumption);
     }
     out
 }

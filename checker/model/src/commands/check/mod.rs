@@ -21,7 +21,7 @@ mod thread_allocation;
 
 use crate::args::{Check, Engine, Mode};
 use crate::exit::{Exit, Failure};
-use crate::model::scenario_files::is_scenario_file;
+use crate::model::scenario_files::take_files;
 use crate::modes::Method;
 use crate::output::print_text;
 use crate::parallel::in_order;
@@ -31,15 +31,13 @@ use crate::{interrupt, run};
 use report::{Report, RunReport};
 use selection::Selection;
 use serde_json::{Value, json};
-use std::path::PathBuf;
 use std::time::Instant;
 use thread_allocation::ThreadAllocation;
 
 pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Failure> {
     let started = Instant::now();
     let mut args = args.clone();
-    let files = args.scenarios.extract_if(.., |name| is_scenario_file(name));
-    args.inputs.files.extend(files.map(PathBuf::from));
+    take_files(&mut args.scenarios, &mut args.inputs);
     let args = &args;
     let selection = Selection::of(args)?;
     let mut selected = selection.targets(args)?;
