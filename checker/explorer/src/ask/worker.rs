@@ -70,8 +70,8 @@ mod tests {
     #[test]
     fn the_page_explains_why_no_value_equals_minus_one() {
         let page = verdict("P: send p0", "", "id 0 NextProducerId = -1");
-        assert!(page.contains("`not id 0 NextProducerId &gt;= 0`"), "{page}");
-        let found = verdict("P: send p0", "", "not id 0 NextProducerId >= 0");
+        assert!(page.contains("`id 0 NextProducerId is unset`"), "{page}");
+        let found = verdict("P: send p0", "", "id 0 NextProducerId is unset");
         assert!(found.starts_with("<h2>Found"), "{found}");
     }
 
