@@ -107,6 +107,27 @@ impl Comparison {
         }
     }
 
+    /// Compares what a consumer reads, if the action is a consumer's.
+    pub(super) fn compare_consumer(
+        &self,
+        before: &State,
+        action: &Action,
+        production: &Production,
+    ) -> Result<(), Mismatch> {
+        if !self.compares {
+            return Ok(());
+        }
+        let read = compare_read(&self.model, production, &self.frame(before), action);
+        match read.map_err(rejected)? {
+            Some(read) if read.model != read.production => Err(Mismatch::Value {
+                what: "records returned to the consumer".to_owned(),
+                model: read.model,
+                production: read.production,
+            }),
+            Some(_) | None => Ok(()),
+        }
+    }
+
     /// Compares an ordinary step: what a consumer reads, the messages of each delivery, and the resulting states.
     fn compare_step(
         &self,
@@ -120,17 +141,7 @@ impl Comparison {
         if coordinators.any(|(old, new)| new.next_producer_id < old.next_producer_id) {
             return exclude(LAST_PRODUCER_ID, counters);
         }
-        if self.compares
-            && let Some(read) =
-                compare_read(&self.model, previous, &frame, action).map_err(rejected)?
-            && read.model != read.production
-        {
-            return Err(Mismatch::Value {
-                what: "records returned to the consumer".to_owned(),
-                model: read.model,
-                production: read.production,
-            });
-        }
+        self.compare_consumer(before, action, previous)?;
         let mut production = previous.clone();
         let mut crash_result = Ok(());
         match self.deliver(before, action, &mut production, &mut crash_result, counters)? {

@@ -7,6 +7,7 @@ use super::messages::{new_messages, same_messages};
 use crate::actors::{Production, StepFrame, StepOutput};
 use crate::map::is_to_coordinator;
 use crate::{Counters, Exclusion, Mismatch};
+use fencepost_spec::actors::consumer::{ConsumerStep, FetchStage};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use fencepost_spec::system::{Action, State, System};
@@ -27,7 +28,31 @@ impl Comparison {
             let rejection = self.rejection(state, &action, production, counters);
             count += u64::from(rejection.map_err(|mismatch| (action, mismatch))?);
         }
+        for index in (0..).take(state.consumers.len()) {
+            let action = Action::Consume(index, ConsumerStep::Respond(None));
+            self.compare_stall(state, index, production)
+                .map_err(|mismatch| (action, mismatch))?;
+        }
         Ok(count)
+    }
+
+    /// If the model's consumer cannot get past the response to its fetch, production's consumer must not either.
+    fn compare_stall(
+        &self,
+        state: &State,
+        index: u8,
+        production: &Production,
+    ) -> Result<(), Mismatch> {
+        let consumer = &state.consumers[usize::from(index)];
+        let has_data = consumer
+            .fetch
+            .is_some_and(|fetch| matches!(fetch.stage, FetchStage::HasData(_)));
+        let is_served = !state.partitions[usize::from(consumer.partition.0)].recovering;
+        if !has_data || !is_served || self.model.delivery(&state.world, index, None).is_some() {
+            return Ok(());
+        }
+        let action = Action::Consume(index, ConsumerStep::Respond(None));
+        self.compare_consumer(state, &action, production)
     }
 
     /// Returns whether the request waits, and the model has a response to it. If so, production must return the same one.
