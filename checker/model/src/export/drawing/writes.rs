@@ -103,7 +103,8 @@ pub(super) fn writes<'a>(frame: &Frame<'a>) -> Vec<Write<'a>> {
         let remark = zombie(frame, write)
             .or_else(|| foreign_marker(frame, write))
             .or_else(|| repetition(frame, write, &writes[..at]))
-            .or_else(|| wrongly_fetched(frame, write));
+            .or_else(|| wrongly_fetched(frame, write))
+            .or_else(|| wrongly_dropped(frame, write));
         // A copy may be aborted, and compaction may remove a record, without harm. The properties know when.
         let is_harmed = remark.is_some() || contradicts(frame, write, &writes);
         writes[at].is_wrong = write.fate == Fate::Hanging || frame.is_unsafe() && is_harmed;
@@ -296,4 +297,22 @@ fn wrongly_fetched(frame: &Frame<'_>, write: &Write<'_>) -> Option<String> {
     });
     (was_received && !write.fate.takes_effect())
         .then(|| "but a consumer has already received it".to_owned())
+}
+
+/// A consumer whose own filter is wrong drops a record that every other consumer receives.
+fn wrongly_dropped(frame: &Frame<'_>, write: &Write<'_>) -> Option<String> {
+    let number = frame.violating_step(Id::S1)?;
+    let delivered = frame.steps[number - 1]
+        .event
+        .meanings()
+        .find_map(|meaning| match meaning {
+            Meaning::Fetched(from, records) if *from == write.partition.index => Some(records),
+            _ => None,
+        })?;
+    let (before, after) = (&frame.history[number - 1], &frame.history[number]);
+    let mut consumers = before.consumers.iter().zip(&after.consumers);
+    let is_passed =
+        consumers.any(|(old, new)| (old.position..new.position).contains(&write.record.offset));
+    let is_dropped = is_passed && write.fate.takes_effect() && !delivered.contains(&write.record);
+    is_dropped.then(|| "but a consumer has dropped it".to_owned())
 }
