@@ -130,20 +130,20 @@ impl System {
             (
                 scenario.granularity == Granularity::E0
                     && (has(Fault::ResendBatch) || has(Fault::GiveUp)),
-                "A producer accepts the response to any copy of a batch. Kafka's closes the old connection first, so it gets only the last one.",
+                "A producer accepts the response to any copy of a batch. Kafka's `NetworkClient` closes the old connection first, so it gets only the last one.",
             ),
             (
                 scenario.ids > 0
                     && (has(Fault::ResendBatch) || has(Fault::ResendRequest) && scenario.offsets),
-                "The verification responses for two copies of a write may swap, which they cannot in Kafka.",
+                "The verification responses for two copies of a write may swap, which they cannot in Kafka's `AddPartitionsToTxnManager`.",
             ),
             (
                 has(Fault::GiveUp) && scripts().any(|it| it.items.contains(&Item::CommitOffset)),
-                "A producer may also give up a TxnOffsetCommit. Kafka's retries instead, so that request stands for the delayed copy of a retried one.",
+                "A producer may also give up a TxnOffsetCommit. Kafka's `TransactionManager` retries instead, so that request stands for the delayed copy of a retried one.",
             ),
             (
                 has(Fault::GiveUp) && (self.uses(Client::Java) || self.uses(Client::Librdkafka)),
-                "A batch expires during an abort, but never during a commit. In an abort it stops the producer if it was retried, and otherwise frees its sequence number.",
+                "A batch expires during an abort, but never during a commit. In an abort it stops the producer if it was retried, and otherwise frees its sequence number (KIP-360).",
             ),
             (
                 restarts && (scenario.pace.replica_behind || !scenario.consumers.is_empty()),
@@ -161,7 +161,7 @@ impl System {
             ),
             (
                 scenario.consumers.iter().any(|it| it.seeks > 0) && scenario.pace.replica_behind,
-                "A consumer seeks to no offset above the high watermark.",
+                "A consumer seeks to no offset above the high watermark, which is the highest that ListOffsets returns (KIP-207).",
             ),
             (
                 scripts().any(|it| it.inputs > 0),
@@ -172,15 +172,15 @@ impl System {
             ),
             (
                 has(Fault::PausedHandler),
-                "A thread pauses only where the transaction coordinator releases a lock. Partition leaders and the group coordinator are not interrupted.",
+                "A thread pauses only where Kafka's `TransactionCoordinator` releases a lock. Partition leaders and the group coordinator are not interrupted.",
             ),
             (
                 has(Fault::UnexpectedError),
-                "A failed load has read no record, or only a fenced instance's first one. After KAFKA_STORAGE_ERROR the coordinator's epoch may continue, although Kafka normally elects another.",
+                "A failed load has read no record, or only a fenced instance's first one; Kafka's `TransactionStateManager` keeps any prefix. After KAFKA_STORAGE_ERROR the coordinator's epoch may continue, although Kafka normally elects another.",
             ),
             (
                 has(Fault::ArbitraryClient) || has(Fault::OperatorMarker),
-                "Once a partition has rejected a marker as outdated, its coordinator drops the transaction's other markers. Kafka drops only those of the same response.",
+                "Once a partition has rejected a marker as outdated, its coordinator drops the transaction's other markers. Kafka's `TransactionMarkerRequestCompletionHandler` drops only those of the same response.",
             ),
             (
                 has(Fault::Eviction) && self.rules.storage.evict_only_when_quiet,

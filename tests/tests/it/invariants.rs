@@ -42,7 +42,7 @@ fn both_engines_give_each_invariant_a_verdict_and_save_a_trace_that_replays() {
             let replayed = stdout(&fencepost(&["replay", path]));
             for part in [
                 "violates same epoch (I3): as expected",
-                "id 0 epoch is 1; id 0 epoch before is 0",
+                "id 0 epoch is 0; id 0 epoch before is unset",
             ] {
                 assert!(replayed.contains(part), "{replayed}");
             }

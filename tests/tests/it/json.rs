@@ -184,7 +184,7 @@ fn every_property_has_a_description_a_source_a_witness_and_mutants() {
     let rows = report["properties"]
         .as_array()
         .expect("properties is a list");
-    assert_eq!(rows.len(), 19);
+    assert_eq!(rows.len(), 23);
     for row in rows {
         has(
             row,

@@ -1,6 +1,6 @@
 //! The external manager's timers and steps.
 
-use super::{Manager, Prepared};
+use super::{Manager, Prepared, deviations};
 use crate::actors::{Actor, Input, Out, Step};
 use crate::protocol::action::Action::{self, ManagerDecides};
 use crate::protocol::fault::Budgets;
@@ -20,7 +20,7 @@ impl Actor for Manager {
 
     fn step(&mut self, assume: &AssumeRules, (): (), input: &Input, _: &mut Out) -> Step {
         match *input {
-            Input::Prepared(..) if assume.one_database_decision && *self != Self::default() => {}
+            Input::Prepared(..) if deviations::decides_only_once(assume, self) => {}
             Input::Prepared(name, identity) => {
                 let decision = None;
                 self.set(name, Prepared { identity, decision });

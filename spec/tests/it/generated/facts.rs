@@ -400,6 +400,8 @@ impl FactGenerator<'_> {
                     Some(logged(s)?.next?.producer_epoch.0.into())
                 }),
                 term(field("LastProducerEpoch"), move |s| {
+                    // An ID that the log has deleted has no fields.
+                    logged(s)?;
                     Some(
                         s.leader()?.slots[id]
                             .metadata?

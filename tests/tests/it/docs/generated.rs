@@ -62,6 +62,7 @@ fn every_assumption_is_lifted_or_has_a_source() {
             "lift this",
             "KIP-",
             "`SocketServer`",
+            "Kafka's `",
             "`KafkaProducer",
             "of its paper",
         ];

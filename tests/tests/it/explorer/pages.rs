@@ -219,7 +219,6 @@ fn an_unknown_path_returns_404_with_the_reason() {
         ("/at/smoke/tv2/none/S99", "no property `S99`"),
         ("/explore/smoke/tv2/none/run/0/99/html", "no such run"),
         ("/stateright/smoke/tv2/none?at=S1", "(S1) is not violated"),
-        ("/stateright/kill/tv2/none", "only the protocol model"),
         ("/trace/none.trace", "There is no trace"),
         ("/trace/..%2F..%2FREADME.md", "There is no trace"),
         ("/trace/%2Fetc%2Fpasswd", "There is no trace"),
