@@ -63,7 +63,7 @@ impl<'a> Context<'a> {
         }
     }
 
-    /// The same state, after a step from one with these variables.
+    /// Sets where a condition reads the values that variables had before the last step.
     #[must_use]
     pub fn after(self, before: &'a dyn Fn(Object, &Field) -> Value) -> Self {
         Self { before, ..self }

@@ -137,7 +137,7 @@ impl Scenario {
         }
     }
 
-    /// The same with a consumer of partition 0.
+    /// Adds a consumer of partition 0.
     pub fn consumer(mut self, level: IsolationLevel) -> Self {
         self.consumers
             .push(Subscription::new(PartitionIndex(0), level));

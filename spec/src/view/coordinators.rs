@@ -53,7 +53,7 @@ fields! {
 
 fields! {
     CACHED: |view, Object::Cached(broker, id)| let slot = slot(view, broker, id)?;
-    /// The same ID in the transaction log.
+    /// The transactional ID that this entry caches.
     "TransactionalId": Type::Object(Kind::Id) => id,
     /// The entry that the transition in progress leads to.
     "pending": Type::Object(Kind::Entry) => slot.pending?.to,

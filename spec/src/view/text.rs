@@ -18,7 +18,7 @@ impl fmt::Display for Value {
     }
 }
 
-/// As a condition names it, where one can.
+/// Writes the name that a condition uses for the object, or a description if it has none.
 impl fmt::Display for Object {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

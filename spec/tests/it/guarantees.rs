@@ -153,7 +153,7 @@ fn a_retry_after_five_later_batches_is_rejected_unless_the_producer_waits() {
     assert_eq!(violated(&repaired, Tv2), [""; 0]);
 }
 
-/// Earlier releases wrote such traces without the rule.
+/// Stored traces must still replay, although they do not name the rule that they need.
 #[test]
 fn a_trace_that_needs_former_behaviour_replays_with_the_rule_for_it() {
     for (scenario, rule, property) in [

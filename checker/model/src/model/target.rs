@@ -142,7 +142,7 @@ impl Target {
         })
     }
 
-    /// The same scenario with `unawaited: kept`.
+    /// This target with `unawaited: kept`, so that the network keeps responses that nobody waits for.
     pub fn with_every_response(&self) -> Self {
         self.edited(|entry| match entry.scenario(self.rules).prune {
             true => entry.with_line("unawaited: kept"),

@@ -121,9 +121,12 @@ impl Producer {
 
     /// KIP-939: everything is flushed; the manager may record it and decide.
     pub fn prepare_transaction(&mut self, ctx: &ProducerContext<'_>, out: &mut Out) -> Step {
-        let Some(identity) = self.identity.filter(|_| self.can_prepare(ctx)) else {
+        let Some(identity) = self.identity else {
             return Step::NotEnabled;
         };
+        if !self.can_prepare(ctx) {
+            return Step::NotEnabled;
+        }
         self.phase = Phase::Prepared;
         let prepared = Input::Prepared((self.index, self.txn), identity);
         out.signal(Address::Manager, prepared)

@@ -339,8 +339,10 @@ impl Parser {
             Ok(None) => phrases::unknown(&words),
             Err(failure) => failure,
         };
-        let guess = phrases::guess(&words).filter(|_| may_be_phrase && self.at <= end);
-        let guess = guess.ok_or(failure)?;
+        if !may_be_phrase || self.at > end {
+            return Err(failure);
+        }
+        let guess = phrases::guess(&words).ok_or(failure)?;
         self.repaired = repaired.or_else(|| Some(phrases::unknown(&words).what));
         self.at = end;
         Ok(guess)

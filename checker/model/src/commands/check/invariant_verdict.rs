@@ -15,7 +15,7 @@ const UNSEEN_STATE: &str = "a producer usually passes through AbortableError wit
 pub(super) struct InvariantReport {
     pub property: &'static str,
     pub name: String,
-    /// As it was understood.
+    /// The invariant's condition, printed from its parsed form.
     pub condition: String,
     verdict: Verdict,
     /// Why it is inconclusive or not exercised.
@@ -107,6 +107,8 @@ fn limitation(
     if searched.stats.incomplete.is_some() {
         return Some("the search stopped early");
     }
-    let names_unseen_state = invariant.condition().names_abortable_error();
-    names_unseen_state.then_some(UNSEEN_STATE)
+    if invariant.condition().names_abortable_error() {
+        return Some(UNSEEN_STATE);
+    }
+    None
 }

@@ -15,10 +15,12 @@ impl Running {
         output: &mut ClientOutput,
     ) -> Result<(), Difference> {
         let decision = context.manager.decision_for((context.index, self.txn));
-        match decision.filter(|_| self.core.is_prepared()) {
-            Some(result) => self.end(context, result, output),
-            None => self.drive_any(context, TwoPhaseInput::PrepareTransaction, output),
+        if let Some(result) = decision
+            && self.core.is_prepared()
+        {
+            return self.end(context, result, output);
         }
+        self.drive_any(context, TwoPhaseInput::PrepareTransaction, output)
     }
 
     /// Handles an InitProducerId response with an open transaction, and completes that. As in the KIP, the manager stores a
