@@ -7,7 +7,7 @@ use std::fmt::Write;
 use std::ops::Range;
 
 use crate::edit::{Function, locate};
-use crate::table::{Edit, Fault};
+use crate::table::{Edit, Fault, List};
 
 /// A range of lines and its replacement.
 type Change<'a> = (Range<usize>, &'a [String]);
@@ -91,15 +91,9 @@ pub(crate) fn module(faults: &[Fault]) -> String {
         let _ = writeln!(out, "    /// {}\n    {},", fault.description, fault.name);
     }
     out.push_str("}\n\nimpl Fault {\n");
-    list(&mut out, "CORES", faults, |it| {
-        it.is_in_cores() && !it.needs_boundary && !it.needs_induction
-    });
-    list(&mut out, "BOUNDARIES", faults, |it| it.needs_boundary);
-    list(&mut out, "INDUCTION", faults, |it| it.needs_induction);
-    list(&mut out, "NODE", faults, |it| it.needs_node);
-    list(&mut out, "CLUSTER", faults, |it| it.needs_cluster);
-    list(&mut out, "SHARDS", faults, |it| it.needs_shards);
-    list(&mut out, "SYSCALLS", faults, |it| it.needs_process);
+    for listed in List::ALL {
+        list(&mut out, listed, faults);
+    }
     function(&mut out, "description", "What is wrong.", faults, |it| {
         &it.description
     });
@@ -111,9 +105,10 @@ pub(crate) fn module(faults: &[Fault]) -> String {
     out
 }
 
-fn list(out: &mut String, name: &str, faults: &[Fault], includes: fn(&Fault) -> bool) {
+fn list(out: &mut String, list: List, faults: &[Fault]) {
+    let name = format!("{list:?}").to_uppercase();
     let _ = writeln!(out, "    pub const {name}: &[Self] = &[");
-    for fault in faults.iter().filter(|it| includes(it)) {
+    for fault in faults.iter().filter(|it| it.list == list) {
         let _ = writeln!(out, "        Self::{},", fault.name);
     }
     out.push_str("    ];\n\n");

@@ -1,6 +1,4 @@
-//! The fault lists: `cores.txt` for the state machines, `node.txt` for storage and broker code that the simulator runs,
-//! `boundaries.txt` for values that only the proof's single-step check tries, `induction.txt` for those that only the coordinator's equivalence check tries,
-//! `cluster.txt` for replication, `shards.txt` for the protocol between shards, and `syscalls.txt` for code that only a real process runs.
+//! Reads the [lists](List) of injected bugs.
 //!
 //! ```text
 //! # A KIND OF FAULT
@@ -12,55 +10,73 @@
 //!     + lines as they are with the fault
 //! ```
 
-const CORES_TABLE: &str = include_str!("../cores.txt");
-const BOUNDARIES_TABLE: &str = include_str!("../boundaries.txt");
-const INDUCTION_TABLE: &str = include_str!("../induction.txt");
-const NODE_TABLE: &str = include_str!("../node.txt");
-const CLUSTER_TABLE: &str = include_str!("../cluster.txt");
-const SHARDS_TABLE: &str = include_str!("../shards.txt");
-const SYSCALLS_TABLE: &str = include_str!("../syscalls.txt");
-
 /// The state machines' directory, relative to `impl`.
 pub(crate) const CORES: &str = "src/";
 
-/// Every fault: those in the state machines first, then those in storage and the broker.
+/// A file of bugs that the same check must detect.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum List {
+    /// State-machine code that lockstep compares with the model.
+    #[default]
+    Cores,
+    /// A producer ID or an epoch that only the proof's single-step check tries.
+    Boundaries,
+    /// An epoch or a state of the coordinator that only its induction reaches.
+    Induction,
+    /// Inputs that only the comparison of one actor alone tries.
+    Actors,
+    /// The broker around the state machines, which `conform` replays.
+    Handlers,
+    /// Code or inputs that the model lacks, and that the simulator runs on one node.
+    Node,
+    /// Replication.
+    Cluster,
+    /// The protocol between shards.
+    Shards,
+    /// Code that only a real process runs.
+    Syscalls,
+}
+
+impl List {
+    pub(crate) const ALL: [Self; 9] = [
+        Self::Cores,
+        Self::Boundaries,
+        Self::Induction,
+        Self::Actors,
+        Self::Handlers,
+        Self::Node,
+        Self::Cluster,
+        Self::Shards,
+        Self::Syscalls,
+    ];
+
+    /// Its text, and the directory in `impl` to which its paths are relative.
+    fn source(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Cores => (include_str!("../cores.txt"), CORES),
+            Self::Boundaries => (include_str!("../boundaries.txt"), CORES),
+            Self::Induction => (include_str!("../induction.txt"), CORES),
+            Self::Actors => (include_str!("../actors.txt"), CORES),
+            Self::Handlers => (include_str!("../handlers.txt"), ""),
+            Self::Node => (include_str!("../node.txt"), ""),
+            Self::Cluster => (include_str!("../cluster.txt"), ""),
+            Self::Shards => (include_str!("../shards.txt"), ""),
+            Self::Syscalls => (include_str!("../syscalls.txt"), ""),
+        }
+    }
+}
+
+/// Every fault, in the order of the lists.
 ///
 /// # Errors
 /// As [`read`].
 pub(crate) fn all() -> Result<Vec<Fault>, String> {
-    let mut faults = read(CORES_TABLE, CORES)?;
-    faults.extend(
-        read(BOUNDARIES_TABLE, CORES)?
-            .into_iter()
-            .map(|fault| Fault {
-                needs_boundary: true,
-                ..fault
-            }),
-    );
-    faults.extend(
-        read(INDUCTION_TABLE, CORES)?
-            .into_iter()
-            .map(|fault| Fault {
-                needs_induction: true,
-                ..fault
-            }),
-    );
-    faults.extend(read(NODE_TABLE, "")?.into_iter().map(|fault| Fault {
-        needs_node: true,
-        ..fault
-    }));
-    faults.extend(read(CLUSTER_TABLE, "")?.into_iter().map(|fault| Fault {
-        needs_cluster: true,
-        ..fault
-    }));
-    faults.extend(read(SHARDS_TABLE, "")?.into_iter().map(|fault| Fault {
-        needs_shards: true,
-        ..fault
-    }));
-    faults.extend(read(SYSCALLS_TABLE, "")?.into_iter().map(|fault| Fault {
-        needs_process: true,
-        ..fault
-    }));
+    let mut faults = Vec::new();
+    for list in List::ALL {
+        let (text, below) = list.source();
+        let listed = read(text, below)?.into_iter();
+        faults.extend(listed.map(|fault| Fault { list, ..fault }));
+    }
     Ok(faults)
 }
 
@@ -77,18 +93,8 @@ pub(crate) struct Fault {
     pub description: String,
     /// The edits that inject it.
     pub edits: Vec<Edit>,
-    /// Whether the system-call checks must detect it, rather than lockstep or the simulator.
-    pub needs_process: bool,
-    /// Whether the simulator must detect it on one node, because the model lacks the code or the input.
-    pub needs_node: bool,
-    /// Whether only a simulated cluster runs the code.
-    pub needs_cluster: bool,
-    /// Whether only a simulated cluster of several shards runs the code.
-    pub needs_shards: bool,
-    /// Whether it needs a producer ID or an epoch that no scenario starts from.
-    pub needs_boundary: bool,
-    /// Whether it needs an epoch or a state of the coordinator that no scenario reaches.
-    pub needs_induction: bool,
+    /// The list that has it.
+    pub list: List,
 }
 
 /// A replacement of whole lines in a file. Indentation is ignored.
@@ -100,13 +106,6 @@ pub(crate) struct Edit {
     pub before: Vec<String>,
     /// The faulty lines.
     pub after: Vec<String>,
-}
-
-impl Fault {
-    /// Whether the fault is confined to state-machine code that lockstep compares with the model.
-    pub(crate) fn is_in_cores(&self) -> bool {
-        !self.needs_node && self.edits.iter().all(|edit| edit.file.starts_with(CORES))
-    }
 }
 
 /// Parses a fault list whose paths are relative to `below`, a directory in `impl`.
@@ -176,8 +175,8 @@ mod tests {
     #[test]
     fn every_fault_is_complete_and_has_a_unique_name() {
         let faults = all().expect("the tables can be read");
-        let (cores, node): (Vec<_>, Vec<_>) = faults.iter().partition(|it| it.is_in_cores());
-        assert!(cores.len() >= 52 && node.len() >= 25, "{}", faults.len());
+        let count = |list| faults.iter().filter(|it| it.list == list).count();
+        assert!(count(List::Cores) >= 52 && count(List::Node) >= 25);
         for fault in &faults {
             assert!(
                 !fault.kind.is_empty() && !fault.description.is_empty(),
