@@ -4,7 +4,7 @@ use crate::protocol::fault::Fault;
 use crate::vocabulary::VERBS;
 
 /// The faults that only models other than the protocol model have.
-pub const OTHER_FAULTS: [&str; 12] = [
+pub const OTHER_FAULTS: [&str; 11] = [
     "power-cut",
     "kill",
     "plain-commit",
@@ -16,7 +16,6 @@ pub const OTHER_FAULTS: [&str; 12] = [
     "lost-heartbeat",
     "lost-message",
     "early-timeout",
-    "rejected-request",
 ];
 
 /// The protocol model's words besides its verbs. The errors are those that `unexpected-error` injects.

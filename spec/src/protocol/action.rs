@@ -141,7 +141,8 @@ impl Action {
             Variation::CrashWithTail(broker, _) => Self::CrashCoordinator(broker),
             Variation::PauseHandler {
                 message, broker, ..
-            } => Self::Deliver { message, broker },
+            }
+            | Variation::RejectRequest { message, broker } => Self::Deliver { message, broker },
             Variation::PauseTimeout(broker, id, _) => Self::Timeout(broker, id),
             Variation::PauseLoad(broker)
             | Variation::LoadFails(broker, _)

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
+use std::hash::{Hash, Hasher};
 
 macro_rules! faults {
     ($($(#[doc = $doc:literal])+ $name:ident $text:literal needs $precondition:literal,)+) => {
@@ -105,7 +106,13 @@ faults! {
     OffsetsFailOver "offsets-fail-over" needs "a group",
     /// An append, a marker or a load fails with any error that Kafka can get there.
     UnexpectedError "unexpected-error" needs "an append, a marker or a load",
+    /// A broker rejects a client's request with a retriable error, and applies nothing.
+    RejectedRequest "rejected-request" needs "a running producer",
 }
+
+/// The number of faults whose budget is part of every digest. A later fault counts only while it has a budget, so appending one
+/// changes no digest of a scenario without it.
+const ALWAYS_HASHED: usize = Fault::RejectedRequest as usize;
 
 /// The first of the faults that [vary](Fault::is_variation) another step.
 const FIRST_VARIATION: usize = Fault::UnreplicatedTail as usize;
@@ -129,8 +136,16 @@ impl Fault {
 }
 
 /// The remaining budget of each fault.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Budgets(#[serde(with = "serde_bytes")] [u8; Fault::ALL.len()]);
+
+impl Hash for Budgets {
+    #[inline]
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        let later = self.0[ALWAYS_HASHED..].iter().rposition(|count| *count > 0);
+        self.0[..ALWAYS_HASHED + later.map_or(0, |last| last + 1)].hash(hasher);
+    }
+}
 
 impl Default for Budgets {
     fn default() -> Self {

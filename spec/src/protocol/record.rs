@@ -29,8 +29,23 @@ pub struct Record {
     pub transactional: bool,
     /// A marker's coordinator epoch.
     pub coordinator_epoch: Option<CoordinatorEpoch>,
-    /// The record's value.
+    /// The record's value. A marker has [`Record::DELETE_HORIZON`] or else 0.
     pub payload: Payload,
     /// The transaction that wrote it, or that the marker was meant for.
     pub ghost: Ghost,
+}
+
+impl Record {
+    /// The payload of a marker whose delete horizon the cleaner has set. The next pass may remove it (KIP-534).
+    pub const DELETE_HORIZON: Payload = Payload(1);
+
+    /// Whether it is a commit or abort marker.
+    pub fn is_marker(&self) -> bool {
+        matches!(self.kind, RecordKind::Marker(_))
+    }
+
+    /// Whether it is a marker whose delete horizon the cleaner has set.
+    pub fn has_delete_horizon(&self) -> bool {
+        self.is_marker() && self.payload == Self::DELETE_HORIZON
+    }
 }

@@ -38,6 +38,13 @@ pub enum Variation {
     MoveGroup(PartitionIndex),
     /// An OffsetFetch reaches the deposed group coordinator.
     FetchFromDeposedGroup(Correlation),
+    /// A client's request gets a retriable error before its handler sees it, as from a follower or a broker whose disk is full.
+    RejectRequest {
+        /// Which request.
+        message: Message,
+        /// Which broker, for requests to the coordinator role.
+        broker: Option<BrokerId>,
+    },
 }
 
 impl Variation {
@@ -56,6 +63,7 @@ impl Variation {
             | Self::LoadFails(..)
             | Self::LoadFailsAfter(..) => Fault::UnexpectedError,
             Self::MoveGroup(_) => Fault::OffsetsFailOver,
+            Self::RejectRequest { .. } => Fault::RejectedRequest,
             Self::ElectInPlace(_) | Self::FetchFromDeposedGroup(_) => return None,
         })
     }

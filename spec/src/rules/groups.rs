@@ -308,6 +308,12 @@ rules! {
         snapshot_keeps_batches: bool = false, "KIP-98";
         /// Recovery ignores a producer snapshot above the high watermark, and replays the whole log.
         recovery_ignores_unreplicated_snapshot: bool = false, "KAFKA-6683";
+        /// A partition applies a record to the state that fetches read in the step that appends it.
+        append_applies_record: bool = false, "KAFKA-9807";
+        /// A group commits or drops its pending offsets in the step that appends their marker. Only the acknowledgement follows later.
+        append_applies_marker: bool = false, "KAFKA-17507";
+        /// The cleaner takes the whole stable log in one pass. It keeps a marker until its delete horizon, and the last batch or marker of each producer and of the log.
+        cleaner_keeps_last_entry: bool = false, "KIP-534";
         /// keepPreparedTxn needs TV2. Under TV1 it is rejected, and so is a TV1 EndTxn of a transaction that was kept.
         keep_prepared_needs_tv2: bool = false, "KIP-939";
         /// No late InitProducerId, TV1 coordinator request or TV1 offset commit acts on a later transaction, nor does a write of an aborted one.

@@ -107,6 +107,10 @@ const FILES: &[(Profile, &str, &str)] = files![
     Default "poll",
     Default "poll-rebalance",
     Default "offsets-two-writers",
+    Default "rejections",
+    Default "librdkafka-overtake",
+    Default "librdkafka-outcomes",
+    Default "window-retry",
 ];
 
 /// Every named scenario.

@@ -396,4 +396,7 @@ pub(crate) fn delivery_variations(
         Message::OffsetFetch(request) if has_deposed_group => offer(FetchFromDeposedGroup(request)),
         _ => {}
     }
+    if message.is_from_producer() {
+        offer(RejectRequest { message, broker });
+    }
 }

@@ -13,7 +13,7 @@ use crate::protocol::types::{ProducerId, TransactionResult};
 impl System {
     /// Whether the step is such a marker, and a repair rejects it.
     #[inline]
-    pub(super) fn rejects_operator_marker(&self, world: &impl World, action: &Action) -> bool {
+    pub fn rejects_operator_marker(&self, world: &impl World, action: &Action) -> bool {
         let repair = &self.rules.repair;
         match action {
             Action::OperatorMarker(index) if repair.operator_marker_asks_coordinator => {

@@ -41,6 +41,9 @@ impl System {
             Fault::UnexpectedError => {
                 "A failed append is not in the log, appends and markers fail only with expected errors, and loads succeed; `faults: unexpected-error 1` lifts this."
             }
+            Fault::RejectedRequest => {
+                "Every request reaches its handler; `faults: rejected-request 1` lifts this."
+            }
             _ => return None,
         };
         self.scenario.lacks_for(fault).is_none().then_some(sentence)

@@ -367,6 +367,9 @@ fn text(record: &Record) -> String {
             )
         }
         RecordKind::Emptied => format!("emptied batch {identity} sequence {}", record.sequence.0),
+        RecordKind::Marker(result) if record.has_delete_horizon() => {
+            format!("{result} marker {identity}{txn} with a delete horizon")
+        }
         RecordKind::Marker(result) => format!("{result} marker {identity}{txn}"),
     }
 }

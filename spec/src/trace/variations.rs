@@ -83,6 +83,11 @@ impl Variation {
             ),
             Self::MoveGroup(_) => ("group", "moves", "the old group coordinator does not know"),
             Self::FetchFromDeposedGroup(_) => ("at", "deposed", "the deposed coordinator responds"),
+            Self::RejectRequest { .. } => (
+                "rejected",
+                "true",
+                "the broker rejects it without handling it",
+            ),
         };
         (key, value.to_owned(), effect)
     }

@@ -5,7 +5,7 @@
 
 use super::replica_set::Log;
 use super::rules::Rules;
-use fencepost_spec::actors::partition::{Partition, Record, RecordKind};
+use fencepost_spec::actors::partition::{CleanerPass, Partition, Record, RecordKind};
 use fencepost_spec::types::{List, Offset};
 
 impl Log for Partition {
@@ -58,12 +58,21 @@ impl Log for Partition {
     }
 
     fn clean(&mut self, retain_from: Offset, rules: &Rules) -> bool {
+        let end = match rules.clean_below_last_stable_offset {
+            true => self.last_stable_offset(),
+            false => self.high_watermark,
+        };
+        if rules.protocol.repair.cleaner_keeps_last_entry {
+            let pass = CleanerPass {
+                end,
+                retain_from,
+                has_one_key: true,
+            };
+            return self.run_pass(&rules.protocol, pass);
+        }
         let pass = Pass {
             replica: self,
-            end: match rules.clean_below_last_stable_offset {
-                true => self.last_stable_offset(),
-                false => self.high_watermark,
-            },
+            end,
             retain_from,
         };
         let cleaned: List<Record, 6> = self.log.iter().filter_map(|it| pass.retain(it)).collect();

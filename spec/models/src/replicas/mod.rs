@@ -30,6 +30,7 @@ pub use state::State;
 #[doc(hidden)]
 pub use txn_log::TxnLog;
 
+use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::System;
 use fencepost_spec::types::TransactionVersion;
@@ -66,13 +67,10 @@ impl Replicas {
         }
     }
 
-    /// The same model with `storage.compact_after_replicas`.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn compacting_after_replicas(mut self) -> Self {
-        self.rules.protocol.storage.compact_after_replicas = true;
+    /// Changes the protocol's rules, for the leaders and the followers alike.
+    pub fn edit_rules(&mut self, edit: impl FnOnce(&mut ProtocolRules)) {
+        edit(&mut self.rules.protocol);
         self.system = System::new(self.scenario.actors.clone(), self.rules.protocol.clone());
-        self
     }
 }
 

@@ -5,13 +5,26 @@ use super::rules::Rules;
 use fencepost_spec::actors::coordinator::TransactionMetadata;
 use fencepost_spec::clone_in_place;
 use fencepost_spec::types::{Offset, TransactionalId};
+use std::hash::{Hash, Hasher};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Record {
     offset: Offset,
     key: TransactionalId,
     /// `None` is the tombstone of an expired transactional ID.
     value: Option<TransactionMetadata>,
+    /// Whether the next pass may remove this tombstone. Only our broker's cleaner sets it.
+    has_delete_horizon: bool,
+}
+
+/// The digests in checkpoints of Kafka's rules have no delete horizon.
+impl Hash for Record {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (self.offset, self.key, self.value).hash(hasher);
+        if self.has_delete_horizon {
+            hasher.write_u8(u8::MAX);
+        }
+    }
 }
 
 /// The records of one replica.
@@ -35,7 +48,12 @@ impl TxnLog {
 
     pub(super) fn append(&mut self, key: TransactionalId, value: Option<TransactionMetadata>) {
         let offset = self.end;
-        self.records.push(Record { offset, key, value });
+        self.records.push(Record {
+            offset,
+            key,
+            value,
+            has_delete_horizon: false,
+        });
         self.end = Offset(offset.0 + 1);
     }
 
@@ -82,18 +100,30 @@ impl Log for TxnLog {
     /// A tombstone outlives the values of its key by one pass.
     fn clean(&mut self, retain_from: Offset, rules: &Rules) -> bool {
         let before = self.records.clone();
-        self.records.retain(|record| {
+        self.records.retain_mut(|record| {
             let mut of_key = before.iter().filter(|it| it.key == record.key);
+            let is_alone = of_key.clone().count() == 1;
+            if of_key.next_back() != Some(record) {
+                return false;
+            }
             let is_awaited = record.offset >= retain_from && rules.tombstones_wait;
-            let has_expired = record.value.is_none() && of_key.clone().count() == 1 && !is_awaited;
-            of_key.next_back() == Some(record) && !has_expired
+            if record.value.is_some() || is_awaited {
+                return true;
+            }
+            if !rules.protocol.repair.cleaner_keeps_last_entry {
+                return !is_alone;
+            }
+            !std::mem::replace(&mut record.has_delete_horizon, true)
         });
-        self.records.len() < before.len()
+        self.records != before
     }
 
     fn describe(&self) -> Vec<String> {
         let describe = |record: &Record| match record.value {
             Some(it) => format!("{} {:?} {}", record.offset.0, it.state, it.identity()),
+            None if record.has_delete_horizon => {
+                format!("{} tombstone with a delete horizon", record.offset.0)
+            }
             None => format!("{} tombstone", record.offset.0),
         };
         self.records.iter().map(describe).collect()

@@ -1,9 +1,10 @@
-//! The one description of our broker: how it differs from Kafka 4.4.0, and which violations it still has.
+//! The one description of our broker: how it differs from Kafka 4.4.0. [`limits`](super::limits) has the violations that remain.
 //!
 //! `--rules fencepost`, lockstep and `replay --on impl` read it. Tests compare it with the "Fencepost:" entries of
-//! `conformance/findings.md`, and reproduce each [`Limit`] on the broker.
+//! `conformance/findings.md`.
 
-use Scope::{Adapted, DefaultFix, Node, Producer, StateMachines};
+use Evidence::{Lockstep, Replay, Tests};
+use Scope::{Adapted, DefaultFix, Node, OneStep, Producer, StateMachines};
 use fencepost_spec::actors::producer::Workload;
 use fencepost_spec::rules::{ProtocolRules, Setting};
 use fencepost_spec::scenario::Scenario;
@@ -31,21 +32,37 @@ pub struct Difference {
 pub enum Scope {
     /// The state machines always have it. It can affect the runs that the function selects.
     StateMachines(fn(&Scenario, &ProtocolRules) -> bool),
+    /// The state machines take two of Kafka's steps as one, in the runs that the function selects. They can still follow a trace of
+    /// Kafka, unless a request arrives between those steps.
+    OneStep(fn(&Scenario) -> bool),
     /// Our own producer has it, in the runs that the function selects. Only lockstep runs that producer, so `--rules fencepost` lacks it.
     Producer(fn(&Scenario, &ProtocolRules) -> bool),
     /// The broker always has it, but the state machines can follow a trace of Kafka without it.
     DefaultFix,
-    /// The node around the state machines has it, so lockstep does not.
-    Node,
+    /// The node around the state machines has it, under this name in reports.
+    Node(&'static str, Evidence),
     /// Lockstep adapts or excludes the steps that it affects. These rules have the same effect.
     Adapted(&'static [&'static str]),
+}
+
+/// What shows that the node has a difference.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Evidence {
+    /// Lockstep compares the node's decision with the protocol model's.
+    Lockstep,
+    /// The protocol model assumes it. The model of this scenario checks it, and is replayed on the node.
+    Replay(&'static str),
+    /// The protocol model assumes it, and only the broker's own tests check it.
+    Tests,
 }
 
 impl Difference {
     /// Its rules in `--rules fencepost`.
     pub fn default_rules(&'static self) -> &'static [&'static str] {
         match self.scope {
-            StateMachines(_) | DefaultFix | Node => std::slice::from_ref(&self.rule),
+            StateMachines(_) | OneStep(_) | DefaultFix | Node(..) => {
+                std::slice::from_ref(&self.rule)
+            }
             Producer(_) => &[],
             Adapted(rules) => rules,
         }
@@ -60,6 +77,14 @@ pub const COMPACTION: Difference = Difference {
         scenario.budgets.has(Fault::Compaction) && scenario.follower
     }),
     findings: &["compacted_marker", "compacted_tombstone"],
+};
+
+/// The replicas model has it too.
+pub const CLEANER: Difference = Difference {
+    rule: "repair.cleaner_keeps_last_entry=on",
+    reason: "Kafka's cleaner empties a marker that producer state needs, and Fencepost's keeps it",
+    scope: StateMachines(|scenario, _| scenario.budgets.has(Fault::Compaction)),
+    findings: &[],
 };
 
 /// Lockstep also excludes a request to the deposed group coordinator.
@@ -116,6 +141,14 @@ pub const UNREPLICATED_SNAPSHOT: Difference = Difference {
     findings: &[],
 };
 
+/// Kafka's group returns UNSTABLE_OFFSET_COMMIT in between.
+pub const APPLIED_MARKER: Difference = Difference {
+    rule: "repair.append_applies_marker=on",
+    reason: "Kafka's group applies a marker after it has appended it, and Fencepost's in the same step",
+    scope: OneStep(|scenario| scenario.offsets),
+    findings: &[],
+};
+
 /// Lockstep excludes the steps of this fault.
 pub const ONE_THREAD: Difference = Difference {
     rule: "paused-handler=0",
@@ -139,7 +172,7 @@ pub const FENCED_MARKER: Difference = Difference {
 const CONNECTION_FENCE: Difference = Difference {
     rule: "repair.connection_fence=on",
     reason: "our broker rejects a request that its producer has retried or aborted on another connection",
-    scope: Node,
+    scope: Node("the connection fence", Replay("connections-retry")),
     findings: &[],
 };
 
@@ -152,6 +185,7 @@ pub const DIFFERENCES: &[Difference] = &[
         findings: &["leaderless"],
     },
     COMPACTION,
+    CLEANER,
     Difference {
         rule: "client.drain_before_bump=on",
         reason: "Kafka's idempotent producer renumbers batches that are in flight, and Fencepost's waits for them",
@@ -203,38 +237,41 @@ pub const DIFFERENCES: &[Difference] = &[
     Difference {
         rule: "repair.coordinator_confirms_leadership=on",
         reason: "our coordinator responds only after a quorum has confirmed its leadership",
-        scope: Node,
+        scope: Node(
+            "a leader confirms its leadership",
+            Replay("cluster-stale-leader"),
+        ),
         findings: &["stale_verification", "stale_rejection", "failed_completion"],
     },
     CONNECTION_FENCE,
     Difference {
         rule: "repair.first_batch_goes_first=on",
         reason: "Kafka lets a new producer's second batch overtake a rejected first one, and our broker does not",
-        scope: Node,
+        scope: Node("first batches go first", Replay("connections-overtake")),
         findings: &[],
     },
     Difference {
         rule: "assume.no_late_marker=on",
         reason: "our node writes its own markers at once, and a shard discards one that others have overtaken",
-        scope: Node,
+        scope: Node("no marker arrives late", Replay("shards-elections")),
         findings: &["duplicate_marker"],
     },
     Difference {
         rule: "repair.operator_marker_asks_coordinator=on",
         reason: "our broker rejects an operator's marker that would split a transaction",
-        scope: Node,
+        scope: Node("no operator splits a transaction", Lockstep),
         findings: &["operator_abort"],
     },
     Difference {
         rule: "repair.operator_marker_keeps_epochs=on",
         reason: "our broker rejects an operator's marker that would fence the producer or its coordinator",
-        scope: Node,
+        scope: Node("no operator raises an epoch", Lockstep),
         findings: &[],
     },
     Difference {
         rule: "repair.log_has_no_size_limit=on",
         reason: "our transaction log accepts a record of any size",
-        scope: Node,
+        scope: Node("the transaction log takes any record", Tests),
         findings: &[],
     },
     Difference {
@@ -275,6 +312,13 @@ pub const DIFFERENCES: &[Difference] = &[
     KEEP_PREPARED,
     SNAPSHOTS,
     UNREPLICATED_SNAPSHOT,
+    Difference {
+        rule: "repair.append_applies_record=on",
+        reason: "a Kafka fetch can run between a record's append and its application, and a Fencepost fetch cannot",
+        scope: StateMachines(|scenario, _| scenario.pace.apply_lag),
+        findings: &[],
+    },
+    APPLIED_MARKER,
     ONE_THREAD,
     FENCED_MARKER,
 ];
@@ -298,37 +342,18 @@ pub(super) fn default_rules() -> impl Iterator<Item = &'static str> {
 pub fn apply_to_actors(rules: &mut ProtocolRules) {
     let fixes = DIFFERENCES.iter();
     let fixes = fixes.filter(|difference| matches!(difference.scope, DefaultFix));
-    for difference in fixes.chain([&CONNECTION_FENCE]) {
+    apply(fixes.chain([&CONNECTION_FENCE]), rules);
+}
+
+/// Gives our broker's rules to the replicas model.
+pub fn apply_to_replicas(rules: &mut ProtocolRules) {
+    apply_to_actors(rules);
+    apply([&COMPACTION, &CLEANER], rules);
+}
+
+fn apply<'a>(differences: impl IntoIterator<Item = &'a Difference>, rules: &mut ProtocolRules) {
+    for difference in differences {
         let setting = Setting::read(difference.rule).expect("a rule of the model");
         rules.set(&setting);
     }
-}
-
-/// The cause of a violation that our broker has.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Limit {
-    /// Only TxnOffsetCommit v6 has topic IDs.
-    RecreatedTopic,
-    /// The operator has traded durability for speed.
-    NoFsync,
-}
-
-/// Each limit, the built-in scenario that shows it, and a sentence for reports.
-pub const LIMITS: [(Limit, &str, &str); 2] = [
-    (
-        Limit::RecreatedTopic,
-        "group-deleted-topic-by-name",
-        "An operator recreates a topic, and a client commits the old topic's offset for it with neither a topic ID nor a leader epoch",
-    ),
-    (
-        Limit::NoFsync,
-        "fsync-never-power-cut",
-        "With fsync=never, a power loss discards acknowledged writes",
-    ),
-];
-
-/// Why our broker violates a property in this built-in scenario, if that shows one of its limits.
-pub fn cause(scenario: &str) -> Option<&'static str> {
-    let limit = LIMITS.iter().find(|(_, name, _)| *name == scenario);
-    limit.map(|(.., cause)| *cause)
 }

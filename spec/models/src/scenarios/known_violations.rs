@@ -1,12 +1,11 @@
 //! Why Kafka's own rules violate a property in a scenario, in one sentence, with the upstream issue if there is one.
 //! `docs/results/kafka-violations.md` has the details.
 
-use super::fencepost;
+use super::limits::{LIMITS, REWIND, Row};
 use super::lookup::built_in;
 use super::pairs::reasons;
 use fencepost_spec::properties::Id::{self, *};
 use fencepost_spec::scenario::{Entry, RuleSet, TRUNK, overflow};
-use fencepost_spec::system::Fault;
 
 /// The explanation of a scenario's expected violations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -141,6 +140,11 @@ pub const KNOWN_VIOLATIONS: &[KnownViolation] = &[
         "pipeline",
         "a late duplicate makes the next first batch out of order",
     ),
+    reported(
+        "window-retry",
+        "a partition no longer remembers the batch that the producer retries",
+        "KAFKA-18905",
+    ),
     found(
         "any-client",
         "another client with the same transactional ID ends or joins its transactions",
@@ -212,7 +216,8 @@ fn remedy_of_row(scenario: &str, rules: RuleSet) -> Option<&'static str> {
         "markers" => "rule: assume.no_late_marker=on",
         "offsets" => "rule: assume.no_late_write=on",
         "hanging" => "rule: verification=on",
-        "inputs-read-on" => "P: 3 transactions, fetch offset, send p0, commit offset, 2 inputs",
+        "inputs-read-on" => REWIND,
+        "window-retry" => "rule: repair.batches_stay_in_window=on",
         "late-bump" | "election-two-transactions" => "rule: init.ongoing_compares_epoch=on",
         "sender-race" => "rule: client.end_waits_for_registration=on",
         "pipeline" => "rule: repair.sequence_follows_state=on",
@@ -272,6 +277,21 @@ fn cause_with_remedy(scenario: &str, rules: &str) -> Option<Cause> {
             "an abort in librdkafka discards a batch that is still in the network, and keeps the epoch",
             None,
             "rule: repair.late_failure_bumps=on",
+        ),
+        ("librdkafka-outcomes", _) => (
+            "an abort in librdkafka discards a batch, and keeps the epoch",
+            None,
+            "rule: repair.connection_fence=on;rule: repair.reused_sequence_is_rejected=on",
+        ),
+        ("rejections", _) => (
+            "a partition without state for the producer accepts its second batch after the first was rejected",
+            Some("KAFKA-14359"),
+            "rule: repair.first_batch_goes_first=on",
+        ),
+        ("librdkafka-overtake", _) => (
+            "a second batch overtakes the rejected first one, or an abort follows a rejected AddPartitionsToTxn",
+            Some("KAFKA-14359"),
+            "rule: repair.first_batch_goes_first=on;rule: repair.abort_waits_for_registration=on",
         ),
         ("librdkafka-early-abort", _) => (
             "an abort in librdkafka sends EndTxn although the coordinator has added no partition",
@@ -341,18 +361,14 @@ pub fn cause(entry: &Entry, rules: RuleSet) -> Option<Cause> {
         return Some(cause);
     }
     let name = overflow::original(name);
-    let mut cause = cause_with_remedy(name, entry.rules_name(rules)).or_else(|| {
+    cause_with_remedy(name, entry.rules_name(rules)).or_else(|| {
         let known = KnownViolation::of(name, rules)?;
         Some(Cause {
             description: known.description,
             reported: known.reported,
             remedy: remedy_of_row(name, rules),
         })
-    })?;
-    if entry.is_on_fencepost() {
-        cause.description = fencepost::cause(name).unwrap_or(cause.description);
-    }
-    Some(cause)
+    })
 }
 
 /// Scenario lines that remove the causes of the known violations.
@@ -365,37 +381,19 @@ pub fn remedy(entry: &Entry, rules: RuleSet) -> Option<String> {
     reasons::remedy(origin.scenario(rules).budgets, rules)
 }
 
-/// The known violations of a built-in scenario that remain under our broker's rules.
+/// The known violations of a built-in scenario that remain under our broker's rules: those that one of its limits can cause.
 pub(super) fn on_fencepost(entry: &Entry, rules: RuleSet) -> Vec<Id> {
-    if is_repaired(entry, rules) {
-        return Vec::new();
-    }
-    match entry.name.as_str() {
-        // The broker rejects the reused sequence number, but cannot help a producer that waits for its own epoch bump.
-        "java-abort" | "java-abort-overflow" => vec![Id::S7],
-        // The connection fence stops the abandoned batch, whatever the client and the verification do.
-        "hanging" | "librdkafka-late-write" => Vec::new(),
-        _ => entry.known_violations(rules),
-    }
+    let mut known = entry.known_violations(rules);
+    known.retain(|id| limit(entry, rules, *id).is_some());
+    known
 }
 
-/// Whether our broker's rules remove every cause of this run's known violations.
-fn is_repaired(entry: &Entry, rules: RuleSet) -> bool {
-    let budgets = entry.scenario(rules).budgets;
-    let is_removed = |line: &str| match line.trim_start_matches("rule: ") {
-        // Confirming the leadership replaces both.
-        "routing: shared" | "log.refused_completion_clears_pending=off" => true,
-        // An operator's marker can only do what the coordinator has decided, or end a hanging transaction.
-        "faults: operator-marker 0" => true,
-        // The errors that our coordinator does not retry cannot occur: a record that is too large, and a fenced marker.
-        "repair.errors_are_retried=on" => true,
-        // The connection fence stops every late request but the copy of a committed batch.
-        "assume.no_late_coordinator_request=on" | "repair.two_phase_init_fence=on" => true,
-        "assume.no_late_write=on" => !budgets.has(Fault::ResendBatch),
-        line => fencepost::default_rules().any(|rule| rule == line),
-    };
-    let remedy = remedy(entry, rules);
-    remedy.is_some_and(|remedy| remedy.split(';').all(is_removed))
+/// The limit of our broker that is among the known causes in this run, and that can violate this property.
+pub fn limit(entry: &Entry, rules: RuleSet, property: Id) -> Option<&'static Row> {
+    let remedy = remedy(entry, rules)?;
+    let is_cause = |row: &Row| remedy.split(';').any(|line| row.remedy == Some(line));
+    let mut rows = LIMITS.iter();
+    rows.find(|row| is_cause(row) && row.violates.contains(&property))
 }
 
 #[cfg(test)]

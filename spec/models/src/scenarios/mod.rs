@@ -6,6 +6,7 @@ mod combination;
 pub mod fencepost;
 mod fixes;
 pub mod known_violations;
+pub mod limits;
 mod lookup;
 pub mod pairs;
 mod user_defined;

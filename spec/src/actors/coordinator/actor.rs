@@ -64,6 +64,9 @@ impl Actor for Coordinator {
             | Input::ArbitraryRequest(ArbitraryRequest { ref message, .. }) => {
                 self.receive_noting_exceptions(ctx, message, out)
             }
+            Input::Action(Varied(RejectRequest { ref message, .. })) => {
+                self.reject_request(ctx, message, out)
+            }
 
             // Timers.
             Input::Action(SendMarker(_, id, partition)) => self.send_marker(id, partition, out),
@@ -169,6 +172,16 @@ impl Coordinator {
             | Message::OffsetFetchResponse { .. }
             | Message::VerifyResponse { .. } => Step::NotEnabled,
         }
+    }
+
+    /// `rejected-request`.
+    fn reject_request(&self, ctx: &Context<'_>, request: &Message, out: &mut Out) -> Step {
+        let Some(waiting) = awaits_coordinator(ctx, request) else {
+            return Step::NotEnabled;
+        };
+        out.coordinator_epoch = self.epoch;
+        reject_then(waiting, ErrorCode::CoordinatorLoadInProgress, out);
+        Step::Handled
     }
 
     /// The error for every request, unless this broker leads and has finished loading.

@@ -9,7 +9,7 @@ use crate::protocol::action::Action::{self, *};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::message::Message;
-use crate::protocol::types::ProducerIndex;
+use crate::protocol::types::{Payload, ProducerIndex};
 use crate::protocol::variation::Variation::*;
 
 impl Actor for Group {
@@ -70,6 +70,9 @@ impl Actor for Group {
                 &timed_out(response, ErrorCode::CoordinatorLoadInProgress),
                 out,
             ),
+            Input::Action(Varied(RejectRequest { ref message, .. })) => {
+                self.reject_request(message, out)
+            }
             // The group responds to a marker in a later step, once it has applied the offsets.
             Input::Action(LoseMarkerResponse(_)) => Step::NotEnabled,
 
@@ -123,6 +126,25 @@ impl Group {
         Arrival::handle(self.arrival(partition, message), ctx, out, |out| {
             self.dispatch(ctx, partition, message, out)
         })
+    }
+
+    /// `rejected-request`.
+    fn reject_request(&self, request: &Message, out: &mut Out) -> Step {
+        let error = ErrorCode::CoordinatorLoadInProgress;
+        out.send(match *request {
+            Message::TxnOffsetCommit(request) => Message::TxnOffsetCommitResponse {
+                correlation: request.correlation,
+                error,
+            },
+            Message::OffsetFetch(correlation) => Message::OffsetFetchResponse {
+                correlation,
+                error,
+                offset: Payload(0),
+                generation: self.generation,
+            },
+            _ => return Step::NotEnabled,
+        });
+        Step::Handled
     }
 
     fn dispatch(

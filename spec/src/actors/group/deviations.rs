@@ -106,6 +106,11 @@ pub(super) mod bug {
 pub(super) mod repair {
     use super::*;
 
+    /// A marker takes effect in the step that appends it.
+    pub(crate) fn append_applies_marker(rules: &ProtocolRules) -> bool {
+        rules.repair.append_applies_marker
+    }
+
     /// A group coordinator confirms its leadership before it responds to OffsetFetch, so a deposed one does not respond.
     pub(crate) fn confirms_leadership(rules: &ProtocolRules) -> bool {
         rules.repair.group_confirms_leadership

@@ -3,7 +3,7 @@
 //! WHO: transaction coordinator to group coordinator. SOURCE: KIP-98; KAFKA-17507 (acknowledged
 //! only once applied).
 
-use super::deviations::bug;
+use super::deviations::{bug, repair};
 use super::{Group, Staged};
 use crate::actors::partition::{Partition, Record, RecordKind, decided, marker_response};
 use crate::actors::{Context, Out, Step};
@@ -37,6 +37,9 @@ impl Group {
                 }
                 self.decide(ctx, request);
                 self.unapplied.push(*request);
+                if repair::append_applies_marker(ctx.rules) {
+                    self.apply_appended_marker(&ctx.rules.group, request, partition);
+                }
             }
         }
         Step::Handled
@@ -59,9 +62,22 @@ impl Group {
         self.complete(&decided, self.applied_records(partition), ctx, out)
     }
 
+    /// Applies the marker at the end of the log. It stays queued for its acknowledgement, which then decides nothing.
+    fn apply_appended_marker(
+        &mut self,
+        rules: &GroupRules,
+        marker: &WriteTxnMarkers,
+        partition: &Partition,
+    ) {
+        let decided = self.staged.iter().copied().filter(|it| it.decided);
+        let decided: List<Staged, 2> = decided.collect();
+        let earlier = &partition.log[..partition.log.len() - 1];
+        self.resolve(rules, &decided, marker.result, earlier);
+    }
+
     /// The records before the oldest queued marker. The queued markers are the last ones in the log.
     fn applied_records<'a>(&self, partition: &'a Partition) -> &'a [Record] {
-        let positions = partition.log.iter().positions(is_marker);
+        let positions = partition.log.iter().positions(Record::is_marker);
         let oldest = positions.rev().take(self.unapplied.len()).last();
         &partition.log[..oldest.unwrap_or(0)]
     }
@@ -108,18 +124,29 @@ impl Group {
             return Step::NotEnabled;
         }
         let marker = self.unapplied.remove(0);
-        for staged in decided {
-            if let Some(at) = self.staged.iter().position(|it| it == staged) {
-                self.staged.remove(at);
-            }
-            if marker.result == TransactionResult::Commit {
-                self.commit(&ctx.rules.group, staged, applied);
-            }
-        }
+        self.resolve(&ctx.rules.group, decided, marker.result, applied);
         if !bug::acknowledges_before_applying(&ctx.rules.group) {
             out.send(marker_response(&marker, ErrorCode::None));
         }
         Step::Handled
+    }
+
+    /// Commits or drops these pending offsets, whose marker follows the records `applied`.
+    fn resolve(
+        &mut self,
+        rules: &GroupRules,
+        decided: &[Staged],
+        result: TransactionResult,
+        applied: &[Record],
+    ) {
+        for staged in decided {
+            if let Some(at) = self.staged.iter().position(|it| it == staged) {
+                self.staged.remove(at);
+            }
+            if result == TransactionResult::Commit {
+                self.commit(rules, staged, applied);
+            }
+        }
     }
 
     /// Commits a pending offset, whose marker follows the records `applied`. Like Kafka, which compares their positions in the log, the
@@ -148,8 +175,4 @@ impl Group {
         }
         self.staged.sort_short();
     }
-}
-
-fn is_marker(record: &Record) -> bool {
-    matches!(record.kind, RecordKind::Marker(_))
 }

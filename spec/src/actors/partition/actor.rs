@@ -2,7 +2,7 @@
 //! [group coordinator](crate::actors::group).
 
 use super::deviations::repair;
-use super::{Parked, ParkedRequest, Partition, marker_response};
+use super::{Parked, ParkedRequest, Partition, marker_response, response_to};
 use crate::actors::arrival::Arrival;
 use crate::actors::{Actor, Address, Context, Input, Out, Step};
 use crate::protocol::action::Action::{self, *};
@@ -97,7 +97,7 @@ impl Actor for Partition {
             Input::Action(FollowerFetch(_)) => self.follower_fetch(),
             Input::Action(TakeSnapshot(_)) => self.write_snapshot(ctx.rules),
             Input::Action(Evict(_, producer_id)) => self.evict(producer_id),
-            Input::Action(Compact(_)) => self.run_cleaner(&ctx.rules.storage),
+            Input::Action(Compact(_)) => self.run_cleaner(ctx.rules),
 
             // Leadership.
             Input::Action(FailOver(_)) => self.fail_over(out),
@@ -121,6 +121,13 @@ impl Actor for Partition {
             }
             Input::Action(Varied(MarkerFails(marker, error))) => {
                 reject_marker(ctx, marker, error, out)
+            }
+            Input::Action(Varied(RejectRequest {
+                message: Message::Produce(ref request),
+                ..
+            })) => {
+                out.send(response_to(request, ErrorCode::NotEnoughReplicas));
+                Step::Handled
             }
 
             _ => Step::NotEnabled,

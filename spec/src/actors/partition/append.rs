@@ -1,6 +1,6 @@
 //! Appends to the leader's log, and responds once the record is replicated.
 
-use super::deviations::bug;
+use super::deviations::{bug, repair};
 use super::{Partition, Record, RecordKind, Waiting};
 use crate::actors::Out;
 use crate::protocol::message::Message;
@@ -17,7 +17,7 @@ impl Partition {
         if !self.pace.replica_behind {
             self.high_watermark = self.log_end;
         }
-        if !self.pace.apply_lag {
+        if !self.pace.apply_lag || repair::append_applies_record(rules) {
             self.applied = self.log_end;
         }
         self.remember(rules, &record);

@@ -6,11 +6,18 @@
 use super::deviations::{bug, repair};
 use super::{Partition, Record, RecordKind};
 use crate::actors::Step;
-use crate::rules::groups::StorageRules;
+use crate::rules::ProtocolRules;
 
 impl Partition {
     /// One step of the cleaner on the oldest aborted transaction.
-    pub fn run_cleaner(&mut self, rules: &StorageRules) -> Step {
+    pub fn run_cleaner(&mut self, rules: &ProtocolRules) -> Step {
+        if repair::cleaner_keeps_last_entry(rules) {
+            return match !self.recovering && self.run_pass(rules, self.next_pass(rules)) {
+                true => Step::Handled,
+                false => Step::NotEnabled,
+            };
+        }
+        let rules = &rules.storage;
         let Some(aborted) = self.aborted.first().copied() else {
             return Step::NotEnabled;
         };

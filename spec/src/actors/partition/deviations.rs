@@ -215,6 +215,11 @@ pub(super) mod repair {
         rules.retries_internal_errors()
     }
 
+    /// A record is applied in the step that appends it.
+    pub(crate) fn append_applies_record(rules: &ProtocolRules) -> bool {
+        rules.repair.append_applies_record
+    }
+
     /// A snapshot has each producer's last five batches.
     pub(crate) fn snapshot_keeps_batches(rules: &ProtocolRules) -> bool {
         rules.repair.snapshot_keeps_batches
@@ -227,6 +232,11 @@ pub(super) mod repair {
         offset: Offset,
     ) -> bool {
         rules.repair.recovery_ignores_unreplicated_snapshot && offset > partition.high_watermark
+    }
+
+    /// The cleaner keeps the marker of an emptied batch, so that batch may open a transaction like any other.
+    pub(crate) fn cleaner_keeps_last_entry(rules: &ProtocolRules) -> bool {
+        rules.repair.cleaner_keeps_last_entry
     }
 
     /// A marker is not compacted until every replica has it.

@@ -4,6 +4,7 @@
 mod aborted_index;
 mod actor;
 mod append;
+mod cleaner_pass;
 mod compaction;
 mod coverage;
 mod deviations;
@@ -21,6 +22,7 @@ pub use crate::protocol::guard::ProduceGuard;
 pub use crate::protocol::record::{Record, RecordKind};
 pub(crate) use actor::LeaderContext;
 pub(super) use actor::timed_out;
+pub use cleaner_pass::CleanerPass;
 pub use fetch::decided;
 pub(crate) use produce::{passed_error, response_to};
 pub use producer_state::{Batch, ProducerEntry};

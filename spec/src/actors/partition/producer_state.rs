@@ -3,7 +3,7 @@
 //!
 //! SOURCE: KIP-98 (idempotence); KIP-360; KIP-890 (an epoch change clears the batches).
 
-use super::deviations::bug;
+use super::deviations::{bug, repair};
 use super::{Partition, Record, RecordKind};
 use crate::clone_in_place;
 use crate::protocol::types::*;
@@ -95,7 +95,9 @@ impl Partition {
                 if entry.batches.len() > window {
                     entry.batches.remove(0);
                 }
-                if record.kind == RecordKind::Data && record.transactional && entry.open.is_none() {
+                let may_open =
+                    record.kind == RecordKind::Data || repair::cleaner_keeps_last_entry(rules);
+                if may_open && record.transactional && entry.open.is_none() {
                     entry.open = Some(record.offset);
                 }
             }

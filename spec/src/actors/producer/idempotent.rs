@@ -69,12 +69,17 @@ impl Producer {
         batch: &InFlight,
         out: &mut Out,
     ) {
-        self.acked |= 1 << (batch.payload.0 - 1);
+        self.record_acknowledgement(batch);
         if self.needs_bump && self.in_flight.is_empty() {
             self.bump_locally(ctx, None, out);
         } else {
             self.resolve_sequence(ctx, batch.partition, out);
         }
+    }
+
+    /// Tells the application that its record is written.
+    pub(super) fn record_acknowledgement(&mut self, batch: &InFlight) {
+        self.acked |= 1 << (batch.payload.0 - 1);
     }
 
     /// Whether an idempotent producer does not know yet if an expired batch of this partition was written.

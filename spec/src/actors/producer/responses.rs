@@ -2,7 +2,7 @@
 //! response.
 
 use super::deviations::{bug, repair};
-use super::{ErrorClass, Phase, Producer, ProducerContext, classify};
+use super::{ErrorClass, InFlight, Phase, Producer, ProducerContext, classify};
 use crate::actors::{Out, Step};
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::*;
@@ -273,6 +273,9 @@ impl Producer {
             ErrorClass::Abortable => self.batch_failed(ctx, at, out),
             ErrorClass::Fine => {
                 self.in_flight.remove(at);
+                if ctx.client == Client::Librdkafka {
+                    self.acknowledge_earlier_batches(ctx, at, &batch);
+                }
                 if is_idempotent {
                     self.idempotent_batch_acknowledged(ctx, &batch, out);
                 } else {
@@ -281,6 +284,26 @@ impl Producer {
                 }
             }
             ErrorClass::Fatal => self.fatal(ctx, error, out),
+        }
+    }
+
+    /// librdkafka takes the acknowledgement of a batch as proof that the partition has the earlier ones, and stops retrying them
+    /// (`rd_kafka_handle_idempotent_Produce_success`). `at` was the position of that batch.
+    fn acknowledge_earlier_batches(
+        &mut self,
+        ctx: &ProducerContext<'_>,
+        at: usize,
+        batch: &InFlight,
+    ) {
+        for position in (0..at).rev() {
+            let earlier = self.in_flight[position];
+            if (earlier.partition, earlier.identity) != (batch.partition, batch.identity) {
+                continue;
+            }
+            self.in_flight.remove(position);
+            if ctx.workload.transactional_id.is_none() {
+                self.record_acknowledgement(&earlier);
+            }
         }
     }
 
