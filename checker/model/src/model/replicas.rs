@@ -17,6 +17,7 @@ use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec_models::replicas::{
     self, Action, CATALOGUE, Entry, Event, MUTANTS, Replicas, State, Topic,
 };
+use fencepost_spec_models::scenarios::fencepost;
 
 impl Catalogued for Replicas {
     type Entry = Entry;
@@ -36,8 +37,8 @@ impl Catalogued for Replicas {
     fn build(entry: &Entry, target: &Target) -> Self {
         let mutant = MUTANTS.iter().find(|it| Some(it.id) == target.mutant_id());
         let mut model = Self::new(entry, target.rules, mutant);
-        target.apply_our_rules(&mut model.system.rules);
         if target.has_our_rules {
+            model.edit_rules(fencepost::apply_to_replicas);
             model.scenario.faults.make_elections_clean();
         }
         model
@@ -68,10 +69,11 @@ impl Model for Replicas {
                 to.world.partitions[0].log_end < from.world.partitions[0].high_watermark
                     || to.world.log.committed != from.world.log.committed
             }
-            Action::Replica(_, _, Event::Clean) => self
-                .clone()
-                .compacting_after_replicas()
-                .differs(from, action, to),
+            Action::Replica(_, _, Event::Clean) => {
+                let mut waiting = self.clone();
+                waiting.edit_rules(|rules| rules.storage.compact_after_replicas = true);
+                waiting.differs(from, action, to)
+            }
             _ => false,
         }
     }

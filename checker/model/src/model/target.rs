@@ -11,7 +11,7 @@ use fencepost_spec::scenario::Invariant;
 use fencepost_spec::scenario::{Entry, Granularity, RuleSet, Variant};
 use fencepost_spec::system::Budgets;
 use fencepost_spec_models::scenarios::Edit;
-use fencepost_spec_models::scenarios::fencepost;
+use fencepost_spec_models::scenarios::{fencepost, known_violations, limits};
 
 /// A scenario under a rule set, optionally with a mutant.
 #[derive(Clone, Debug)]
@@ -258,12 +258,25 @@ impl Target {
 
     /// The properties that the unmodified rules are known to violate.
     pub fn known_violations(&self) -> Vec<Id> {
-        if self.has_our_rules && fencepost::cause(&self.scenario.name).is_none() {
-            return Vec::new();
+        let mut ids = self.scenario.known_violations(self.rules);
+        ids.retain(|id| !self.has_our_rules || self.limit(*id).is_some());
+        ids.retain(|id| !self.fair || WITH_LASSOS.contains(id));
+        ids
+    }
+
+    /// Whether it has the rules of our broker.
+    pub fn is_on_fencepost(&self) -> bool {
+        self.has_our_rules || self.scenario.entry().is_some_and(Entry::is_on_fencepost)
+    }
+
+    /// The client's defect or the setting for which our broker may violate this property here.
+    pub fn limit(&self, property: Id) -> Option<&'static limits::Row> {
+        match self.entry() {
+            Some((entry, rules)) => known_violations::limit(entry, rules, property),
+            None => {
+                limits::shown_by(&self.scenario.name).filter(|it| it.violates.contains(&property))
+            }
         }
-        let ids = self.scenario.known_violations(self.rules).into_iter();
-        ids.filter(|id| !self.fair || WITH_LASSOS.contains(id))
-            .collect()
     }
 
     /// The properties that the mutant is expected to violate here; without one, the known violations.

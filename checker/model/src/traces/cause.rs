@@ -5,7 +5,6 @@ use crate::defects::Defect;
 use crate::model::{Mutant, Target};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::overflow;
-use fencepost_spec_models::scenarios::fencepost;
 use fencepost_spec_models::scenarios::known_violations;
 use fencepost_spec_models::scenarios::pairs::FaultCombination;
 use fencepost_spec_models::scenarios::pairs::reasons;
@@ -100,7 +99,8 @@ impl Cause {
         let name = target.scenario.key();
         let mechanism = of_scenario(name).or_else(|| of_scenario(overflow::original(name)));
         let Some((entry, rules)) = target.entry() else {
-            let ours = fencepost::cause(name).filter(|_| target.has_our_rules);
+            let ours = target.limit(property).filter(|_| target.has_our_rules);
+            let ours = ours.map(|limit| limit.cause);
             return Some(Self {
                 mechanism,
                 ..Self::new(ours.unwrap_or(&target.scenario.description), &[])
@@ -109,9 +109,12 @@ impl Cause {
         let (text, reference) = match FaultCombination::of(entry) {
             Some(faults) => reasons::cause(faults, rules, property)?,
             None if entry.is_fixed() => (waiver(&entry.scenario(rules), property)?, None),
-            None => {
-                known_violations::cause(entry, rules).map(|it| (it.description, it.reported))?
-            }
+            None => match known_violations::cause(entry, rules) {
+                Some(cause) => (cause.description, cause.reported),
+                // A fault combination under our rules has no cause of its own.
+                None if entry.is_on_fencepost() => (target.limit(property)?.cause, None),
+                None => return None,
+            },
         };
         Some(Self {
             mechanism,

@@ -1,7 +1,8 @@
 //! The causes of a whole profile's known violations.
 
-use super::guarantees::{self, Subject};
+use super::guarantees;
 use super::report::{Report, Violation};
+use super::subject::Subject;
 use crate::args::{Check, CheckProfile};
 use crate::defects::Summary;
 use crate::numbers::several;
@@ -13,18 +14,17 @@ use std::collections::{BTreeMap, BTreeSet};
 const MOST_HARMFUL: usize = 4;
 
 pub(super) fn of(args: &Check, report: &Report) -> String {
-    let known = Vec::from_iter(report.violations().filter(|it| it.known));
+    let mut known = Vec::from_iter(report.violations().filter(|it| it.known));
     if matches!(args.profile, CheckProfile::Pairs | CheckProfile::Triples) {
         return by_cause(&known);
     }
-    if args.rules.is_fencepost() {
-        return by_scenario("Violations that our broker or its clients have", &known);
-    }
+    // The lines below the table name these.
+    known.retain(|violation| violation.limit().is_none());
     let defects = guarantees::defects(args, report);
     let mut out = list(&defects, args.verbose);
     // With no defect to name, the table's violations would be left without any cause.
     if args.verbose || defects.is_empty() {
-        let is_own = |it: &&Violation| Subject::of(args, it.target()) == Subject::Fencepost;
+        let is_own = |it: &&Violation| Subject::of(args, it.target()) == Subject::Hybrid;
         let (own, mut others): (Vec<_>, Vec<_>) = known.into_iter().partition(is_own);
         others.retain(|violation| violation.defect.is_none());
         out += &by_scenario("Other known violations", &others);
@@ -52,24 +52,13 @@ fn list(defects: &[&Summary], verbose: bool) -> String {
         let version = defect.first_result().signs.only_under;
         let version = version.map(|it| format!(", {} only", it.name().to_uppercase()));
         let version = version.unwrap_or_default();
-        let star = if is_repaired(defect) { " *" } else { "" };
-        out += &format!("  {:<21}{defect}{version}{star}\n", defect.harm);
+        out += &format!("  {:<21}{defect}{version}\n", defect.harm);
         if verbose {
             out += &wrap::after("    ", defect.symptom);
         }
     }
-    let repaired = defects.iter().filter(|defect| is_repaired(defect)).count();
-    if repaired > 0 {
-        out += &format!(
-            "  * One of {repaired} that our broker repairs; --rules fencepost checks the others.\n"
-        );
-    }
     let (program, name) = (program::name(), worst.argument());
     out + &format!("See the worst:  {program} explore {name}\n")
-}
-
-fn is_repaired(defect: &Summary) -> bool {
-    !defect.first_result().occurs_on_fencepost
 }
 
 fn grouped_by_cause<'a>(known: &[&'a Violation]) -> BTreeMap<String, Vec<&'a Violation>> {

@@ -1,48 +1,18 @@
 //! Which properties hold: a table for a whole profile, and a sentence for named scenarios.
 
 use super::exercised;
-use super::report::{Report, RunReport};
+use super::report::{Report, RunReport, Violation};
+use super::subject::{self, Subject};
 use crate::args::Check;
-use crate::defects::{CATALOGUE, Summary};
-use crate::model::{Kind, Model, SCENARIOS, Scenario, Target};
+use crate::defects::{CATALOGUE, Defect, Summary};
+use crate::model::{Kind, Model, SCENARIOS, Scenario};
+use crate::numbers::several;
 use crate::output::property_names;
 use crate::{actor_model, wrap};
 use fencepost_spec::properties::{Id, PROPERTIES, WITH_LASSOS};
 use fencepost_spec::scenario::{Profile, RuleSet};
 use std::collections::BTreeMap;
-
-/// Whose behaviour a run shows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Subject {
-    /// That of the rules which the arguments select: Kafka's by default.
-    Selected,
-    /// That of Fencepost's own journal, cluster, shards or connection fence.
-    Fencepost,
-    /// That of a repair which a scenario has built in.
-    Repair,
-}
-
-impl Subject {
-    pub(super) fn of(args: &Check, target: &Target) -> Self {
-        if args.rules.is_fencepost() {
-            return Self::Selected;
-        }
-        match target.scenario.kind {
-            Kind::Journal | Kind::Cluster | Kind::Shards | Kind::Connections => Self::Fencepost,
-            Kind::Replicas | Kind::ConsumerGroup
-                if target.scenario.name.ends_with("-fixed") && args.rules.variant().is_none() =>
-            {
-                Self::Repair
-            }
-            Kind::Protocol | Kind::Offsets | Kind::Replicas | Kind::ConsumerGroup => Self::Selected,
-        }
-    }
-}
-
-/// Whether the arguments leave the rules as Kafka's release has them.
-pub(super) fn is_about_kafka(args: &Check) -> bool {
-    args.rules.variant().is_none() && args.mutant.is_none() && args.inputs.changes.is_empty()
-}
+use std::iter::once;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Status {
@@ -56,69 +26,115 @@ enum Status {
     New,
 }
 
-/// The runs under one rule set.
+/// What the runs of a column have in common.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Heading {
+    /// Our broker's rules, under every rule set. A client's own defect and a setting that gives up a guarantee do not count.
+    Fencepost,
+    /// A rule set of Kafka's release. The catalogues count too: a property that holds in these runs may be known to fail in others.
+    Kafka(RuleSet),
+    /// A rule set, with whatever rules the arguments select.
+    Rules(RuleSet),
+}
+
 struct Column<'a> {
-    rules: RuleSet,
+    heading: Heading,
     runs: Vec<&'a RunReport>,
-    /// Whether the catalogues count too. A property that holds in these runs may be known to fail in others.
-    has_catalogue: bool,
 }
 
 impl<'a> Column<'a> {
-    fn all(runs: impl Iterator<Item = &'a RunReport> + Clone, has_catalogue: bool) -> Vec<Self> {
+    /// A column for each rule set that has runs.
+    fn by_rule_set(runs: &[&'a RunReport], heading: fn(RuleSet) -> Heading) -> Vec<Self> {
         let column = |rules| Self {
-            rules,
-            runs: Vec::from_iter(runs.clone().filter(|run| run.target.rules == rules)),
-            has_catalogue,
+            heading: heading(rules),
+            runs: Vec::from_iter(runs.iter().copied().filter(|run| run.target.rules == rules)),
         };
         let columns = RuleSet::ALL.into_iter().map(column);
         columns.filter(|column| !column.runs.is_empty()).collect()
     }
 
     fn of_profile(args: &Check, report: &'a Report) -> Vec<Self> {
-        let runs = report.runs.iter();
-        let runs = runs.filter(|run| Subject::of(args, &run.target) == Subject::Selected);
-        Self::all(runs, is_about_kafka(args))
+        let runs_of = |subject| {
+            let runs = report.runs.iter();
+            Vec::from_iter(runs.filter(|run| Subject::of(args, &run.target) == subject))
+        };
+        let mut columns = Vec::new();
+        let runs = runs_of(Subject::Fencepost);
+        if !runs.is_empty() {
+            let heading = Heading::Fencepost;
+            columns.push(Self { heading, runs });
+        }
+        let heading = match subject::is_about_kafka(args) {
+            true => Heading::Kafka,
+            false => Heading::Rules,
+        };
+        columns.extend(Self::by_rule_set(&runs_of(Subject::Kafka), heading));
+        columns
     }
 
-    fn name(&self) -> &'static str {
-        match self.rules {
+    fn name(&self) -> String {
+        let version = |rules| match rules {
             RuleSet::Tv1 => "TV1",
             RuleSet::Tv2 => "TV2",
             RuleSet::Upgrade => "TV1 to TV2",
+        };
+        match self.heading {
+            Heading::Fencepost => "Fencepost".to_owned(),
+            Heading::Kafka(rules) => format!("Kafka {}", version(rules)),
+            Heading::Rules(rules) => version(rules).to_owned(),
         }
+    }
+
+    fn is_upgrade(&self) -> bool {
+        [Heading::Kafka, Heading::Rules]
+            .iter()
+            .any(|heading| self.heading == heading(RuleSet::Upgrade))
+    }
+
+    /// The violations of a property that count in this column.
+    fn violations(&self, id: Id) -> impl Iterator<Item = &'a Violation> {
+        let all = self.runs.iter().flat_map(|run| &run.violations);
+        let is_limit = |it: &Violation| self.heading == Heading::Fencepost && it.limit().is_some();
+        all.filter(move |it| it.found.property == id && !is_limit(it))
     }
 
     /// The known defects that violate a property, by rank.
     fn defects(&self, id: Id) -> BTreeMap<(usize, u8), &'static Summary> {
-        let violations = self.runs.iter().flat_map(|run| &run.violations);
-        let found = violations.filter(|it| it.found.property == id);
-        let listed = CATALOGUE
-            .iter()
-            .filter(|result| self.has_catalogue && result.violates(id, self.rules));
-        let all = (found.filter_map(|it| it.defect)).chain(listed.map(|it| it.summary()));
+        let is_listed = |result: &&Defect| match self.heading {
+            Heading::Kafka(rules) => result.violates(id, rules),
+            Heading::Fencepost | Heading::Rules(_) => false,
+        };
+        let listed = CATALOGUE.iter().filter(is_listed).map(Defect::summary);
+        let all = self.violations(id).filter_map(|it| it.defect).chain(listed);
         all.map(|defect| (defect.rank(), defect)).collect()
     }
 
     /// Whether a scenario of the default profile, which need not be among the runs, is known to violate a property.
     fn is_violated_by_default(&self, id: Id) -> bool {
+        let Heading::Kafka(own) = self.heading else {
+            return false;
+        };
         // An upgrade can take the steps of either version.
-        let applies = |rules: &RuleSet| [*rules, RuleSet::Upgrade].contains(&self.rules);
+        let applies = |rules: &RuleSet| [*rules, RuleSet::Upgrade].contains(&own);
         let violates = |scenario: &Scenario| {
             let mut sets = scenario.rule_sets().filter(applies);
             scenario.profile == Profile::Default
                 && scenario.kind == Kind::Protocol
                 && sets.any(|rules| scenario.known_violations(rules).contains(&id))
         };
-        self.has_catalogue && SCENARIOS.iter().any(violates)
+        SCENARIOS.iter().any(violates)
     }
 
     /// The status of each property, in their order.
     fn statuses(&self) -> Vec<Status> {
-        let undecided = self.runs.iter().fold(0, |mask, run| mask | undecided(run));
+        let mut undecided = self.runs.iter().fold(0, |mask, run| mask | undecided(run));
+        if self.heading == Heading::Fencepost {
+            // A limit's violation may hide another, unless the search without that limit has ruled it out.
+            let masked = self.runs.iter().flat_map(|run| &run.comparison.masked);
+            undecided = masked.fold(undecided, |mask, id| mask | id.bit());
+        }
         let status = |id: Id| {
-            let violations = self.runs.iter().flat_map(|run| &run.violations);
-            let found = Vec::from_iter(violations.filter(|it| it.found.property == id));
+            let found = Vec::from_iter(self.violations(id));
             let defects = self.defects(id).len();
             if found.iter().any(|it| it.is_new()) {
                 Status::New
@@ -156,7 +172,8 @@ fn undecided(run: &RunReport) -> u32 {
 
 /// Every known defect that a profile's table counts, and those of an upgrade; the most harmful first.
 pub(super) fn defects(args: &Check, report: &Report) -> Vec<&'static Summary> {
-    let columns = Column::of_profile(args, report);
+    let mut columns = Column::of_profile(args, report);
+    columns.retain(|column| column.heading != Heading::Fencepost);
     let of_column = |column: &Column<'_>| {
         Vec::from_iter(PROPERTIES.iter().flat_map(|row| column.defects(row.id)))
     };
@@ -164,12 +181,12 @@ pub(super) fn defects(args: &Check, report: &Report) -> Vec<&'static Summary> {
     ranked.into_values().collect()
 }
 
-/// A row for each property, and a column for each transaction version.
+/// A row for each property, and a column for our broker and for each of Kafka's transaction versions.
 pub(super) fn table(args: &Check, report: &Report) -> String {
     let mut columns = Column::of_profile(args, report);
-    // A third column would not fit.
-    if columns.len() == RuleSet::ALL.len() {
-        columns.retain(|column| column.rules != RuleSet::Upgrade);
+    // It would not fit beside the two versions.
+    if columns.len() > 2 {
+        columns.retain(|column| !column.is_upgrade());
     }
     if columns.is_empty() {
         return String::new();
@@ -177,26 +194,28 @@ pub(super) fn table(args: &Check, report: &Report) -> String {
     let statuses = Vec::from_iter(columns.iter().map(Column::statuses));
     // A count under changed rules would read as a statement about Kafka.
     let counts = args.mutant.is_none() && args.inputs.changes.is_empty();
-    let cell = |status: Status| match status {
+    let cell = |status: &Status| match *status {
         Status::Holds => "holds".to_owned(),
-        Status::NotExercised => "not exercised".to_owned(),
+        Status::NotExercised => "not tested".to_owned(),
         Status::Inconclusive => "inconclusive".to_owned(),
-        Status::Violated(defects @ 1..) if counts => format!("violated by {defects}"),
+        Status::Violated(defects @ 1..) if counts => several(defects, "defect"),
         Status::Violated(_) => "violated".to_owned(),
         Status::New => "NEW VIOLATION".to_owned(),
     };
-    let line = |name: &str, cells: Vec<String>| {
-        let cells = String::from_iter(cells.iter().map(|cell| format!("  {cell:14}")));
-        format!("  {name:46}{}\n", cells.trim_end())
-    };
-    let headings = columns.iter().map(|column| column.name().to_owned());
-    let mut out = line("Property", headings.collect());
-    for (at, row) in PROPERTIES.iter().enumerate() {
-        let cells = statuses.iter().map(|column| cell(column[at]));
-        out += &line(&property_names([row.id.name()]), cells.collect());
+    let names = PROPERTIES.iter().map(|row| property_names([row.id.name()]));
+    let mut lines = Vec::from_iter(once("Property".to_owned()).chain(names));
+    // With one space after the longest name, three columns fit in 80 characters.
+    let mut gap = 1;
+    for (column, statuses) in columns.iter().zip(&statuses) {
+        let width = lines.iter().map(String::len).max().unwrap_or(0) + gap;
+        let cells = once(column.name()).chain(statuses.iter().map(cell));
+        for (line, cell) in lines.iter_mut().zip(cells) {
+            *line = format!("{line:width$}{cell}");
+        }
+        gap = 2;
     }
+    let mut out = lines.join("\n") + "\n\nA property holds within the bounds of the runs.";
     let is_counted = |status: &Status| counts && matches!(status, Status::Violated(1..));
-    out += "  A property holds within the bounds of the runs.";
     if statuses.iter().flatten().any(is_counted) {
         out += " Numbers count known defects.";
     }
@@ -207,7 +226,7 @@ pub(super) fn table(args: &Check, report: &Report) -> String {
 pub(super) fn held(report: &Report) -> String {
     let mut out = String::new();
     let mut has_others = false;
-    for column in Column::all(report.runs.iter(), false) {
+    for column in Column::by_rule_set(&Vec::from_iter(&report.runs), Heading::Rules) {
         let statuses = column.statuses();
         let rows = PROPERTIES.iter().zip(&statuses);
         let held = rows.filter(|(_, status)| **status == Status::Holds);

@@ -23,15 +23,15 @@ pub(super) fn apply(args: &Check, mut report: RunReport) -> RunReport {
     let is_optional = if description {
         args.rules == RulesArg::Trunk || args.rules.variant().is_some() && entry.is_on_fencepost()
     } else {
-        is_edited
+        // A limit of our broker need not violate everything that its cause violates on Kafka.
+        is_edited || entry.is_on_fencepost() && entry.settings().is_empty()
     };
     if is_optional && !report.missing.is_empty() {
         report.missing.clear();
         report.ok = report.unexpected.is_empty() && report.stats.incomplete.is_none();
     }
     let changed = !args.inputs.changes.is_empty()
-        || (!entry.settings().is_empty() || entry.is_on_trunk() || entry.is_on_fencepost())
-            && !description;
+        || (!entry.settings().is_empty() || entry.is_on_trunk()) && !description;
     if !changed || report.stats.incomplete.is_some() {
         return report;
     }

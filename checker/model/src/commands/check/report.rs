@@ -21,7 +21,7 @@ use fencepost_spec::scenario::TRUNK;
 use fencepost_spec::system::{Fault, Idle};
 use fencepost_spec_models::scenarios::TRUNK_NOTE;
 use fencepost_spec_models::scenarios::pairs::FaultCombination;
-use fencepost_spec_models::scenarios::waiver;
+use fencepost_spec_models::scenarios::{limits, waiver};
 use serde::{Serialize, Serializer};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -448,6 +448,13 @@ impl Violation {
         run.is_some_and(|(entry, rules)| {
             waiver(&entry.scenario(rules), self.found.property).is_some()
         })
+    }
+
+    /// The client's defect or the setting that accounts for it, if it is one of our broker.
+    pub(super) fn limit(&self) -> Option<&'static limits::Row> {
+        let target = self.target();
+        let is_ours = self.known && target.is_on_fencepost();
+        target.limit(self.found.property).filter(|_| is_ours)
     }
 
     /// Whether neither the scenario, nor a known defect, nor a waiver accounts for it.

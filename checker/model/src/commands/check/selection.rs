@@ -1,5 +1,6 @@
 //! What the arguments of `fencepost check` select.
 
+use super::subject::{self, Subject};
 use crate::args::{Check, CheckProfile, Engine, RulesArg};
 use crate::exit::Failure;
 use crate::model::{self, SCENARIOS, Scenario, Target};
@@ -11,6 +12,9 @@ use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{Profile, overflow};
 use fencepost_spec_models::scenarios::pairs;
 use fencepost_spec_models::trace_file::Expect;
+
+/// No default scenario shows what these faults violate, so our broker's runs include them alone.
+const FAULTS_OF_LIMITS: [&str; 2] = ["alone.stranger", "group.offset-expiry"];
 
 /// The positional arguments, resolved.
 pub(super) struct Selection {
@@ -36,8 +40,22 @@ impl Selection {
 
     /// The named targets, or those of the profile to which the mutant and the rule changes apply; each as written and as changed.
     pub(super) fn targets(&self, args: &Check) -> Result<Vec<(Target, Target)>, Failure> {
-        let mut named = model::named_targets(&self.scenarios, &args.inputs.entries()?, args.rules)?;
-        named.extend(self.targets_of_examples(args.rules)?);
+        let mut targets = self.targets_under(args, args.rules)?;
+        if subject::is_about_both(args) {
+            // The other runs are about our broker, whose own rules replace Kafka's there.
+            targets.retain(|(_, target)| Subject::of(args, target) == Subject::Kafka);
+            targets.extend(self.targets_under(args, RulesArg::Fencepost)?);
+        }
+        Ok(targets)
+    }
+
+    fn targets_under(
+        &self,
+        args: &Check,
+        rules: RulesArg,
+    ) -> Result<Vec<(Target, Target)>, Failure> {
+        let mut named = model::named_targets(&self.scenarios, &args.inputs.entries()?, rules)?;
+        named.extend(self.targets_of_examples(rules)?);
         let settings = args.inputs.settings()?;
         let mutant = args.mutant.as_deref().map(model::mutant).transpose()?;
         let modify = |target: &Target| -> Result<_, Failure> {
@@ -48,10 +66,10 @@ impl Selection {
         if !named.is_empty() {
             return named.iter().map(modify).collect();
         }
-        let targets = profile(args.profile)
+        let targets = profile(args.profile, rules)
             .into_iter()
             .filter(|it| args.engine == Engine::Fencepost || it.entry().is_some())
-            .flat_map(|it| Target::all(&it, args.rules));
+            .flat_map(|it| Target::all(&it, rules));
         let mut targets: Vec<_> = targets.filter_map(|target| modify(&target).ok()).collect();
         // Under `tv2-fixed`, a scenario and its `-fixed` successor in the catalogue are the same run.
         targets.dedup_by_key(|(_, target)| target.title());
@@ -133,13 +151,17 @@ fn is_same(a: &Target, b: &Target) -> bool {
     a.scenario.key() == b.scenario.key() && a.title() == b.title()
 }
 
-fn profile(profile: CheckProfile) -> Vec<Scenario> {
+fn profile(profile: CheckProfile, rules: RulesArg) -> Vec<Scenario> {
+    let single_faults = FAULTS_OF_LIMITS.iter().filter(|_| rules.is_fencepost());
+    let single_faults = single_faults.flat_map(|name| pairs::named(name));
+    let single_faults = Vec::from_iter(single_faults.map(Scenario::from));
     let up_to = |largest| {
         SCENARIOS
             .iter()
             .filter(|it| it.profile <= largest)
             .cloned()
             .chain(overflow::variants().iter().cloned().map(Scenario::from))
+            .chain(single_faults.iter().cloned())
             .collect()
     };
     match profile {

@@ -1,10 +1,11 @@
 //! The summary that ends `fencepost check`: what holds, the known defects or one counterexample, and the verdict.
 
 use super::defect_list::{self, properties};
-use super::guarantees::{self, Subject};
 use super::report::{Report, RunReport, Violation};
+use super::subject::{self, Subject};
 use super::{
-    cross_check, fault_coverage, fault_sampling, hidden_defects, invariants, repair, text,
+    cross_check, fault_coverage, fault_sampling, guarantees, hidden_defects, invariants, limits,
+    repair, text,
 };
 use crate::args::{Check, Mode, RulesArg};
 use crate::defects::{Defect, Summary};
@@ -29,6 +30,9 @@ pub(super) fn of(args: &Check, report: &Report, outcome: &Outcome) -> Result<Str
     let mut out = format!("{}\n\n", bold(&title(args, mutant, report)));
     if args.is_of_all() {
         out += &guarantees::table(args, report);
+        if runs_of(args, report, Subject::Fencepost).next().is_some() {
+            out += &limits::text(report, args.verbose);
+        }
         if mutant.is_none() && args.inputs.changes.is_empty() {
             out += &defect_list::of(args, report);
         }
@@ -92,10 +96,7 @@ pub(super) fn of(args: &Check, report: &Report, outcome: &Outcome) -> Result<Str
 fn other_runs(args: &Check, report: &Report) -> String {
     let count = |subject| runs_of(args, report, subject).count();
     let parts = [
-        (
-            Subject::Fencepost,
-            "of Fencepost's journal, cluster and fence",
-        ),
+        (Subject::Hybrid, "of Fencepost's journal, cluster and fence"),
         (Subject::Repair, "of a fix"),
     ];
     let parts = parts.iter().filter(|(subject, _)| count(*subject) > 0);
@@ -157,7 +158,11 @@ fn conclusion(args: &Check, mutant: Option<&Mutant>, report: &Report, outcome: &
 
 fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
     let counted = match args.is_of_all() {
-        true => Vec::from_iter(runs_of(args, report, Subject::Selected)),
+        true => Vec::from_iter(runs_of(args, report, Subject::Fencepost).chain(runs_of(
+            args,
+            report,
+            Subject::Kafka,
+        ))),
         false => Vec::from_iter(&report.runs),
     };
     let mut runs = several(counted.len(), "run");
@@ -182,7 +187,8 @@ fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
         .map(|file| file.display().to_string());
     let names: Vec<_> = args.scenarios.iter().cloned().chain(files).collect();
     let subject = match names.is_empty() {
-        true if guarantees::is_about_kafka(args) => "Kafka 4.4.0 transactions".to_owned(),
+        true if subject::is_about_both(args) => "Fencepost and Kafka 4.4.0".to_owned(),
+        true if subject::is_about_kafka(args) => "Kafka 4.4.0 transactions".to_owned(),
         true if args.rules == RulesArg::Trunk && args.inputs.changes.is_empty() => {
             "Kafka transactions".to_owned()
         }
@@ -280,7 +286,7 @@ fn tally(report: &Report, rules: RuleSet) -> Option<String> {
         + &part("with known defects", |run| {
             has_undeclared_defect(run) && !has_new_violation(run)
         })
-        + &part("with violations that Kafka allows here", |run| {
+        + &part("with violations that no broker prevents", |run| {
             !run.unexpected.is_empty() && !has_undeclared_defect(run) && !has_new_violation(run)
         })
         + &part("with new violations", has_new_violation)
@@ -352,6 +358,8 @@ fn established(args: &Check, modification: Option<String>, report: &Report) -> S
         "PARTIAL"
     };
     let shows_none = args.is_of_all() || report.violations().next().is_none();
+    let is_whole = args.scenarios.is_empty() && args.shard.is_none() && passed == "OK";
+    let keeps_every_guarantee = is_whole && subject::is_about_both(args);
     match modification {
         change if !repaired.is_empty() => {
             let change = change.as_deref().unwrap_or("this rule set");
@@ -365,6 +373,7 @@ fn established(args: &Check, modification: Option<String>, report: &Report) -> S
         }
         Some(change) => format!("{passed}: {change} causes no new violation here{caveat}"),
         None if !masked.is_empty() => format!("{passed}: no new violation here{caveat}"),
+        None if keeps_every_guarantee => format!("{passed}: Fencepost keeps every guarantee"),
         None if shows_none => format!("{passed}: nothing unexpected"),
         None => format!("{passed}: only known violations"),
     }
