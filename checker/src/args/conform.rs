@@ -37,9 +37,10 @@ pub(crate) struct Conform {
     /// Read a scenario from a file.
     #[arg(long = "scenario", value_name = "FILE", conflicts_with_all = ["broker", "list", "probe"])]
     pub files: Vec<PathBuf>,
-    /// The rule set of in-process runs.
-    #[arg(long, ignore_case = true, default_value = "all")]
-    pub rules: RulesArg,
+    /// The rule set of in-process runs: by default `fencepost`, the broker as it ships, and `all` with --kafka-classes. Kafka's
+    /// rule sets omit what the broker does around its state machines, such as the connection fence.
+    #[arg(long, ignore_case = true)]
+    pub rules: Option<RulesArg>,
     /// Compare the model with Apache Kafka's coordinator classes, and search its Java producer (needs a JDK).
     /// Maven resolves a version, which may also be a classpath entry, as in patched/classes:4.4.0.
     #[arg(long, value_name = "VERSION|CLASSPATH", conflicts_with_all = ["names", "files", "profile", "shard", "traces", "broker",
@@ -111,6 +112,13 @@ pub(crate) struct Conform {
     /// Report which levels this broker can run, and what it lacks for the others.
     #[arg(long, value_name = "HOST:PORT")]
     pub probe: Option<String>,
+}
+
+impl Conform {
+    /// The rules under which our implementation is compared.
+    pub(crate) fn own_rules(&self) -> RulesArg {
+        self.rules.unwrap_or(RulesArg::Fencepost)
+    }
 }
 
 /// A report to write: `FORMAT=FILE`.

@@ -3,6 +3,7 @@
 use super::{conform_broker, conform_in_process};
 use crate::args::Conform;
 use fencepost_conformance::suite::Format;
+use fencepost_model::args::RulesArg;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::reports;
 
@@ -31,7 +32,7 @@ fn dispatch(args: &Conform, json: bool) -> Result<Exit, Failure> {
             "--rule needs --kafka-classes; otherwise, add a line `rule: KEY=VALUE` to the scenario";
         return Err(Failure::Usage(message.to_owned()));
     }
-    if args.rules == fencepost_model::args::RulesArg::Trunk {
+    if args.rules == Some(RulesArg::Trunk) {
         let message = "Fencepost's broker and the wire suite follow Kafka 4.4.0; --rules trunk applies only to the model";
         return Err(Failure::Usage(message.to_owned()));
     }

@@ -156,7 +156,7 @@ fn at_once(args: &Conform) -> usize {
 }
 
 fn options(args: &Conform, broker: Option<ManagedBroker>) -> Result<Options, Failure> {
-    if args.rules != RulesArg::All {
+    if args.rules.is_some_and(|rules| rules != RulesArg::All) {
         let message =
             "--rules applies only to in-process runs; with a broker, use --transaction-version";
         return Err(Failure::Usage(message.to_owned()));

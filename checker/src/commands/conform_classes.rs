@@ -3,7 +3,7 @@
 use crate::args::Conform;
 use fencepost_classes::{Difference, Report, Search, Violation, compare};
 use fencepost_junit::{Case, Outcome, Verdict};
-use fencepost_model::args::UserInputs;
+use fencepost_model::args::{RulesArg, UserInputs};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::{count, several};
 use fencepost_model::reports::{self, Destination};
@@ -17,11 +17,12 @@ pub(super) fn run(args: &Conform, classpath: &str, json: bool) -> Result<Exit, F
         ..UserInputs::default()
     };
     let settings = inputs.settings()?;
+    let rules = args.rules.unwrap_or(RulesArg::All);
     let started = Instant::now();
     let report = compare(
         classpath,
-        &args.rules.sets(),
-        |entry| args.rules.applied_to(entry),
+        &rules.sets(),
+        |entry| rules.applied_to(entry),
         &settings,
         progress::note,
         |search| interrupt::finished([search_case(search)]),

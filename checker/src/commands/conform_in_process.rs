@@ -5,15 +5,17 @@
 use super::conform_lockstep::{self, Compared};
 use super::conform_plan::{Comparison, Outcome as Finished, of_one_producer, selected};
 use super::{
-    conform_coordinator, conform_divergence, conform_journal, conform_scenarios, conform_summary,
+    conform_coordinator, conform_divergence, conform_journal, conform_scenarios, conform_scope,
+    conform_summary,
 };
 use crate::args::{Conform, ConformProfile};
 use fencepost_conformance::journal_replay::Replay;
 use fencepost_conformance::suite::{self, CaseResult, InProcessReport};
 use fencepost_junit::{Case, Outcome, Verdict};
 use fencepost_lockstep::{self as lockstep, Report};
-use fencepost_model::args::Shard;
+use fencepost_model::args::{RulesArg, Shard};
 use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::model::Kind;
 use fencepost_model::output::print_text;
 use fencepost_model::parallel::in_order;
 use fencepost_model::reports::{self, Destination};
@@ -247,13 +249,17 @@ fn summaries(
             Finished::Lockstep(compared) => compared.row(comparison.scenario.kind),
             Finished::Replayed(replay) => conform_journal::row(comparison.scenario.kind, replay),
         });
-    let rows = Vec::from_iter(rows);
-    let mut table = conform_summary::text(&rows, args.verbose);
-    let mut entries = comparisons.iter().filter_map(|it| it.scenario.entry());
-    if entries.any(|entry| !entry.is_on_fencepost()) {
-        table += conform_summary::WITHOUT_NODE;
+    let mut rows = Vec::from_iter(rows);
+    rows.sort_by_key(|row| row.kind);
+    let mut established = conform_summary::established(&rows);
+    if rows.iter().any(|row| row.kind == Kind::Protocol) {
+        established += &match args.own_rules().is_fencepost() {
+            true => conform_scope::assumptions(&rows),
+            false => conform_scope::WITHOUT_NODE.to_owned(),
+        };
     }
-    (table, conform_summary::established(&rows))
+    established += conform_scope::LEFT_TO_OTHER_CHECKS;
+    (conform_summary::text(&rows, args.verbose), established)
 }
 
 /// The mutation profile also runs the wire suite.
@@ -273,7 +279,9 @@ fn walks(args: &Conform) -> Option<Walks> {
         return None;
     }
     let (times, seed) = WALKS;
-    let runs = |entry: &Entry| select::runs_of(entry, args.rules);
+    // Without the node's repairs, the walks also bring late requests to the state machines, as with the fence turned off.
+    let rules = args.rules.unwrap_or(RulesArg::All);
+    let runs = |entry: &Entry| select::runs_of(entry, rules);
     let result = match args.profile {
         ConformProfile::Default => lockstep::sample(runs, lockstep::SAMPLED_STEPS),
         ConformProfile::Nightly => lockstep::sample(runs, 4 * lockstep::SAMPLED_STEPS),

@@ -13,6 +13,7 @@ use fencepost_spec::scenario::{Entry, Profile, RuleSet, overflow};
 use fencepost_spec::system::Fault;
 use fencepost_spec_models::scenarios::Edit;
 use fencepost_spec_models::scenarios::pairs::{self, ClientSet, FaultCombination};
+use std::cmp::Reverse;
 
 /// No limit on the number of replayed paths.
 const EXHAUSTIVE: u64 = u64::MAX;
@@ -125,24 +126,25 @@ impl Comparison {
 
 /// The comparisons that the arguments select. A named scenario is compared exhaustively.
 pub(super) fn selected(args: &Conform) -> Result<Vec<Comparison>, Failure> {
-    let mut all = Vec::new();
+    let (mut all, rules) = (Vec::new(), args.own_rules());
     if args.names.is_empty() {
-        all = of_profile(args.profile, args.rules)?;
+        all = of_profile(args.profile, rules)?;
     }
     for name in &args.names {
         let Some(scenario) = model::built_in(name).filter(|it| it.kind != Kind::Protocol) else {
-            let runs = select::runs(std::slice::from_ref(name), args.rules).map_err(of_a_broker)?;
+            let runs = select::runs(std::slice::from_ref(name), rules).map_err(of_a_broker)?;
             all.extend(runs.into_iter().map(Comparison::of_protocol));
             continue;
         };
         require_replay(&scenario)?;
-        let runs = Vec::from_iter(Comparison::of(&scenario, args.rules, EXHAUSTIVE));
+        let runs = Vec::from_iter(Comparison::of(&scenario, rules, EXHAUSTIVE));
         if runs.is_empty() {
             return Err(select::not_under_these(name, scenario.rule_sets()));
         }
         all.extend(runs);
     }
-    all.sort_by_key(|comparison| comparison.scenario.kind);
+    // The protocol model has most of the states, so a divergence of any other is reported without waiting for it.
+    all.sort_by_key(|comparison| Reverse(comparison.scenario.kind));
     match args.shard {
         Some(shard) => shard.select(all),
         None => Ok(all),

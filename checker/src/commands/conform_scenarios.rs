@@ -36,7 +36,7 @@ pub(super) fn resolve(args: &Conform) -> Result<(Conform, Vec<String>), Failure>
     warnings.extend(entries.iter().filter_map(rule_change_warning));
     for run in entries
         .iter()
-        .flat_map(|entry| select::runs_of(entry, args.rules))
+        .flat_map(|entry| select::runs_of(entry, args.own_rules()))
     {
         let options = run::options(&run.0.name, &Limits::default(), 1, false);
         let idle = idle::search(&run.clone().into(), &options)?

@@ -52,12 +52,6 @@ pub(super) fn text(rows: &[Row<'_>], is_verbose: bool) -> String {
     text
 }
 
-/// What a comparison under Kafka's rules lacks, so that both sides can violate a property that the whole broker keeps.
-pub(super) const WITHOUT_NODE: &str = "\
-Both sides lack the repairs that our broker makes outside its state machines,
-such as the connection fence. `--rules fencepost` compares with them.
-";
-
 /// What the runs establish if none has failed.
 pub(super) fn established(rows: &[Row<'_>]) -> String {
     let mut text = "\nEstablished, within the bounds of each scenario:\n".to_owned();

@@ -15,6 +15,7 @@ mod conform_journal;
 mod conform_lockstep;
 pub(crate) mod conform_plan;
 mod conform_scenarios;
+mod conform_scope;
 mod conform_summary;
 mod man;
 mod record;

@@ -1,6 +1,7 @@
 //! Which scenarios are run in lockstep.
 
 use fencepost_spec::scenario::RuleSet::{self, Tv1, Tv2, Upgrade};
+use fencepost_spec::scenario::Variant;
 
 /// A scenario under a rule set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -152,7 +153,8 @@ const ONE_STATE: &[Case] = &[
 
 /// Whether this run requires exactly one production state per model state.
 pub(super) fn keeps_one_state(scenario: &str, rules: &str) -> bool {
-    let is_it = |case: &Case| case.scenario == scenario && case.rules.name() == rules;
+    let names = |case: &Case| [case.rules.name(), Variant::Fencepost.name(case.rules)];
+    let is_it = |case: &Case| case.scenario == scenario && names(case).contains(&rules);
     ONE_STATE.iter().any(is_it)
 }
 

@@ -1,7 +1,6 @@
 //! Model steps that production cannot take, or takes in another form.
 
 use super::{Excluded, StepFrame};
-use fencepost_spec::actors::Step;
 use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_spec::actors::group::GroupState;
 use fencepost_spec::message::Message;
@@ -29,16 +28,12 @@ pub(crate) const LOST_MEMBERSHIP: Excluded = Excluded {
     reason: "the model's group keeps the change, and production's log loses it",
 };
 
-/// Why production cannot take this step. The first three are deviations, which only a run under Kafka's own rules reaches.
+/// Why production cannot take this step. The first two are deviations, which only a run under Kafka's own rules reaches.
 pub(super) fn beyond(frame: &StepFrame<'_>, action: &Action) -> Option<Excluded> {
     let (what, reason) = match *action {
         Action::FindNoLeader(_) if frame.rules.markers.drop_leaderless => (
             "marker for a partition without a leader",
             "Kafka 4.4.0 drops it; production deliberately retries it",
-        ),
-        Action::Compact(partition) if outruns_follower(frame, partition) => (
-            "removal of a marker that a replica has not fetched",
-            "Kafka 4.4.0 removes it; production deliberately replicates every marker",
         ),
         Action::Deliver {
             message: Message::EndTxn(request),
@@ -95,13 +90,6 @@ fn awaits_application(frame: &StepFrame<'_>) -> bool {
     pending.any(|offset| offset.decided)
 }
 
-fn outruns_follower(frame: &StepFrame<'_>, partition: PartitionIndex) -> bool {
-    let mut rules = frame.rules.storage.clone();
-    rules.compact_after_replicas = true;
-    let mut partition = (*frame.before.partitions[usize::from(partition.0)]).clone();
-    partition.run_cleaner(&rules) == Step::NotEnabled
-}
-
 /// How production takes this step, if it has no exact counterpart. The search continues after it.
 pub(crate) fn adaptation(frame: &StepFrame<'_>, action: &Action) -> Option<Excluded> {
     let state = frame.before;
@@ -113,10 +101,6 @@ pub(crate) fn adaptation(frame: &StepFrame<'_>, action: &Action) -> Option<Exclu
         .as_ref()
         .is_some_and(|group| group.state != GroupState::Stable);
     let (what, reason) = match action {
-        Action::Compact(_) => (
-            "emptied batches, and markers that decide no record",
-            "the model's cleaner leaves the last batch; production, like Kafka, leaves the producer's last batch or marker",
-        ),
         Action::PrepareRebalance
         | Action::CompleteRebalance(_)
         | Action::ExpireMember

@@ -7,7 +7,7 @@ use fencepost::batch::RecordBatch;
 use fencepost_spec::actors::consumer::{ConsumerStep, FetchStage};
 use fencepost_spec::actors::partition::Record;
 use fencepost_spec::system::{Action, System};
-use fencepost_spec::types::*;
+use fencepost_spec::types::Ghost;
 use std::fmt::Debug;
 
 /// The result of one consumer step on both sides.
@@ -50,11 +50,7 @@ pub(crate) fn compare_read(
     let read = match (step, reader.fetch.map(|fetch| fetch.stage)) {
         (ConsumerStep::Seek(_), _) => return Ok(None),
         (ConsumerStep::ReadBound, _) => {
-            let mut bound = map::spec_offset(replica.core()?.fetch_bound(isolation))?;
-            if reader.isolation == IsolationLevel::ReadCommitted {
-                // Production has applied its whole log.
-                bound = bound.min(model.applied);
-            }
+            let bound = map::spec_offset(replica.core()?.fetch_bound(isolation))?;
             let expected = model.upper_bound(rules, reader.isolation);
             Read::of(expected.map(|bound| bound.upper), Some(bound))
         }

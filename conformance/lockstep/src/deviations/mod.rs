@@ -20,9 +20,11 @@ pub struct Deviation {
 }
 
 pub(crate) const COMPACTION: Deviation = Deviation::of(&ours::COMPACTION);
+pub(crate) const CLEANER: Deviation = Deviation::of(&ours::CLEANER);
 pub(crate) const UNCLEAN_ELECTION: Deviation = Deviation::of(&ours::UNCLEAN_ELECTION);
 pub(crate) const LAGGING_MEMBER: Deviation = Deviation::of(&ours::LAGGING_MEMBER);
 pub(crate) const DEPOSED_GROUP: Deviation = Deviation::of(&ours::DEPOSED_GROUP);
+pub(crate) const APPLIED_MARKER: Deviation = Deviation::of(&ours::APPLIED_MARKER);
 pub(crate) const ONE_THREAD: Deviation = Deviation::of(&ours::ONE_THREAD);
 
 /// Lockstep excludes these errors from a model that has the repair.
@@ -110,9 +112,10 @@ impl Deviation {
     }
 }
 
-/// The rules for keepPreparedTxn and snapshots, which a walk of a large scenario has even if it keeps Kafka's other rules.
-pub fn walk_settings() -> [Setting; 3] {
+/// The rules for keepPreparedTxn, compaction and snapshots, which a walk of a large scenario has even if it keeps Kafka's other rules.
+pub fn walk_settings() -> [Setting; 4] {
     let differences = [
+        ours::CLEANER,
         ours::KEEP_PREPARED,
         ours::SNAPSHOTS,
         ours::UNREPLICATED_SNAPSHOT,
@@ -128,7 +131,8 @@ pub fn deviations(entry: &Entry, rules: RuleSet) -> Vec<Deviation> {
         Scope::StateMachines(affects) => affects(&scenario, &rules),
         // Our producer cannot act as another library, so the model's producer then drives both sides.
         Scope::Producer(affects) => !entry.clients().are_named() && affects(&scenario, &rules),
-        Scope::DefaultFix | Scope::Node | Scope::Adapted(_) => false,
+        Scope::OneStep(affects) => affects(&scenario),
+        Scope::DefaultFix | Scope::Node(..) | Scope::Adapted(_) => false,
     });
     let is_missing = |deviation: &Deviation| !protocol_fixes::is_in_effect(deviation.rule, &rules);
     let all = applying.chain(Deviation::default_fixes());
@@ -137,7 +141,7 @@ pub fn deviations(entry: &Entry, rules: RuleSet) -> Vec<Deviation> {
 
 /// The rules of our broker that lockstep does not apply, because they are outside the state machines.
 pub(crate) fn outside_lockstep() -> Vec<Deviation> {
-    Deviation::all_in(|scope| matches!(scope, Scope::Node)).collect()
+    Deviation::all_in(|scope| matches!(scope, Scope::Node(..))).collect()
 }
 
 /// Whether a deviation may remove one of the run's known violations.
@@ -151,7 +155,10 @@ pub(crate) fn may_repair(entry: &Entry, rules: RuleSet) -> bool {
         return true;
     }
     let remedy = known_violations::cause(entry, rules).and_then(|cause| cause.remedy);
-    deviations(entry, rules).iter().any(|deviation| {
+    let mut deviations = deviations(entry, rules);
+    // It changes only how long an OffsetFetch waits.
+    deviations.retain(|deviation| *deviation != APPLIED_MARKER);
+    deviations.iter().any(|deviation| {
         let is_default_fix = Deviation::default_fixes().any(|fix| fix == *deviation);
         !is_default_fix || remedy.is_none_or(|remedy| remedy.contains(deviation.rule))
     })

@@ -25,8 +25,6 @@ impl Clock {
     pub const ID_EXPIRATION_MS: i64 = 604_800_000;
     /// `producer.id.expiration.ms` of data partitions.
     pub const PRODUCER_EXPIRATION_MS: i64 = 86_400_000;
-    /// The default `delete.retention.ms`.
-    pub(crate) const DELETE_RETENTION_MS: i64 = 86_400_000;
     /// `offsets.retention.minutes`.
     pub const OFFSETS_RETENTION_MS: i64 = 604_800_000;
 

@@ -50,6 +50,8 @@ pub fn normal_partition(partition: &Partition, offsets: bool) -> Partition {
     partition.known_coordinator = Default::default();
     partition.pace = Default::default();
     partition.follower = None;
+    // Only a trace of Kafka has a record that is not applied. A fetch that it holds back still differs.
+    partition.applied = partition.log_end;
     partition.unreplicated.sort_unstable();
     for record in &mut partition.log {
         record.ghost = Ghost::NONE;
@@ -81,8 +83,8 @@ pub fn normal_partition(partition: &Partition, offsets: bool) -> Partition {
     partition
 }
 
-/// A group after every marker that is in its log: the implementation applies a marker in the step that appends it.
-/// The group of a state after every marker, each of which decides the offset that precedes it in the log.
+/// The group without its queue of markers. Under our broker's rules these only await their acknowledgement, and in a trace of Kafka
+/// they are applied first.
 pub(crate) fn applied_group(state: &Actors, ctx: &Context<'_>) -> Option<Group> {
     let mut group = Group::clone(state.group.as_ref()?);
     let offsets = state.offsets_partition()?;

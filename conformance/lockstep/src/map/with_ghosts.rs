@@ -6,11 +6,11 @@ use fencepost_spec::system::{Actors, World};
 use fencepost_spec::types::Ghost;
 
 /// Production's state, with the ghost variables (matched by position) and the harness's own fields copied from the model.
-/// Producers' `batches` are neither compared nor checked when snapshots are taken, or on the offsets partition.
-pub(crate) fn with_ghosts(model: &Actors, mut found: Actors, leaves_batches: bool) -> Actors {
+/// Producers' `batches` are neither compared nor checked on the offsets partition.
+pub(crate) fn with_ghosts(model: &Actors, mut found: Actors) -> Actors {
     let offsets = model.offsets_partition().map(|partition| partition.index);
     for (found, model) in found.partitions.iter_mut().zip(&model.partitions) {
-        if leaves_batches || offsets == Some(model.index) {
+        if offsets == Some(model.index) {
             place_batches(model, found);
         }
         found.known_coordinator = model.known_coordinator;

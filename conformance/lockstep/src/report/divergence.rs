@@ -239,7 +239,7 @@ fn broken_by_production(
     production: &Actors,
 ) -> Vec<&'static str> {
     let mut found = after.clone();
-    found.world = with_ghosts(after, production.clone(), false);
+    found.world = with_ghosts(after, production.clone());
     let violated =
         |state: &system::State| world.violated_by_actors(state) | world.violated_invariants(state);
     names(violated(&found) & !violated(after))

@@ -26,16 +26,8 @@ pub enum Exclusion {
     DecidedPartitions,
     /// Sequences on the offsets partition.
     OffsetsSequences,
-    /// A marker that is appended but not yet applied.
+    /// A marker that Kafka's group has appended but not yet applied. Only the replay of a trace of Kafka has one.
     MarkerAhead,
-    /// No run reports this: both sides return the same error codes after keepPreparedTxn.
-    KeptIdentity,
-    /// TV1 EndTxn after keepPreparedTxn.
-    KeptTv1,
-    /// Batches that Kafka drops when it recovers from a snapshot.
-    SnapshotBatches,
-    /// Applied state that lags behind the log.
-    Applied,
     /// An action that production has no counterpart for.
     Action(Excluded),
 }
@@ -54,9 +46,6 @@ impl Exclusion {
         Self::Ghost,
         Self::DecidedPartitions,
         Self::OffsetsSequences,
-        Self::MarkerAhead,
-        Self::SnapshotBatches,
-        Self::Applied,
     ];
 
     /// A description of what is excluded.
@@ -68,14 +57,6 @@ impl Exclusion {
             Self::DecidedPartitions => "partitions of a decided transaction in memory",
             Self::OffsetsSequences => "sequences on the offsets partition",
             Self::MarkerAhead => "OffsetFetch between a marker's append and its application",
-            Self::KeptIdentity => {
-                "error code for a wrong producer ID or epoch after keepPreparedTxn"
-            }
-            Self::KeptTv1 => "TV1 EndTxn after keepPreparedTxn",
-            Self::SnapshotBatches => {
-                "cached batches other than the last, in scenarios with snapshots"
-            }
-            Self::Applied => "records appended but not yet applied",
             Self::Action(excluded) => excluded.what,
         }
     }
@@ -93,18 +74,6 @@ impl Exclusion {
                 "the model numbers pending offsets; records of the offsets partition have no sequences"
             }
             Self::MarkerAhead => "production applies a marker in the step that appends it",
-            Self::KeptIdentity => {
-                "KIP-939 does not specify it, and Kafka 4.4 does not support keepPreparedTxn"
-            }
-            Self::KeptTv1 => {
-                "KIP-939 does not specify it: production deliberately requires EndTxn v5, and the model uses the TV1 table"
-            }
-            Self::SnapshotBatches => {
-                "production's snapshots retain them; Kafka's have only each producer's last batch"
-            }
-            Self::Applied => {
-                "production applies a record in the step that appends it, so the harness caps its last stable offset"
-            }
             Self::Action(excluded) => excluded.reason,
         }
     }
@@ -114,16 +83,13 @@ impl Exclusion {
     /// Whether the two sides' states differ after it, so that the search cannot continue from there.
     pub fn cuts(self) -> bool {
         match self {
-            Self::KeptTv1 | Self::Action(_) => true,
+            Self::Action(_) => true,
             Self::Environment
             | Self::Client(_)
             | Self::Ghost
             | Self::DecidedPartitions
             | Self::OffsetsSequences
-            | Self::MarkerAhead
-            | Self::KeptIdentity
-            | Self::SnapshotBatches
-            | Self::Applied => false,
+            | Self::MarkerAhead => false,
         }
     }
 }

@@ -3,11 +3,11 @@
 use crate::{Deviation, Divergence, ReplayError};
 use stateright::Model;
 
-/// Each choice is the index of an enabled action of `kafka`. `fixed` is the same model with Fencepost's rule, and `follow`
+/// Each choice is the index of an enabled action of `kafka`. `fixed` has the same model with each of Fencepost's rules, and `follow`
 /// compares production along a path.
 pub(crate) fn replay_path<M: Model<State: PartialEq, Action: PartialEq>>(
     kafka: &M,
-    fixed: Option<(&M, Deviation)>,
+    fixed: &[(M, Deviation)],
     choices: &[usize],
     follow: impl FnOnce(&[M::Action]) -> Option<Divergence>,
 ) -> Result<usize, ReplayError> {
@@ -16,9 +16,8 @@ pub(crate) fn replay_path<M: Model<State: PartialEq, Action: PartialEq>>(
     let mut outcome = Ok(choices.len());
     for choice in choices {
         let step = kafka.next_steps(&state).swap_remove(*choice);
-        if let Some((fixed, deviation)) = fixed
-            && !fixed.next_steps(&state).contains(&step)
-        {
+        let differs = |(fixed, _): &&(M, Deviation)| !fixed.next_steps(&state).contains(&step);
+        if let Some((_, deviation)) = fixed.iter().find(differs) {
             outcome = Err(ReplayError::Excluded {
                 step: path.len() + 1,
                 what: deviation.rule,

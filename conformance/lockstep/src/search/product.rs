@@ -9,7 +9,7 @@ use crate::map::with_ghosts;
 use crate::report::divergence::Location;
 use crate::report::run::{HiddenRow, Properties, crash_rows, rows};
 use crate::step::Comparison;
-use crate::step::compare::{abstracted, applied, rejected, takes_snapshots};
+use crate::step::compare::{abstracted, applied, rejected};
 use crate::{Case, Counters, Divergence, Mismatch, PropertyVerdicts, Report, Run, Tamper};
 use fencepost_search::Fingerprint;
 use fencepost_spec::properties::Id;
@@ -407,6 +407,6 @@ fn both_sides(
     let found = abstracted(&frame, &state.world, &cache.production(machines)).map_err(rejected)?;
     let model = with_markers_applied(cache.lockstep, state);
     let mut production = state.clone();
-    production.world = with_ghosts(&model.world, found, takes_snapshots(&frame));
+    production.world = with_ghosts(&model.world, found);
     Ok([model, production])
 }

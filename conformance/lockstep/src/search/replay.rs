@@ -1,6 +1,6 @@
 //! Replays one trace on both sides.
 
-use crate::deviations::protocol_fixes;
+use crate::deviations::{APPLIED_MARKER, protocol_fixes};
 use crate::report::divergence::Location;
 use crate::step::Comparison;
 use crate::{Counters, Deviation, Divergence, Edge, Exclusion, Exclusions, Mismatch, deviations};
@@ -54,10 +54,10 @@ pub fn deviation_at(trace: &TraceFile, step: usize, what: &str) -> Option<Deviat
 }
 
 /// The first step that the model disables or takes differently under one of Fencepost's rules. Production turns off
-/// the fixes that have a switch, and so follows the trace there.
+/// the fixes that have a switch, and so follows the trace there. It also follows a marker that Kafka's group applies later.
 fn first_deviation(trace: &TraceFile, actions: &[Action]) -> Option<(usize, Deviation)> {
     changed_steps(trace, actions, deviations(&trace.scenario, trace.rules))
-        .filter(|(_, deviation)| !protocol_fixes::has_switch(deviation.rule))
+        .filter(|(_, it)| !protocol_fixes::has_switch(it.rule) && *it != APPLIED_MARKER)
         .min_by_key(|(step, _)| *step)
 }
 
@@ -221,10 +221,6 @@ fn leaves_a_client_out(trace: &TraceFile) -> bool {
             | Exclusion::DecidedPartitions
             | Exclusion::OffsetsSequences
             | Exclusion::MarkerAhead
-            | Exclusion::KeptIdentity
-            | Exclusion::KeptTv1
-            | Exclusion::SnapshotBatches
-            | Exclusion::Applied
             | Exclusion::Action(_) => false,
         })
 }

@@ -175,6 +175,7 @@ impl<'a> StepCache<'a> {
         let routing: List<_, 8> = producers.chain(partitions).collect();
         let offsets = state.coordinators.len() + state.partitions.len() - 1;
         let lockstep = self.lockstep;
+        lockstep.compare_admissions(state, || self.production(origin.machines))?;
         let mut count = 0;
         for (message, broker) in requests(&lockstep.model, state) {
             let recipient = broker.map_or(offsets, |broker| usize::from(broker.0));

@@ -1,12 +1,11 @@
 //! Compares the states of the two sides.
 
-use super::compacted::{align, align_log};
 use crate::actors::{Difference, Production, StepFrame};
 use crate::map::{applied_group, normal_coordinator, normal_group, normal_partition};
 use crate::{Counters, Exclusion, Exclusions, Mismatch};
 use fencepost_spec::actors::Context;
 use fencepost_spec::actors::partition::{Partition, Record};
-use fencepost_spec::system::{Actors, Fault, World};
+use fencepost_spec::system::{Actors, World};
 use fencepost_spec::types::{Ghost, List};
 use std::ops::DerefMut;
 use std::sync::Arc;
@@ -22,9 +21,6 @@ pub(crate) fn normal(frame: &StepFrame<'_>, state: &Actors) -> Actors {
     for partition in &mut state.partitions {
         let offsets = frame.scenario.offsets && partition.index.0 == frame.scenario.partitions;
         **partition = normal_partition(partition, offsets);
-        if takes_snapshots(frame) {
-            forget_batches(partition);
-        }
     }
     state.group = group.map(|group| normal_group(group).into());
     state
@@ -91,17 +87,7 @@ fn abstract_into(
     }
     for (at, replica) in production.replicas().iter().enumerate() {
         if !since.is_some_and(|step| step.kept_partition(at)) {
-            // Production applies a record when it appends it, so it takes over the model's lag.
-            let mut applied = None;
-            if frame.scenario.pace.apply_lag {
-                applied = Some(state.partitions[at].applied);
-            }
-            let mut found = replica.abstract_state(applied)?;
-            if takes_snapshots(frame) {
-                forget_batches(&mut found);
-            }
-            align(&state.partitions[at], &mut found);
-            differs |= replace(&mut state.partitions[at], found);
+            differs |= replace(&mut state.partitions[at], replica.abstract_state()?);
         }
     }
     for (client, producer) in production.clients().iter().zip(&mut state.producers) {
@@ -112,11 +98,7 @@ fn abstract_into(
         && !since.is_some_and(Since::kept_offsets)
     {
         let at = usize::from(frame.scenario.partitions);
-        let mut found = offsets.abstract_partition()?;
-        if frame.scenario.pace.apply_lag {
-            found.applied = state.partitions[at].applied;
-        }
-        differs |= replace(&mut state.partitions[at], found);
+        differs |= replace(&mut state.partitions[at], offsets.abstract_partition()?);
         let group = Some(offsets.abstract_group()?.into());
         differs |= state.group != group;
         state.group = group;
@@ -144,22 +126,6 @@ pub(crate) fn abstracted(
     Ok(state)
 }
 
-pub(crate) fn takes_snapshots(frame: &StepFrame<'_>) -> bool {
-    frame.scenario.budgets.left(Fault::Snapshot) > 0
-}
-
-/// Keeps only each producer's last batch, which is all that Kafka's snapshots have. Production's snapshots have more.
-pub(crate) fn forget_batches(partition: &mut Partition) {
-    let in_snapshot = partition
-        .snapshot
-        .iter_mut()
-        .flat_map(|snapshot| &mut snapshot.producers);
-    for entry in partition.producers.iter_mut().chain(in_snapshot) {
-        let forgotten = entry.batches.len().saturating_sub(1);
-        entry.batches.drain(..forgotten);
-    }
-}
-
 /// Compares the model's state after a step with production's. Returns production's state, abstracted and in normal form.
 pub(crate) fn compare(
     frame: &StepFrame<'_>,
@@ -168,7 +134,7 @@ pub(crate) fn compare(
     since: Option<Since<'_>>,
     counters: &mut Counters,
 ) -> Result<Actors, Mismatch> {
-    count(frame, after, &mut counters.exclusions);
+    count(after, &mut counters.exclusions);
     compare_actors(frame, after, production, since)
 }
 
@@ -207,16 +173,13 @@ pub(crate) fn compare_actors(
     Ok(found)
 }
 
-fn compare_follower(model: &Partition, mut found: Option<List<Record, 6>>) -> Result<(), Mismatch> {
+fn compare_follower(model: &Partition, found: Option<List<Record, 6>>) -> Result<(), Mismatch> {
     let ghost = Ghost::NONE;
     let expected: Option<List<Record, 6>> = model.follower.as_ref().map(|log| {
         log.iter()
             .map(|record| Record { ghost, ..*record })
             .collect()
     });
-    if let (Some(expected), Some(found)) = (&expected, &mut found) {
-        align_log(expected, found);
-    }
     if found == expected {
         return Ok(());
     }
@@ -232,7 +195,7 @@ pub(crate) fn rejected(difference: Difference) -> Mismatch {
 }
 
 /// Counts the exclusions that apply to this comparison.
-pub(crate) fn count(frame: &StepFrame<'_>, after: &Actors, exclusions: &mut Exclusions) {
+pub(crate) fn count(after: &Actors, exclusions: &mut Exclusions) {
     exclusions.record(Exclusion::Ghost);
     let decided = after
         .coordinators
@@ -253,15 +216,5 @@ pub(crate) fn count(frame: &StepFrame<'_>, after: &Actors, exclusions: &mut Excl
             .any(|entry| !entry.batches.is_empty())
     {
         exclusions.record(Exclusion::OffsetsSequences);
-    }
-    let mut producers = after
-        .partitions
-        .iter()
-        .flat_map(|partition| &partition.producers);
-    if takes_snapshots(frame) && producers.any(|entry| entry.batches.len() > 1) {
-        exclusions.record(Exclusion::SnapshotBatches);
-    }
-    if frame.scenario.pace.apply_lag {
-        exclusions.record(Exclusion::Applied);
     }
 }

@@ -75,6 +75,8 @@ impl Comparison {
             }
             // The coordinator gets the model's response. A probe compares the other rare errors with it.
             MarkerFails(..) => Counterpart::Environment,
+            // No state machine sees the request. The replay of the connections model compares the node's own rejections.
+            RejectRequest { .. } => Counterpart::Environment,
             MoveGroup(_) => Counterpart::OffsetsFailOver,
             FetchFromDeposedGroup(_) => Counterpart::Excluded(DEPOSED_GROUP.excluded()),
         }

@@ -2,8 +2,7 @@
 //! recovered from the bytes alone must equal the result of the model's load or recovery at that point.
 
 use super::Comparison;
-use super::compacted::align;
-use super::compare::{forget_batches, rejected, takes_snapshots};
+use super::compare::rejected;
 use crate::actors::{Difference, Moment, Production, RecoveredPartition, StepFrame, Write};
 use crate::map::{normal_coordinator, normal_group, normal_partition, spec_transactional_id};
 use crate::{CrashPoints, Mismatch, WriteKind};
@@ -12,7 +11,6 @@ use fencepost::records::transaction_log::TransactionLogKey;
 use fencepost_search::Fingerprint;
 use fencepost_spec::actors::coordinator::Coordinator;
 use fencepost_spec::actors::group::Group;
-use fencepost_spec::actors::partition::Partition;
 use fencepost_spec::actors::{Context, Out, Step};
 use fencepost_spec::message::{AppendTxnRecord, Message};
 use fencepost_spec::system::Actors;
@@ -131,10 +129,8 @@ fn crash_at(
                 Moment::After => taken.model.1,
             };
             let expected = recovered_partition(frame, state, *partition);
-            let lags = frame.scenario.pace.apply_lag;
-            let applied = lags.then_some(expected.partition.applied);
-            let found = before.partitions_after_crash(after, write, moment, applied)?;
-            Ok(differing_partition(frame, &expected, found))
+            let found = before.partitions_after_crash(after, write, moment)?;
+            Ok(differing_partition(&expected, found))
         }
     }
 }
@@ -214,16 +210,9 @@ fn recovered_partition(
         group = crate::map::applied_group(state, &ctx);
     }
     RecoveredPartition {
-        partition: compared(frame, normal_partition(&recovered, is_offsets)),
+        partition: normal_partition(&recovered, is_offsets),
         offsets: group.map(|group| without_members(normal_group(group))),
     }
-}
-
-fn compared(frame: &StepFrame<'_>, mut partition: Partition) -> Partition {
-    if takes_snapshots(frame) {
-        forget_batches(&mut partition);
-    }
-    partition
 }
 
 /// Members rejoin through their own requests, so they are not compared.
@@ -248,16 +237,9 @@ fn without_members(group: Group) -> Group {
 
 /// Finds the first recovered partition that differs from the model's.
 fn differing_partition(
-    frame: &StepFrame<'_>,
     expected: &RecoveredPartition,
     recovered: Vec<RecoveredPartition>,
 ) -> Differing {
-    for mut found in recovered {
-        found.partition = compared(frame, found.partition);
-        align(&expected.partition, &mut found.partition);
-        if found != *expected {
-            return Some((format!("{expected:?}"), format!("{found:?}")));
-        }
-    }
-    None
+    let found = recovered.into_iter().find(|found| found != expected)?;
+    Some((format!("{expected:?}"), format!("{found:?}")))
 }

@@ -103,7 +103,7 @@ impl Comparison {
     /// Counts the parts of a state that are not compared. Unlike the rest of a step, that depends on all its actors.
     pub(crate) fn count_excluded_fields(&self, state: &Actors, counters: &mut Counters) {
         if self.compares {
-            count(&self.frame(state), state, &mut counters.exclusions);
+            count(state, &mut counters.exclusions);
         }
     }
 

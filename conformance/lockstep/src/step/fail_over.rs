@@ -3,8 +3,7 @@
 //! The model's new leader rebuilds its state from the log, and so does the replica that the run continues with. A running
 //! replica rolls its state back instead, which must give the same result.
 
-use super::compacted::is_compacted;
-use super::compare::{forget_batches, rejected, takes_snapshots};
+use super::compare::rejected;
 use crate::Mismatch;
 use crate::actors::{Production, StepFrame};
 use crate::map::normal_partition;
@@ -25,7 +24,8 @@ pub(crate) fn compare_truncated(
         return Ok(());
     }
     // Rolling back keeps the producer state of removed batches, and replaying the log does not.
-    if is_compacted(&frame.before.partitions[index]) {
+    if frame.before.budgets.left(Fault::Compaction) < frame.scenario.budgets.left(Fault::Compaction)
+    {
         return Ok(());
     }
     let mut recovered = model.partitions[index].clone();
@@ -35,9 +35,7 @@ pub(crate) fn compare_truncated(
         .truncated_leaders()
         .map_err(rejected)?
     {
-        let found = leader
-            .abstract_state(Some(expected.applied))
-            .map_err(rejected)?;
+        let found = leader.abstract_state().map_err(rejected)?;
         let found = comparable(frame, found);
         if found != expected {
             return Err(Mismatch::Value {
@@ -52,17 +50,15 @@ pub(crate) fn compare_truncated(
 
 fn comparable(frame: &StepFrame<'_>, mut partition: Partition) -> Partition {
     partition.snapshot = None;
-    if takes_snapshots(frame) {
-        forget_batches(&mut partition);
-    }
     // Replaying the log restores expired producers and truncating does not. Open transactions never expire.
     if frame.scenario.budgets.left(Fault::Eviction) > 0 {
-        forget_batches(&mut partition);
         partition
             .producers
             .retain(|producer| producer.open.is_some());
         for producer in &mut partition.producers {
             producer.coordinator_epoch = None;
+            let earlier = producer.batches.len().saturating_sub(1);
+            producer.batches.drain(..earlier);
         }
     }
     partition

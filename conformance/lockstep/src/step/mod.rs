@@ -3,8 +3,8 @@
 //! `counterpart.rs` decides what an action is for production, `edge.rs` gives the verdict on the whole step, and `delivery.rs`
 //! compares each of the deliveries that it consists of.
 
+mod admission;
 mod client;
-pub(crate) mod compacted;
 pub(crate) mod compare;
 mod comparison;
 pub(crate) mod counterpart;

@@ -28,6 +28,7 @@ impl Comparison {
             let rejection = self.rejection(state, &action, production, counters);
             count += u64::from(rejection.map_err(|mismatch| (action, mismatch))?);
         }
+        self.compare_admissions(state, || production.clone())?;
         for index in (0..).take(state.consumers.len()) {
             let action = Action::Consume(index, ConsumerStep::Respond(None));
             self.compare_stall(state, index, production)

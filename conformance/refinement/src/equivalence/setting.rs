@@ -24,7 +24,7 @@ impl Setting {
         for difference in DIFFERENCES {
             let applies = match difference.scope {
                 Scope::StateMachines(_) | Scope::DefaultFix => true,
-                Scope::Producer(_) | Scope::Node => false,
+                Scope::Producer(_) | Scope::OneStep(_) | Scope::Node(..) => false,
                 Scope::Adapted(_) => difference.rule == FENCED_MARKER.rule,
             };
             if applies {

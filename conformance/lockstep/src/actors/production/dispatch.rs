@@ -3,6 +3,7 @@
 use super::pre_state::{is_offsets, partition, round};
 use super::{Production, StepFrame, StepOutput};
 use crate::actors::{ClientInput, Difference, Offsets, Outbox, limits};
+use crate::map;
 use fencepost::error_code::ErrorCode as ImplError;
 use fencepost_spec::system::Action;
 use fencepost_spec::types::*;
@@ -87,7 +88,11 @@ impl Production {
             Action::DeleteTopic(p) => self.replica(p)?.delete(&mut out)?,
             Action::Materialise => self.offsets_mut()?.materialise(&mut out)?,
             Action::ExpireOffsets => self.offsets_mut()?.expire(&mut out)?,
-            Action::Compact(p) => self.replica(p)?.compact(partition(frame.before, p))?,
+            Action::Compact(p) => {
+                let pass = partition(frame.before, p).next_pass(frame.rules);
+                let (closed, retain_from) = (map::offset(pass.end), map::offset(pass.retain_from));
+                self.replica(p)?.clean(Some(closed), retain_from)?;
+            }
             Action::FollowerFetch(p) if is_offsets(frame, p) => self.offsets_mut()?.follow()?,
             Action::Promote(p) if is_offsets(frame, p) => self.offsets_mut()?.promote(&mut out)?,
             Action::FollowerFetch(p) => self.replica(p)?.follow(partition(frame.before, p))?,

@@ -1,5 +1,6 @@
 //! The whole production side of a scenario, and one step of it.
 
+mod admission;
 mod deliver;
 mod dispatch;
 mod machines;

@@ -33,8 +33,7 @@ impl Production {
         recovered.collect()
     }
 
-    /// The partitions that can result from a crash during a write between this state and `after`. `applied` is the offset up to
-    /// which consumers are served, if that lags.
+    /// The partitions that can result from a crash during a write between this state and `after`.
     ///
     /// # Errors
     /// [`Difference`] if one fails to recover.
@@ -43,7 +42,6 @@ impl Production {
         after: &Self,
         write: &Write,
         moment: Moment,
-        applied: Option<Offset>,
     ) -> Result<Vec<RecoveredPartition>, Difference> {
         let (partition, batch) = match write {
             Write::TransactionState { .. } => return Ok(Vec::new()),
@@ -57,7 +55,7 @@ impl Production {
         };
         let (Some(replica), Some(old)) = (after.replicas().get(at), known.replicas().get(at))
         else {
-            return offsets_after_crash((after, known), batch, moment, applied);
+            return offsets_after_crash((after, known), batch, moment);
         };
         let end = batch.map_or(replica.core()?.log().end_offset(), RecordBatch::base_offset);
         let mut disk = Disk::below(
@@ -81,7 +79,7 @@ impl Production {
             }
             let replica = replica.recovered(&disk)?;
             Ok(RecoveredPartition {
-                partition: replica.abstract_state(applied)?,
+                partition: replica.abstract_state()?,
                 offsets: None,
             })
         });
@@ -93,7 +91,6 @@ fn offsets_after_crash(
     (after, known): (&Production, &Production),
     batch: Option<&RecordBatch>,
     moment: Moment,
-    applied: Option<Offset>,
 ) -> Result<Vec<RecoveredPartition>, Difference> {
     let missing = || Difference::Missing("batch of the offsets partition".to_owned());
     let offsets = after.offsets();
@@ -108,10 +105,8 @@ fn offsets_after_crash(
         let mut disk = disk.clone();
         disk.log.extend_from_slice(&cut);
         let offsets = offsets.recovered(&disk)?;
-        let mut partition = offsets.abstract_partition()?;
-        partition.applied = applied.unwrap_or(partition.applied);
         Ok(RecoveredPartition {
-            partition,
+            partition: offsets.abstract_partition()?,
             offsets: Some(offsets.abstract_offsets()?),
         })
     });

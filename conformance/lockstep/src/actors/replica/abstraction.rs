@@ -15,7 +15,7 @@ impl Replica {
     ///
     /// # Errors
     /// [`Difference`] for a state that the model cannot represent.
-    pub fn abstract_state(&self, applied: Option<Offset>) -> Result<s::Partition, Difference> {
+    pub fn abstract_state(&self) -> Result<s::Partition, Difference> {
         let empty = s::Partition::new(self.index, Default::default());
         let mut partition = match &self.state {
             State::Deleted { is_restarting } => s::Partition {
@@ -32,13 +32,34 @@ impl Replica {
                 ..abstract_leading_without_log(empty, core, &self.disconnected)?
             },
         };
-        partition.applied = applied.unwrap_or(partition.log_end);
+        partition.applied = partition.log_end;
+        start_aborts_at_remaining_batches(&mut partition);
         partition.snapshot = match &self.snapshot {
             None => None,
             Some(snapshot) => Some(Box::new(abstract_snapshot(snapshot)?)),
         };
         Ok(partition)
     }
+}
+
+/// Production's index has a transaction's original first offset, and the model's the first that compaction has left. No fetch can
+/// tell them apart. An entry without any batch is superfluous until the cleaner reaches its marker, and wrong afterwards.
+fn start_aborts_at_remaining_batches(partition: &mut s::Partition) {
+    let log = &partition.log;
+    partition.aborted.retain_mut(|txn| {
+        let first = log.iter().find(|it| {
+            it.identity.producer_id == txn.producer_id
+                && (txn.first..=txn.last).contains(&it.offset)
+        });
+        match first {
+            Some(batch) if !batch.is_marker() => {
+                txn.first = batch.offset;
+                true
+            }
+            Some(marker) => marker.has_delete_horizon(),
+            None => true,
+        }
+    });
 }
 
 fn abstract_stopped(empty: s::Partition, stopped: &Stopped) -> Result<s::Partition, Difference> {
@@ -162,15 +183,9 @@ fn abstracted(
     })
 }
 
-/// Keeps only each producer's last batch, as the model and Kafka do.
 fn abstract_snapshot(snapshot: &Snapshot) -> Result<s::Snapshot, Difference> {
-    let with_last = |(id, state)| {
-        let mut entry = abstracted(id, state)?;
-        let earlier = entry.batches.len().saturating_sub(1);
-        entry.batches.drain(..earlier);
-        Ok(entry)
-    };
-    let producers = snapshot.producers.iter().map(with_last);
+    let producers = snapshot.producers.iter();
+    let producers = producers.map(|(id, state)| abstracted(id, state));
     Ok(s::Snapshot {
         offset: map::spec_offset(snapshot.offset)?,
         producers: producers.collect::<Result<_, Unmapped>>()?,

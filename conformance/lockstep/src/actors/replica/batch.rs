@@ -30,7 +30,10 @@ pub(in crate::actors) fn abstract_batch(batch: &RecordBatch) -> Result<s::Record
     let (kind, payload) = match marker {
         Some(it) => (
             s::RecordKind::Marker(map::spec_result(it.result)),
-            Payload(0),
+            match batch.delete_horizon() {
+                Some(_) => s::Record::DELETE_HORIZON,
+                None => Payload(0),
+            },
         ),
         None if batch.header().record_count == 0 => (s::RecordKind::Emptied, Payload(0)),
         None => (s::RecordKind::Data, payload(batch).ok_or_else(unmapped)?),

@@ -2,7 +2,6 @@
 
 mod abstraction;
 mod batch;
-mod cleaner;
 mod consumer;
 mod leadership;
 mod operator;

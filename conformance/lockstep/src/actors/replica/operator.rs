@@ -14,19 +14,26 @@ pub(super) fn is_operator(request: RequestId) -> bool {
 }
 
 impl Replica {
-    /// Aborts the open transaction of the lowest producer ID, with the epochs that DescribeProducers reports.
+    /// Writes the [operator's marker](Self::operator_marker).
     pub(in crate::actors) fn abort_as_operator(
         &mut self,
         frame: &StepFrame<'_>,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
+        let marker = self.operator_marker()?;
+        let marker = marker.ok_or_else(|| Difference::Missing("open transaction".to_owned()))?;
+        self.step(frame, Event::WriteTxnMarker(marker), out)
+    }
+
+    /// The marker that aborts the open transaction of the lowest producer ID, with the epochs that DescribeProducers reports.
+    pub(in crate::actors) fn operator_marker(&self) -> Result<Option<WriteTxnMarker>, Difference> {
         let core = self.core()?;
-        let (producer_id, state) = core
-            .producers()
-            .iter()
-            .find(|(_, it)| it.current_txn_first_offset.is_some())
-            .ok_or_else(|| Difference::Missing("open transaction".to_owned()))?;
-        let marker = WriteTxnMarker {
+        let mut producers = core.producers().iter();
+        let open = producers.find(|(_, it)| it.current_txn_first_offset.is_some());
+        let Some((producer_id, state)) = open else {
+            return Ok(None);
+        };
+        Ok(Some(WriteTxnMarker {
             request: RequestId(FIRST_REQUEST + core.log().end_offset().get().unsigned_abs()),
             producer_id,
             producer_epoch: state.epoch,
@@ -35,7 +42,6 @@ impl Replica {
                 .coordinator_epoch
                 .unwrap_or(CoordinatorEpoch::OPERATOR),
             transaction_version: TransactionVersion::V0,
-        };
-        self.step(frame, Event::WriteTxnMarker(marker), out)
+        }))
     }
 }

@@ -44,10 +44,15 @@ impl Replica {
         self.handle(Event::Truncate { to })
     }
 
-    /// One pass of the cleaner below the last stable offset. It leaves the markers from `retain_from` on.
-    pub(crate) fn clean(&mut self, retain_from: Offset) -> Result<(), Difference> {
+    /// One pass of the cleaner below the last stable offset, and below the end of the closed segments if that is given. It leaves
+    /// the markers from `retain_from` on.
+    pub(crate) fn clean(
+        &mut self,
+        closed: Option<Offset>,
+        retain_from: Offset,
+    ) -> Result<(), Difference> {
         let core = self.core()?;
-        let end = core.last_stable_offset();
+        let end = core.last_stable_offset().min(closed.unwrap_or(Offset::MAX));
         let stable = self
             .batches()?
             .take_while(|batch| batch.base_offset() < end);

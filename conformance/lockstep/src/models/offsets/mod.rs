@@ -91,21 +91,21 @@ impl GroupCase {
         match self.source {
             Source::Offsets(entry) => {
                 let model = entry.group(rules, None);
-                replay_path(&model, None, choices, |path| {
+                replay_path(&model, &[], choices, |path| {
                     search::follow::<_, Coordinator>(&model, path)
                 })
             }
             Source::Connections(entry) => {
                 let model = Connections::new(entry, None);
-                replay_path(&model, None, choices, |path| {
+                replay_path(&model, &[], choices, |path| {
                     search::follow::<_, Fences>(&model, path)
                 })
             }
             Source::ConsumerGroup(entry) => {
                 let kafka = || ConsumerGroup::new(entry, rules, None);
-                let fixed = kafka().fixed();
-                replay_path(&kafka(), Some((&fixed, LAGGING_MEMBER)), choices, |path| {
-                    search::follow::<_, Members>(&fixed, path)
+                let fixed = || kafka().fixed();
+                replay_path(&kafka(), &[(fixed(), LAGGING_MEMBER)], choices, |path| {
+                    search::follow::<_, Members>(&fixed(), path)
                 })
             }
         }

@@ -3,10 +3,8 @@
 use crate::Mismatch;
 use crate::actors::{Difference, Replica};
 use crate::map::{self, normal_partition};
-use crate::step::compacted::align;
 use crate::step::compare::rejected;
 use fencepost::types::LeaderEpoch;
-use fencepost_spec::actors::partition::RecordKind;
 use fencepost_spec_models::replicas::{Event, State};
 use std::collections::BTreeMap;
 
@@ -59,7 +57,7 @@ impl Followers {
                     .map(|follower| follower.log.log_end);
                 let lowest = ends.fold(before.world.partitions[0].log_end, Ord::min);
                 let replica = self.0.get_mut(&number).unwrap_or(leader);
-                replica.clean(map::offset(lowest))?;
+                replica.clean(None, map::offset(lowest))?;
             }
             _ => self.fetch(leader, (before, after))?,
         }
@@ -86,15 +84,7 @@ impl Followers {
     pub(super) fn compare(&self, model: &State) -> Result<(), Mismatch> {
         for (model, follower) in model.data_followers().iter().zip(self.0.values()) {
             let expected = normal_partition(&model.log, false);
-            let mut found = follower.abstract_state(None).map_err(rejected)?;
-            // Until the marker follows, an emptied batch opens a transaction in production, as in Kafka, and not in the model.
-            for producer in &mut found.producers {
-                let first = producer.open.and_then(|offset| expected.record_at(offset));
-                if first.is_some_and(|record| record.kind == RecordKind::Emptied) {
-                    producer.open = None;
-                }
-            }
-            align(&expected, &mut found);
+            let found = follower.abstract_state().map_err(rejected)?;
             if found != expected {
                 return Err(Mismatch::Value {
                     what: format!("p0-replica/{}", model.number),

@@ -8,12 +8,13 @@ mod data;
 mod search;
 mod txn_log;
 
-use crate::deviations::{COMPACTION, Deviation, UNCLEAN_ELECTION};
+use crate::deviations::{CLEANER, COMPACTION, Deviation, UNCLEAN_ELECTION};
 use crate::search::path_replay::replay_path;
 use crate::search::reachable::count;
 use crate::{Options, ReplayError, Run};
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec_models::replicas::{Entry, Replicas};
+use fencepost_spec_models::scenarios::fencepost;
 
 /// Runs a scenario of the replicas model under one rule set. The trace of a divergence lists the model's actions.
 pub fn run_replicas_case(entry: &Entry, rules: RuleSet, options: Options) -> Run {
@@ -30,8 +31,12 @@ pub fn replay_replicas(
     choices: &[usize],
 ) -> Result<usize, ReplayError> {
     let kafka = || Replicas::new(entry, rules, None);
-    let fixed = kafka().compacting_after_replicas();
-    replay_path(&kafka(), Some((&fixed, COMPACTION)), choices, |path| {
+    let fixed = [COMPACTION, CLEANER].map(|deviation| {
+        let mut model = kafka();
+        model.edit_rules(|rules| rules.set(&deviation.setting()));
+        (model, deviation)
+    });
+    replay_path(&kafka(), &fixed, choices, |path| {
         search::follow(kafka(), path)
     })
 }
@@ -45,6 +50,7 @@ pub fn reachable_replicas_states(entry: &Entry, rules: RuleSet) -> u64 {
 pub fn replicas_deviations(entry: &Entry, rules: RuleSet) -> Vec<Deviation> {
     let all = [
         (outruns_followers(entry, rules), COMPACTION),
+        (has_fault(entry, "compaction"), CLEANER),
         (has_fault(entry, "unclean-election"), UNCLEAN_ELECTION),
     ];
     let applicable = all.into_iter().filter(|(applies, _)| *applies);
@@ -64,8 +70,8 @@ fn outruns_followers(entry: &Entry, rules: RuleSet) -> bool {
 }
 
 fn implemented(entry: &Entry, rules: RuleSet) -> Replicas {
-    let mut model = Replicas::new(entry, rules, None).compacting_after_replicas();
-    crate::enable_default_fixes(&mut model.system.rules);
+    let mut model = Replicas::new(entry, rules, None);
+    model.edit_rules(fencepost::apply_to_replicas);
     model
 }
 

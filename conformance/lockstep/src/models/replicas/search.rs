@@ -3,7 +3,7 @@
 use super::data::Followers;
 use super::outruns_followers;
 use super::txn_log::TxnLogs;
-use crate::actors::{Excluded, Production};
+use crate::actors::Production;
 use crate::map::{Topics, with_ghosts};
 use crate::report::run::{Properties, crash_rows, rows};
 use crate::step::Comparison;
@@ -18,11 +18,6 @@ use fencepost_spec_models::replicas::{Action, Entry, Event, Replicas, State, Top
 use stateright::Model;
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::time::Instant;
-
-const LEFTOVERS: Excluded = Excluded {
-    what: "emptied batches, and markers and tombstones that decide no record",
-    reason: "production, like Kafka, keeps them for another pass or for producer state, and the model's cleaner does not",
-};
 
 /// The production side of a state.
 #[derive(Clone)]
@@ -235,8 +230,6 @@ impl Search {
         let mut leader = (*cluster.leaders.replicas()[0]).clone();
         if matches!(event, Event::Elect | Event::ElectUnclean) {
             self.stop_leader(&mut cluster.leaders, topic, &before.world)?;
-        } else if event == Event::Clean {
-            self.counters.exclusions.adapt(LEFTOVERS);
         }
         let taken = match &mut cluster.txn_logs {
             Some(logs) => logs.take(step, states),
@@ -330,7 +323,7 @@ impl Search {
 
     fn check_properties(&mut self, state: &State, found: Actors) -> Result<(), Mismatch> {
         let mut production = state.clone();
-        *production.world = with_ghosts(&state.world, found, false);
+        *production.world = with_ghosts(&state.world, found);
         let mut actions = Vec::new();
         self.model.actions(state, &mut actions);
         let is_terminal = actions

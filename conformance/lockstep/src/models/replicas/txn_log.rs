@@ -132,8 +132,8 @@ fn same_records(
             it.map(|metadata| TransactionMetadata { ghost, ..metadata }),
         )
     });
-    let expected = effective(expected.collect());
-    let found = effective(decode(topics, log).map_err(rejected)?);
+    let expected = Vec::from_iter(expected);
+    let found = decode(topics, log).map_err(rejected)?;
     if expected == found {
         return Ok(());
     }
@@ -153,14 +153,4 @@ fn decode(topics: Topics, log: &[RecordBatch]) -> Result<Vec<Record>, Difference
         }
     }
     Ok(records)
-}
-
-/// Without the tombstones that delete nothing. Production starts their retention in one pass, and removes them in the next.
-fn effective(mut records: Vec<Record>) -> Vec<Record> {
-    let mut keys = Vec::new();
-    records.retain(|(_, id, value)| {
-        keys.extend(value.map(|_| *id));
-        keys.contains(id)
-    });
-    records
 }
