@@ -264,6 +264,7 @@ fn every_fault_inside_a_broker_acts_and_reaches_the_same_states() {
         "P: fetch offset, commit offset, 1 input;faults: offsets-fail-over;replication: in steps",
         "P: send p0;faults: unexpected-error",
         "P: id 0;Q: id 0;faults: coordinator-crash, unexpected-error",
+        "P: send p0, send p0, commit offset, 2 in flight;faults: rejected-request",
     ];
     let acted = BTreeSet::from_iter(
         scenarios

@@ -8,13 +8,14 @@ use fencepost_model::args::RulesArg;
 use fencepost_model::defects::KNOWN;
 use fencepost_model::model::{SCENARIOS, Target};
 use fencepost_spec::scenario::Profile;
-use fencepost_spec_models::scenarios::fencepost::{DIFFERENCES, LIMITS, Limit};
+use fencepost_spec_models::scenarios::fencepost::DIFFERENCES;
+use fencepost_spec_models::scenarios::limits::{LIMITS, Limit};
 use fencepost_storage::{Fsync, Options, SimDisk};
 use fencepost_tests::cpu;
 use fencepost_tests::program::program;
 use fencepost_tests::serve::Serve;
 
-use crate::support::{code, fencepost, root, stderr};
+use crate::support::{code, fencepost, json, root, stderr};
 use crate::txn::fixture::Fixture;
 
 const ID: &str = "shop";
@@ -45,12 +46,9 @@ fn the_manual_has_the_entries_that_follow_from_the_list() {
     }
     assert!(unmentioned.is_empty(), "{unmentioned:?}");
     let page = std::fs::read_to_string(root().join("docs/results/kafka-violations.md")).unwrap();
-    for (_, scenario, cause) in LIMITS {
-        let row = format!("| `{scenario}` | {cause} |");
-        assert!(
-            page.replace('`', "").contains(&row.replace('`', "")),
-            "{row}"
-        );
+    for limit in LIMITS {
+        let row = format!("| {} | {} | {} |", limit.name, limit.cause, limit.scenario);
+        assert!(page.replace('`', "").contains(&row), "{row}");
     }
 }
 
@@ -81,7 +79,6 @@ fn our_rules_have_a_defect_of_kafka_only_if_the_catalogue_says_so() {
     assert_eq!(wrong, []);
 }
 
-/// `check --rules fencepost` fails for any other violation.
 #[test]
 fn without_verification_both_sides_check_a_commits_member_before_its_epoch() {
     let scenario = "like: zombie-unverified;faults: stranger 1";
@@ -91,39 +88,61 @@ fn without_verification_both_sides_check_a_commits_member_before_its_epoch() {
     assert!(report.contains("under tv1: agrees."), "{report}");
 }
 
+/// `check` fails for any other violation of our rules.
 #[test]
-fn the_limits_are_the_known_violations_of_our_rules() {
-    let ours = SCENARIOS.iter().filter(|scenario| {
-        let mut targets = Target::all(scenario, RulesArg::Fencepost);
-        let is_ours = scenario.profile == Profile::Default || scenario.entry().is_none();
-        is_ours && targets.any(|target| !target.known_violations().is_empty())
-    });
-    let mut expected = BTreeSet::from(LIMITS.map(|(_, scenario, _)| scenario));
-    // The clients' defects, which `--rules fencepost` keeps.
-    expected.extend([
-        "idempotent",
-        "java-abort",
-        "librdkafka-early-abort",
-        "sender-race",
-    ]);
-    assert_eq!(
-        BTreeSet::from_iter(ours.map(|scenario| scenario.name.as_str())),
-        expected
-    );
+fn every_known_violation_of_our_rules_has_a_limit() {
+    let defaults = SCENARIOS.iter().filter(|it| it.profile == Profile::Default);
+    for target in defaults.flat_map(|it| Target::all(it, RulesArg::Fencepost)) {
+        for property in target.known_violations() {
+            let title = target.title();
+            assert!(target.limit(property).is_some(), "{title} {property:?}");
+        }
+    }
+}
+
+#[test]
+fn the_model_shows_each_limit() {
+    for row in LIMITS {
+        let output = fencepost(&["check", row.scenario, "--rules", "fencepost", "--json"]);
+        let report = json(&output);
+        let violations = report["runs"][0]["violations"].as_array().expect("a list");
+        assert!(!violations.is_empty(), "{}", row.name);
+        for violation in violations {
+            let mut properties = row.violates.iter();
+            assert!(properties.any(|it| violation["property"] == it.name()));
+            // This scenario changes a rule, so its violations are new.
+            if row.limit != Limit::NoFence {
+                assert_eq!(violation["limit"], row.name);
+            }
+        }
+    }
 }
 
 #[test]
 fn the_broker_has_each_limit() {
-    let on_broker = |setting: Option<&str>, reproduce: fn(Fixture, TopicPartition)| {
-        let broker = Serve::start(program(), setting.as_slice()).unwrap();
-        let cluster = Fixture(broker.address());
-        reproduce(cluster, cluster.topic("orders", 1));
-    };
-    for (limit, ..) in LIMITS {
-        match limit {
-            Limit::RecreatedTopic => on_broker(None, recreated_topic),
+    let _cores = cpu::reserve(1);
+    for row in LIMITS {
+        match row.limit {
+            Limit::RecreatedTopic => {
+                let broker = Serve::start(program(), &[]).unwrap();
+                let cluster = Fixture(broker.address());
+                recreated_topic(cluster, cluster.topic("orders", 1));
+            }
             Limit::NoFsync => {
                 assert!(loses_a_write(Fsync::Never) && !loses_a_write(Options::default().fsync))
+            }
+            // Lockstep runs our own producer, which lacks these defects of the Java producer.
+            Limit::SenderRace | Limit::EarlyBump => {}
+            Limit::StuckAbort
+            | Limit::EarlyAbort
+            | Limit::OutdatedRetry
+            | Limit::NoRewind
+            | Limit::ForgedRequest
+            | Limit::NoFence
+            | Limit::OffsetRetention => {
+                let run = &json(&fencepost(&["conform", row.scenario, "--json"]))["runs"][0];
+                assert!(run["divergence"].is_null(), "{run}");
+                assert!(run["properties"]["violated"][0].is_string(), "{run}");
             }
         }
     }

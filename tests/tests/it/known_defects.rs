@@ -227,7 +227,7 @@ fn a_profile_opens_with_a_table_that_claims_only_what_its_runs_show() {
         "bounded last stable offset (S11) holds",
         "the last epoch is reserved (S14) holds",
         // No run of the profile violates this one, but the catalogue knows one that does.
-        "no lost commit (S1) violated by ",
+        "no lost commit (S1) 7 defects",
         "its own transaction (S4) violated",
         "explore dropped-marker",
     ] {
@@ -235,20 +235,20 @@ fn a_profile_opens_with_a_table_that_claims_only_what_its_runs_show() {
     }
     let stopped = run(&["check", "--max-states", "20"], 1);
     assert!(
-        stopped.contains("TV1 TV2") && stopped.contains("inconclusive"),
+        stopped.contains("Fencepost Kafka TV1 Kafka TV2") && stopped.contains("inconclusive"),
         "{stopped}"
     );
     assert!(
-        !stopped.contains(") holds") && stopped.contains("Not Kafka's: "),
+        !stopped.contains(") holds") && !stopped.contains("keeps every guarantee"),
         "{stopped}"
     );
     let changed = run(
         &["check", "--rules", "upgrade", "--rule", "produce.window=4"],
         0,
     );
-    assert!(changed.contains("(S13) not exercised"), "{changed}");
+    assert!(changed.contains("(S13) not tested"), "{changed}");
     assert!(
-        !changed.contains("Kafka 4.4.0") && !changed.contains("violated by"),
+        !changed.contains("Kafka 4.4.0") && !changed.contains(" defect "),
         "{changed}"
     );
 }

@@ -12,8 +12,7 @@ fn run(arguments: &[&str], expected: i32) -> String {
 #[test]
 fn a_run_without_unexpected_violations_prints_a_short_summary() {
     let text = run(&["check", "--rules", "upgrade"], 0);
-    let is_property =
-        |line: &&str| line.starts_with("  ") && ["(S", "(L"].iter().any(|id| line.contains(id));
+    let is_property = |line: &&str| [" (S", " (L"].iter().any(|id| line.contains(id));
     let properties = text.lines().filter(is_property).count();
     assert!(text.lines().count() - properties <= 17, "{text}");
     assert!(text.contains("Dropped marker (KAFKA-20734)"), "{text}");

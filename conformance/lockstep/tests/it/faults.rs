@@ -18,6 +18,7 @@ fn each_fault_is_compared_in_every_state_or_excluded_by_name() {
         ("P: send p0;faults: election", Fault::LateCallback),
         ("P: send p0;faults: election", Fault::UnexpectedError),
         ("like: offsets-only;faults: timer", Fault::OffsetsFailOver),
+        ("P: send p0;faults: timer", Fault::RejectedRequest),
     ] {
         let run = |text: &str| {
             run_case_counted(&named(text).expect(text), RuleSet::Tv2, Options::default())

@@ -159,7 +159,7 @@ pub const LIMITS: &[Row] = &[
         name: "offsets.retention.minutes",
         origin: Origin::Setting,
         scenario: "group.offset-expiry",
-        cause: "A group is idle for longer than that, so its input is processed again",
+        cause: "The offsets of an idle group expire, so its input is processed again",
         remedy: Some("faults: offset-expiry 0"),
         violates: &[S6],
     },

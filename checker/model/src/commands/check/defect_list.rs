@@ -19,7 +19,7 @@ pub(super) fn of(args: &Check, report: &Report) -> String {
         return by_cause(&known);
     }
     // The lines below the table name these.
-    known.retain(|violation| violation.limit().is_none());
+    known.retain(|violation| violation.limit.is_none());
     let defects = guarantees::defects(args, report);
     let mut out = list(&defects, args.verbose);
     // With no defect to name, the table's violations would be left without any cause.

@@ -94,7 +94,7 @@ impl<'a> Column<'a> {
     /// The violations of a property that count in this column.
     fn violations(&self, id: Id) -> impl Iterator<Item = &'a Violation> {
         let all = self.runs.iter().flat_map(|run| &run.violations);
-        let is_limit = |it: &Violation| self.heading == Heading::Fencepost && it.limit().is_some();
+        let is_limit = |it: &Violation| self.heading == Heading::Fencepost && it.limit.is_some();
         all.filter(move |it| it.found.property == id && !is_limit(it))
     }
 

@@ -8,7 +8,7 @@ use itertools::Itertools;
 /// A line for the defects that these runs have met, and one for the settings. `is_verbose` explains each instead.
 pub(super) fn text(report: &Report, is_verbose: bool) -> String {
     let is_met = |row: &Row| {
-        let mut met = report.violations().filter_map(|it| it.limit());
+        let mut met = report.violations().filter_map(|it| it.limit);
         met.any(|it| it.limit == row.limit)
     };
     let defects = LIMITS.iter();

@@ -107,6 +107,9 @@ pub(super) struct Violation {
     /// The known defect that explains it.
     #[serde(serialize_with = "name_and_ticket")]
     pub defect: Option<&'static Summary>,
+    /// The client's defect or the setting that accounts for it, if it is one of our broker.
+    #[serde(serialize_with = "limit_name")]
+    pub limit: Option<&'static limits::Row>,
     /// The faults that it needs, if each walk sampled a few.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<&'static str>,
@@ -143,6 +146,10 @@ pub(super) struct Path {
 fn name_and_ticket<S: Serializer>(defect: &Option<&Summary>, out: S) -> Result<S::Ok, S::Error> {
     let fields = |it: &Summary| serde_json::json!({ "name": it.name, "ticket": it.ticket });
     defect.map(fields).serialize(out)
+}
+
+fn limit_name<S: Serializer>(limit: &Option<&limits::Row>, out: S) -> Result<S::Ok, S::Error> {
+    limit.map(|row| row.name).serialize(out)
 }
 
 impl Report {
@@ -387,12 +394,14 @@ impl Violation {
                 address::counterexample(target, id),
             ),
         };
+        let is_ours = known && trace.target.is_on_fencepost();
         let saved = trace.save(args.traces.as_deref())?;
         let faults = found.sampled_faults.iter().flat_map(|it| it.members());
         let variants = found.variants.iter().filter(|it| it.last_action.is_some());
         Ok(Self {
             property: id.name(),
             defect: known_defect(trace, id).map(Defect::summary),
+            limit: trace.target.limit(id).filter(|_| is_ours),
             requested: None,
             faults: faults.map(Fault::name).collect(),
             path: Path::of(&found),
@@ -415,6 +424,7 @@ impl Violation {
         let check = format!("{} check {}", program::name(), target.arguments());
         Ok(Self {
             known: false,
+            limit: None,
             ..Self::of(args, &target, &check, found)?
         })
     }
@@ -448,13 +458,6 @@ impl Violation {
         run.is_some_and(|(entry, rules)| {
             waiver(&entry.scenario(rules), self.found.property).is_some()
         })
-    }
-
-    /// The client's defect or the setting that accounts for it, if it is one of our broker.
-    pub(super) fn limit(&self) -> Option<&'static limits::Row> {
-        let target = self.target();
-        let is_ours = self.known && target.is_on_fencepost();
-        target.limit(self.found.property).filter(|_| is_ours)
     }
 
     /// Whether neither the scenario, nor a known defect, nor a waiver accounts for it.

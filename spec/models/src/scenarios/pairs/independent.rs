@@ -37,6 +37,12 @@ pub const APART: &[Apart] = &[
         except: &[],
         why: "deleting a topic discards its log and snapshots",
     },
+    Apart {
+        one: Fault::FailedVerification,
+        others: &[Fault::RejectedRequest],
+        except: &[],
+        why: "after either, the producer retries a request that has changed nothing",
+    },
 ];
 
 impl Apart {
