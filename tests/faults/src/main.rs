@@ -13,9 +13,14 @@ use std::process::ExitCode;
 
 use fencepost_faults::{PatchedCopy, Result};
 
-const PACKAGES: [&str; 2] = ["fencepost-faults-found", "fencepost-faults-simulated"];
-const TESTS: [&str; 6] = [
+const PACKAGES: [&str; 3] = [
+    "fencepost-faults-conform",
+    "fencepost-faults-found",
+    "fencepost-faults-simulated",
+];
+const TESTS: [&str; 7] = [
     "cases",
+    "conform",
     "journal",
     "lockstep",
     "refinement",
@@ -28,7 +33,7 @@ const MANIFEST: [(&str, &str); 3] = [
     // These packages compile only with the switches.
     (
         "\nmembers = [",
-        "\nmembers = [\"tests/faults/found\", \"tests/faults/found/simulation\", ",
+        "\nmembers = [\"tests/faults/found\", \"tests/faults/found/conform\", \"tests/faults/found/simulation\", ",
     ),
     // The copy shares the target directory, to reuse its dependencies. Without another version, it would overwrite the real crates too.
     (

@@ -1,0 +1,23 @@
+//! `faulty-conform FAULT|None`: `fencepost conform` without arguments, on an implementation with one fault enabled.
+
+use std::env;
+use std::process::ExitCode;
+
+use clap::Parser;
+use fencepost::fault::{self, Fault};
+use fencepost_checker::{Arguments, execute};
+
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+fn main() -> ExitCode {
+    let name = env::args().nth(1).expect("a fault");
+    let mut faults = [Fault::CORES, Fault::ACTORS, Fault::HANDLERS]
+        .into_iter()
+        .flatten();
+    match faults.find(|it| format!("{it:?}") == name) {
+        Some(fault) => fault::INITIAL.set(*fault).expect("set only here"),
+        None => assert_eq!(name, "None"),
+    }
+    execute(&Arguments::parse_from(["fencepost", "conform"])).expect("a verdict")
+}

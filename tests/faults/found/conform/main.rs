@@ -1,0 +1,50 @@
+//! `fencepost conform`, without any argument, fails for each bug that no scenario of the protocol model exposes.
+
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
+use std::time::Instant;
+
+use fencepost::fault::Fault;
+
+fn conform(fault: &str) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_faulty-conform"));
+    command.arg(fault).stdout(Stdio::piped());
+    command
+}
+
+/// The first line that reports a divergence. The rest of the comparison would take minutes.
+fn first_divergence(fault: Fault) -> Option<String> {
+    let mut command = conform(&format!("{fault:?}"));
+    let mut process = command.stderr(Stdio::null()).spawn().expect("it starts");
+    let lines = BufReader::new(process.stdout.take().expect("a pipe")).lines();
+    let found = lines
+        .map_while(Result::ok)
+        .find(|it| it.contains("DIVERGED"));
+    process.kill().expect("it is our child");
+    process.wait().expect("it ends");
+    found
+}
+
+#[test]
+fn it_reports_every_bug_in_an_actor_or_a_handler() {
+    let mut missed = Vec::new();
+    for fault in [Fault::ACTORS, Fault::HANDLERS].concat() {
+        let start = Instant::now();
+        match first_divergence(fault) {
+            Some(line) => println!("{fault:?}, after {:.0?}: {line}", start.elapsed()),
+            None => missed.push(fault),
+        }
+    }
+    assert_eq!(missed, []);
+}
+
+/// The model keeps its rule that a producer's first batch goes first.
+#[test]
+fn it_exits_with_1_if_only_the_implementation_lets_a_batch_overtake() {
+    let output = conform("AnyFirstSequenceAccepted")
+        .output()
+        .expect("it starts");
+    let report = String::from_utf8_lossy(&output.stdout);
+    assert_eq!(output.status.code(), Some(1), "{report}");
+    assert!(report.contains("connections-overtake"), "{report}");
+}
