@@ -220,6 +220,15 @@ fn as_found(settings: &Settings, found: &MetadataImage) -> Settings {
     now
 }
 
+impl NodeConfig {
+    /// For tests that run a node without a server: the configuration that a broker with these settings gives its node.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_settings(settings: &Settings) -> Self {
+        node(settings, settings.listen)
+    }
+}
+
 fn node(settings: &Settings, address: SocketAddr) -> NodeConfig {
     let own = || (address.ip().to_string(), address.port());
     let mut advertised = settings.advertised.clone().unwrap_or_else(own);

@@ -1,5 +1,7 @@
 //! TxnOffsetCommit (KIP-98, KIP-447, KIP-1319).
 
+use std::collections::BTreeSet;
+
 use fencepost::connection_fence::RequestKind;
 use fencepost::group::{Event, TxnOffsetCommit};
 use fencepost::partition::TransactionSupport;
@@ -82,8 +84,10 @@ pub(super) fn handle(
             if verdict.is_ok()
                 && !TransactionSupport::of_txn_offset_commit(version).supports_epoch_bump()
             {
-                let lowest = offsets.iter().map(|it| (&it.partition, it.offset)).min();
-                let content = (&request.group_id, lowest);
+                // Every offset counts, because a client's next request repeats those of its idle partitions.
+                let commits = offsets.iter();
+                let commits = commits.map(|it| (&it.partition, it.offset, &it.metadata));
+                let content = (&request.group_id, BTreeSet::from_iter(commits));
                 cx.admit_tv1(
                     &transactional_id,
                     producer,

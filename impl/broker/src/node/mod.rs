@@ -180,8 +180,16 @@ impl Node {
     }
 
     /// Makes the connection fence reject every TV1 request on the connections that are open now.
-    pub(crate) fn retire_connections(&mut self) {
+    #[doc(hidden)]
+    pub fn retire_connections(&mut self) {
         self.state.connections.fence.retire_all();
+    }
+
+    /// The number of requests that the connection fence has rejected. Other rejections have the same error codes.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn fenced_requests(&self) -> u64 {
+        self.state.config.fenced_requests.count()
     }
 
     /// Takes over what only the member's follower remembers.
@@ -505,7 +513,8 @@ impl Node {
             return Some(request);
         }
         match Unchecked::read_in(request.frame, &request.session) {
-            Ok(unchecked) => {
+            Ok(mut unchecked) => {
+                unchecked.lookup = request.lookup;
                 let task = Task::Check(
                     connection,
                     Box::new(unchecked),

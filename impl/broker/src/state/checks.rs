@@ -71,6 +71,8 @@ pub struct Unchecked {
     request: ProduceRequest,
     version: i16,
     session: Arc<Session>,
+    /// What a cluster member has added to a request that its node validates again.
+    pub(crate) lookup: Lookup,
 }
 
 impl Unchecked {
@@ -100,6 +102,7 @@ impl Unchecked {
                 request,
                 version,
                 session: Arc::clone(session),
+                lookup: Lookup::default(),
             }),
             None => Err(frame),
         }
@@ -197,7 +200,7 @@ impl Checks {
             writes: Some(self.writes(unchecked.request, &access, validator)),
             frame: unchecked.frame,
             session: unchecked.session,
-            lookup: Lookup::default(),
+            lookup: unchecked.lookup,
         }
     }
 

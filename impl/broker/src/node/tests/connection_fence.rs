@@ -219,6 +219,21 @@ fn only_the_retry_of_a_rejected_request_renews_its_connection() {
 }
 
 #[test]
+fn a_commit_that_repeats_only_one_offset_is_no_retry() {
+    let (mut broker, producer, stalled) = after(&[Election], true);
+    let commit = |offset| {
+        let mut request = commit_txn_offset(ID, producer, "g", "t");
+        let partitions = &mut request.topics[0].partitions;
+        let busy = partitions[0].clone().with_partition_index(1);
+        partitions.push(busy.with_committed_offset(offset));
+        frame(3, &request)
+    };
+    assert!(is_rejected(&mut broker, stalled, commit(1)));
+    assert!(is_rejected(&mut broker, stalled, commit(2)));
+    assert!(!is_rejected(&mut broker, stalled, commit(1)));
+}
+
+#[test]
 fn a_late_tv1_request_is_rejected_exactly_where_its_connection_is_retired() {
     for (history, retired) in TABLE {
         for api in ALL {
@@ -270,6 +285,20 @@ fn after_an_abort_on_another_shard_kafkajs_gets_an_error_that_it_retries() {
         first_error(&response.unwrap()),
         Some(UnknownTopicOrPartition)
     );
+}
+
+/// A new leader has not seen ApiVersions, so only its cluster member knows the client's software.
+#[test]
+fn franz_go_gets_its_hint_from_a_new_leader_that_validates_the_batch_itself() {
+    let (mut broker, producer, connection) = after(&[Election], true);
+    let mut request = Request::new(Produce.frame(11, producer), Session::anonymous());
+    request.lookup.software = Software::FranzGo;
+    broker.step(Event::Request {
+        connection,
+        request,
+    });
+    let response = broker.receive::<ProduceRequest>(11, connection).unwrap();
+    assert_eq!(first_error(&response), Some(NotLeaderOrFollower));
 }
 
 #[test]

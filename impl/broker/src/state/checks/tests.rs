@@ -58,6 +58,7 @@ fn produce_all(
         request: ProduceRequest::default().with_topic_data(vec![topic]),
         version: 13,
         session: Session::anonymous(),
+        lookup: Lookup::default(),
     };
     let writes = checks.check(unchecked, NOW).writes.unwrap();
     writes.records.into_iter().flatten().collect()
