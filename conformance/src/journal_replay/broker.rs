@@ -12,7 +12,7 @@ use fencepost_broker::node::{
 };
 use fencepost_storage::replica::LeaderState;
 use fencepost_storage::{
-    Entry, Group, Metadata, MetadataImage, Options, Position, Random, SimDisk, Storage,
+    Background, Entry, Group, Metadata, MetadataImage, Options, Position, Random, SimDisk, Storage,
 };
 use uuid::Uuid;
 
@@ -56,18 +56,22 @@ pub(super) struct Broker {
 }
 
 impl Broker {
+    /// A single node, and the part of its storage that takes checkpoints.
     pub(super) fn start(
         disk: &SimDisk,
         options: Options,
         config: NodeConfig,
         clock: Clock,
-    ) -> Result<Self, String> {
+    ) -> Result<(Self, Background), String> {
         let (storage, recovered) = Storage::open(Arc::new(disk.clone()), options).map_err(text)?;
         let (topics, seed) = (names(&recovered.metadata), config.seed);
         let ends = (storage.journal, storage.reader);
         let node = Node::open(config, clock, Box::new(Unwatched), ends, recovered).map_err(text)?;
         let log = Log::local(storage.writer, disk.clone(), node.recovered());
-        Ok(Self::new(node, clock, log, topics, seed))
+        Ok((
+            Self::new(node, clock, log, topics, seed),
+            storage.background,
+        ))
     }
 
     /// The leader of a new term.

@@ -24,18 +24,34 @@ impl<T: 'static> Call<T> {
         request: &R,
         read: fn(R::Response) -> T,
     ) -> Result<Self, String> {
-        let version = versions.start() + random.below(versions.len() as u64) as i16;
+        Self::at(any_version(random, versions), Encoder(""), request, read)
+    }
+
+    pub(super) fn at<R: Request + 'static>(
+        version: i16,
+        encoder: Encoder,
+        request: &R,
+        read: fn(R::Response) -> T,
+    ) -> Result<Self, String> {
         let decode = move |frame: Bytes| {
             let response = decode::<R>(version, frame.slice(size_of::<i32>()..));
             response.map(read).map_err(|it| it.to_string())
         };
         Ok(Self {
-            frame: Encoder("")
+            frame: encoder
                 .encode(version, request)
                 .map_err(|it| it.to_string())?,
             decode: Box::new(decode),
         })
     }
+}
+
+pub(super) fn any_version(random: &mut Random, versions: RangeInclusive<i16>) -> i16 {
+    versions.start() + random.below(versions.len() as u64) as i16
+}
+
+pub(super) fn any_of<T: Copy>(random: &mut Random, choices: &[T]) -> T {
+    choices[random.below(choices.len() as u64) as usize]
 }
 
 /// A broker that responds without waiting for another.

@@ -18,6 +18,7 @@ use super::broker::{Broker, START, text};
 use super::compare;
 use super::path::{Path, Replayer, Step, config};
 use super::replica::Replica;
+use super::settings::LogLayout;
 
 /// From the first election of a failover until a leader has loaded its state.
 struct FailOver {
@@ -34,6 +35,7 @@ struct FailOver {
 pub(super) struct ClusterPath<'a> {
     model: &'a Node,
     path: Path<'a>,
+    layout: LogLayout,
     seed: u64,
     /// The committed log.
     log: Vec<EncodedGroup>,
@@ -47,11 +49,14 @@ pub(super) struct ClusterPath<'a> {
 
 impl<'a> ClusterPath<'a> {
     pub(super) fn new(model: &'a Node, seed: u64) -> Result<Self, String> {
-        let mut leader = Replica::new().map_err(text)?;
-        let broker = Broker::lead(leader.lead(1).map_err(text)?, config(model, seed), START)?;
+        let layout = LogLayout::of(seed);
+        let mut leader = Replica::new(layout).map_err(text)?;
+        let state = leader.lead(1).map_err(text)?;
+        let broker = Broker::lead(state, config(model, layout, seed), START)?;
         Ok(Self {
             path: Path::new(model, broker)?,
             model,
+            layout,
             seed,
             log: Vec::new(),
             term: 1,
@@ -93,7 +98,7 @@ impl<'a> ClusterPath<'a> {
     }
 
     fn fall_behind(&mut self) -> io::Result<()> {
-        let replica = self.absent.insert(Replica::new()?);
+        let replica = self.absent.insert(Replica::new(self.layout)?);
         replica.apply(&self.log)?;
         replica.checkpoint()
     }
@@ -115,7 +120,8 @@ impl<'a> ClusterPath<'a> {
             absent.install_snapshot(&mut self.leader)?
         } else {
             let rejoined = self.deposed.take_if(|_| is_rejoin);
-            let mut replica = rejoined.map_or_else(Replica::new, |(_, it)| Ok(it))?;
+            let mut replica =
+                rejoined.map_or_else(|| Replica::new(self.layout), |(_, it)| Ok(it))?;
             replica.apply(&self.log)?;
             replica
         };
@@ -128,7 +134,8 @@ impl<'a> ClusterPath<'a> {
         self.append(inherited);
         let (state, replica) = self.successor(fail_over.is_rejoin).map_err(text)?;
         self.seed += 1;
-        let broker = Broker::lead(state, config(self.model, self.seed), self.path.broker.clock)?;
+        let config = config(self.model, self.layout, self.seed);
+        let broker = Broker::lead(state, config, self.path.broker.clock)?;
         let old = (
             self.path.replace(broker, step)?,
             std::mem::replace(&mut self.leader, replica),

@@ -21,15 +21,15 @@ use super::client::{committed_offset, name, offset_fetch, same};
 pub(super) struct Fetched {
     /// The offset after the last batch.
     pub position: i64,
-    high_watermark: i64,
-    last_stable_offset: i64,
+    pub high_watermark: i64,
+    pub last_stable_offset: i64,
     batches: Vec<RecordBatch>,
     aborted: Vec<AbortedTransaction>,
 }
 
 impl Fetched {
     /// The offset and payload of each data record, and whether a read_committed consumer skips it.
-    fn records(&self) -> Vec<(i64, Option<u8>, bool)> {
+    pub(super) fn records(&self) -> Vec<(i64, Option<u8>, bool)> {
         let producer = |batch: &RecordBatch| batch.producer().map(|it| it.producer_id.get());
         let record = |batch: &RecordBatch| {
             let offset = batch.base_offset().get();
@@ -86,7 +86,10 @@ pub(super) fn fetch(
     }
 }
 
-fn read_committed(broker: &mut impl Server, partition: PartitionIndex) -> Result<Fetched, String> {
+pub(super) fn read_committed(
+    broker: &mut impl Server,
+    partition: PartitionIndex,
+) -> Result<Fetched, String> {
     fetch(partition, IsolationLevel::ReadCommitted, |versions, it| {
         broker.observe(versions, it)
     })

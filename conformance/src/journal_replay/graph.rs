@@ -8,10 +8,15 @@ use fencepost_search::Fingerprint;
 use fencepost_storage::Random;
 use stateright::Model;
 
+/// Equal for two steps that a model takes for the same reasons. `None` for a step that a sample need not seek.
+pub(super) type StepKind = Option<u64>;
+
 /// States are numbered breadth first, and transitions in the order of their source states.
 pub(super) struct Graph<A> {
     /// The action and the target state of each transition.
     pub transitions: Vec<(A, usize)>,
+    /// The kind of each transition.
+    pub kinds: Vec<StepKind>,
     /// The transitions out of each state.
     outgoing: Vec<Range<usize>>,
     /// For each state but the first, the last transition of a shortest path to it and that transition's source.
@@ -19,12 +24,16 @@ pub(super) struct Graph<A> {
 }
 
 impl<A> Graph<A> {
-    pub(super) fn of<M: Model<Action = A, State: Hash>>(model: &M) -> Self
+    pub(super) fn of<M: Model<Action = A, State: Hash>>(
+        model: &M,
+        kind: impl Fn(&M::State, A) -> StepKind,
+    ) -> Self
     where
         A: Copy,
     {
         let mut graph = Self {
             transitions: Vec::new(),
+            kinds: Vec::new(),
             outgoing: Vec::new(),
             parents: vec![None],
         };
@@ -45,6 +54,7 @@ impl<A> Graph<A> {
                     graph.parents.len() - 1
                 });
                 graph.transitions.push((action, target));
+                graph.kinds.push(kind(&state, action));
             }
             graph.outgoing.push(first..graph.transitions.len());
         }
@@ -173,7 +183,7 @@ mod tests {
                 Vec::from_iter((0..count).map(|_| random.below(states) as usize))
             };
             let table = Table((0..states).map(&mut successors).collect());
-            let graph = Graph::of(&table);
+            let graph = Graph::of(&table, |_, _| None);
             let mut untaken = vec![None; table.0.len()];
             untaken[0] = Some(table.0[0].len());
             let mut taken = std::collections::HashSet::new();

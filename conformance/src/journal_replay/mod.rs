@@ -1,20 +1,29 @@
-//! Replays the journal, cluster and shards models against the broker's node, commit gate and storage, on a simulated disk.
+//! Replays the journal, cluster, shards and connections models against the broker's handlers, commit gate and storage, on a
+//! simulated disk.
 //!
 //! A node cannot be copied, so the model is searched first, and a new node replays each of a set of paths that together take
 //! every transition. The paths are the same in every run.
 
+mod admission;
 mod broker;
 mod call;
 mod client;
 mod cluster;
 mod compare;
+mod connections;
 mod graph;
 mod log;
 mod path;
 mod replica;
+mod request;
+mod sample;
+mod settings;
+mod shard;
 mod shards;
 mod single_node;
+mod software;
 
+use std::collections::HashSet;
 use std::fmt::Display;
 use std::hash::Hash;
 use std::time::Instant;
@@ -22,22 +31,24 @@ use std::time::Instant;
 use fencepost_lockstep::{Deviation, enable_default_fixes};
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec_models::cluster::{Cluster, Entry as ClusterEntry};
+use fencepost_spec_models::connections::{Connections, Entry as ConnectionsEntry};
 use fencepost_spec_models::journal::Node;
 use fencepost_spec_models::journal::catalogue::Entry;
 use fencepost_spec_models::shards::{Action as ShardsAction, Entry as ShardsEntry, Shards};
-use fencepost_storage::Random;
 use serde::Serialize;
 use stateright::Model;
 
+pub use admission::{Admission, check_admission};
 use cluster::ClusterPath;
-use graph::Graph;
+use connections::ConnectionsPath;
+use graph::{Graph, StepKind};
 pub use path::Exclusion;
 use path::{Replayer, Step};
 use shards::ShardsPath;
 use single_node::SingleNodePath;
 
-/// Ends a sampled path on which a client retries for ever.
-const MAX_PROLONGATION: usize = 100;
+/// The paths of each connections scenario in the default profile. They take every kind of step.
+pub const CONNECTIONS_PATHS: u64 = 250;
 
 /// The result for one scenario under one rule set.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -57,6 +68,12 @@ pub struct Replay {
     pub transitions: usize,
     /// The transitions between reachable states.
     pub reachable_transitions: usize,
+    /// The distinct kinds of steps on the paths, for a model whose sample seeks them. Otherwise 0.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub step_kinds: usize,
+    /// The kinds of all transitions.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub reachable_step_kinds: usize,
     /// The kills, power losses and elections on the paths.
     pub crashes: u64,
     /// The rules under which the model ran instead of the scenario's.
@@ -67,6 +84,10 @@ pub struct Replay {
     pub seconds: f64,
     /// The steps up to the first difference, and the difference.
     pub divergence: Option<String>,
+}
+
+fn is_zero(count: &usize) -> bool {
+    *count == 0
 }
 
 impl Replay {
@@ -128,6 +149,27 @@ pub fn replay_shards(entry: &ShardsEntry, rules: RuleSet, paths: u64) -> Replay 
     }
 }
 
+/// Replays a scenario of the connections model through the handlers of a broker with default settings. If every transition
+/// takes more than `max_paths` paths, the sample first covers each kind of step.
+pub fn replay_connections(entry: &ConnectionsEntry, max_paths: u64) -> Replay {
+    Replay {
+        scenario: entry.name,
+        ..replay_connections_model(&Connections::new(entry, None), max_paths)
+    }
+}
+
+/// Replays the connections model, or one of its mutants.
+#[doc(hidden)]
+pub fn replay_connections_model(model: &Connections, max_paths: u64) -> Replay {
+    let kind = |state: &_, action| connections::kind(model, state, action);
+    Replay {
+        rules: RuleSet::Tv1.name(),
+        ..run_by_kind(model, kind, max_paths, |seed| {
+            ConnectionsPath::new(model, seed)
+        })
+    }
+}
+
 /// Replays one path of the shards model or of a mutant. The error has the number of steps that agreed, and the difference.
 #[doc(hidden)]
 pub fn replay_shards_trace(
@@ -159,21 +201,38 @@ fn responding(model: &Node) -> Node {
     responding
 }
 
+/// Replays a model that has the protocol's actors, with the broker's fixes.
 fn run<M, R>(model: &M, max_paths: u64, start: impl Fn(u64) -> Result<R, String>) -> Replay
 where
     M: Model<State: Hash, Action: Copy + Display>,
     R: Replayer<State = M::State, Action = M::Action>,
 {
+    Replay {
+        deviations: Deviation::default_fixes().collect(),
+        ..run_by_kind(model, |_, _| None, max_paths, start)
+    }
+}
+
+fn run_by_kind<M, R>(
+    model: &M,
+    kind: impl Fn(&M::State, M::Action) -> StepKind,
+    max_paths: u64,
+    start: impl Fn(u64) -> Result<R, String>,
+) -> Replay
+where
+    M: Model<State: Hash, Action: Copy + Display>,
+    R: Replayer<State = M::State, Action = M::Action>,
+{
     let began = Instant::now();
-    let graph = Graph::of(model);
+    let graph = Graph::of(model, kind);
     let mut is_compared = vec![false; graph.transitions.len()];
     let mut replay = Replay {
         reachable_states: graph.states(),
         reachable_transitions: graph.transitions.len(),
-        deviations: Deviation::default_fixes().collect(),
+        reachable_step_kinds: HashSet::<_>::from_iter(graph.kinds.iter().flatten()).len(),
         ..Replay::default()
     };
-    for path in select(&graph, max_paths) {
+    for path in sample::select(&graph, max_paths) {
         let mut actions = Vec::new();
         let result = start(replay.paths).and_then(|mut broker| {
             let mut state = model.init_states().remove(0);
@@ -199,6 +258,9 @@ where
             break;
         }
     }
+    let kinds = graph.kinds.iter().zip(&is_compared);
+    let kinds = kinds.filter_map(|(kind, is_compared)| kind.filter(|_| *is_compared));
+    replay.step_kinds = HashSet::<_>::from_iter(kinds).len();
     let mut is_reached = vec![false; graph.states()];
     is_reached[0] = replay.paths > 0;
     for ((_, target), is_compared) in graph.transitions.iter().zip(is_compared) {
@@ -208,19 +270,4 @@ where
     replay.model_states = is_reached.into_iter().filter(|it| *it).count();
     replay.seconds = began.elapsed().as_secs_f64();
     replay
-}
-
-/// The whole cover if it has at most `max_paths` paths. Otherwise evenly spaced ones, each continued to its end.
-fn select<A>(graph: &Graph<A>, max_paths: u64) -> Vec<Vec<usize>> {
-    let mut cover = graph.cover();
-    let count = cover.len() as u64;
-    if count <= max_paths {
-        return cover;
-    }
-    let sample = |index| {
-        let mut path = std::mem::take(&mut cover[(index * count / max_paths) as usize]);
-        graph.prolong(&mut path, MAX_PROLONGATION, &mut Random::new(index));
-        path
-    };
-    (0..max_paths).map(sample).collect()
 }

@@ -14,6 +14,7 @@ use super::broker::{Broker, Kind, text};
 use super::call::Server;
 use super::client::{self, Client, TRANSACTION_TIMEOUT, same};
 use super::compare;
+use super::settings::{LogLayout, node_config};
 
 /// A broker that follows one path of a model.
 pub(super) trait Replayer {
@@ -95,14 +96,10 @@ pub(super) struct Path<'a> {
 }
 
 /// The settings of a broker that runs this model.
-pub(super) fn config(model: &Node, seed: u64) -> NodeConfig {
+pub(super) fn config(model: &Node, layout: LogLayout, seed: u64) -> NodeConfig {
     let version = map::cluster_version(model.rules.protocol.transaction_version);
-    let mut config = NodeConfig::new(("broker".to_owned(), 9092), version);
-    config.coordinator.transaction_log_partitions = 1;
-    config.coordinator.offsets_partitions = 1;
-    config.group.initial_rebalance_delay_ms = 0;
+    let mut config = node_config(version, layout, seed);
     config.producer_id_block = model.scenario.producer_ids.into();
-    config.seed = seed;
     config
 }
 
@@ -177,10 +174,9 @@ impl<'a> Path<'a> {
         self.unmodelled.clear();
         self.fetches.clear();
         self.follow_journal(step.after)?;
-        if step.is_new {
-            let partitions = self.model.scenario.actors.partitions;
-            compare::states(&mut self.broker, &step.after.world, partitions)?;
-        }
+        // An earlier path may have taken this transition, but with another layout of the logs.
+        let partitions = self.model.scenario.actors.partitions;
+        compare::states(&mut self.broker, &step.after.world, partitions)?;
         Ok(old)
     }
 

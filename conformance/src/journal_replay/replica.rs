@@ -11,6 +11,7 @@ use fencepost_storage::replica::{
 use fencepost_storage::{Config, Disk, Entry, Options, SimDisk, Stored};
 
 use super::broker::START;
+use super::settings::LogLayout;
 
 /// Small, so that a snapshot has many chunks.
 const CHUNK_BYTES: usize = 512;
@@ -18,29 +19,37 @@ const CHUNK_BYTES: usize = 512;
 pub(super) struct Replica {
     store: ReplicaStore,
     applier: Applier,
+    layout: LogLayout,
+    /// The number of groups that it has been given.
+    groups: u64,
 }
 
 impl Replica {
-    pub(super) fn new() -> io::Result<Self> {
-        Ok(Self::with_state()?.0)
-    }
-
-    /// An empty replica, and the state from which its broker starts.
-    pub(super) fn with_state() -> io::Result<(Self, FollowerState)> {
+    pub(super) fn new(layout: LogLayout) -> io::Result<Self> {
         let disk: Arc<dyn Disk> = Arc::new(SimDisk::new(0));
         // Every path creates replicas, and each preallocates journal files.
         let options = Options {
             journal_file_bytes: 16 << 10,
-            ..Options::default()
+            ..layout.options()
         };
         let store = convert(&disk, options, "replay", |_| Ok("unused".into()))
             .and_then(|()| Directory::open(disk, options)?.store(0, Config::new()));
-        Self::following(store.map_err(io::Error::other)?)
+        Self::following(store.map_err(io::Error::other)?, layout)
     }
 
-    fn following(store: ReplicaStore) -> io::Result<(Self, FollowerState)> {
-        let (applier, state) = store.follow(engine_config(0).tracked)?;
-        Ok((Self { store, applier }, state))
+    fn following(store: ReplicaStore, layout: LogLayout) -> io::Result<Self> {
+        let (applier, _) = store.follow(engine_config(0).tracked)?;
+        Ok(Self {
+            store,
+            applier,
+            layout,
+            groups: 0,
+        })
+    }
+
+    /// The state from which a broker starts, as of the last checkpoint.
+    pub(super) fn follower_state(&self) -> io::Result<FollowerState> {
+        Ok(self.store.follow(engine_config(0).tracked)?.1)
     }
 
     /// Applies what it lacks of the committed log. Returns the metadata in that, which the engine would pass to the broker.
@@ -54,6 +63,10 @@ impl Replica {
             self.applier
                 .apply(group, observe)
                 .map_err(io::Error::other)?;
+            self.groups += 1;
+            if self.layout.checkpoint_after == Some(self.groups) {
+                self.checkpoint()?;
+            }
         }
         Ok(metadata)
     }
@@ -80,10 +93,13 @@ impl Replica {
             .is_none()
         {}
         self.store.install()?;
-        Ok(Self::following(self.store)?.0)
+        Self::following(self.store, self.layout)
     }
 
     pub(super) fn lead(&mut self, term: i32) -> io::Result<LeaderState> {
+        if self.layout.checkpoints_before_load && self.groups > 0 {
+            self.checkpoint()?;
+        }
         self.store.lead(LeaderEpoch::new(term))
     }
 }

@@ -1,6 +1,7 @@
 //! Our broker and validator over the wire. The tests share one binary, so that some compute while others wait for a broker.
 
 mod differential;
+mod journal_replay;
 mod loopback;
 mod malformed_peers;
 mod validator;

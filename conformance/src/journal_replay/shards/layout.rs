@@ -13,27 +13,24 @@ use kafka_protocol::messages::{BrokerId, CreateTopicsRequest, DeleteTopicsReques
 use super::network::{SHARDS, number};
 use crate::journal_replay::broker::DATA_TOPIC;
 use crate::journal_replay::client::name;
+use crate::journal_replay::settings::{LogLayout, fewest_partitions, node_config};
 
 /// The model's shard with the transaction coordinator.
 pub(super) const COORDINATOR: usize = 0;
 /// The model's shard with the group coordinator.
 pub(super) const GROUP_COORDINATOR: usize = 1;
 
-pub(super) fn config(model: &Shards, seed: u64) -> NodeConfig {
+pub(super) fn config(model: &Shards, logs: LogLayout, seed: u64) -> NodeConfig {
     let version = map::cluster_version(model.system.rules.transaction_version);
-    let mut config = NodeConfig::new(("broker".to_owned(), 9092), version);
+    let mut config = node_config(version, logs, seed);
     config.coordinator.transaction_log_partitions =
         partition_count(&name(TransactionalId(0)), COORDINATOR);
     config.coordinator.offsets_partitions = partition_count(GROUP, GROUP_COORDINATOR);
-    config.group.initial_rebalance_delay_ms = 0;
-    config.seed = seed;
     config
 }
 
-/// The fewest partitions of an internal topic with which this key hashes to this shard.
 fn partition_count(key: &str, shard: usize) -> i32 {
-    let fits = |count: &i32| partition_for(key, *count) % i32::from(SHARDS) == number(shard) as i32;
-    (1..100).find(fits).expect("about every third count fits")
+    fewest_partitions(key, number(shard), SHARDS.into())
 }
 
 /// The model's offsets partition follows its data partitions.

@@ -5,7 +5,6 @@
 
 mod layout;
 mod network;
-mod shard;
 
 use fencepost_spec::system;
 use fencepost_spec::system::Actors;
@@ -31,6 +30,7 @@ use super::call::{Decoder, Server};
 use super::client::{Client, Response, same};
 use super::compare;
 use super::path::{Exclusion, Replayer, Step};
+use super::settings::LogLayout;
 use layout::{COORDINATOR, GROUP_COORDINATOR};
 use network::Network;
 
@@ -70,9 +70,10 @@ impl<'a> ShardsPath<'a> {
     /// Brings a new cluster to the model's initial state.
     pub(super) fn new(model: &'a Shards, seed: u64) -> Result<Self, String> {
         let initial = model.initial();
+        let logs = LogLayout::of(seed);
         let mut path = Self {
             model,
-            network: Network::new(&layout::config(model, seed))?,
+            network: Network::new(&layout::config(model, logs, seed), logs)?,
             client: Client::default(),
             pending: Vec::new(),
             implied: Vec::new(),
@@ -206,6 +207,14 @@ impl<'a> ShardsPath<'a> {
         is_election: bool,
     ) -> Result<(), String> {
         let mut released = take(&mut self.network.shard(shard).responses);
+        if is_election {
+            // A node that leads again also closes the idle connections of clients that may be KafkaJS.
+            let is_awaited = |connection| {
+                let mut pending = self.pending.iter();
+                pending.any(|it| (it.shard, it.connection) == (shard, connection))
+            };
+            released.retain(|(connection, frame)| frame.is_some() || is_awaited(*connection));
+        }
         for response in expected {
             let is_its_request = |it: &mut Pending| (it.shard, it.key) == (shard, key(response));
             let request = self.pending.extract_if(.., is_its_request).next();
@@ -341,7 +350,8 @@ impl Replayer for ShardsPath<'_> {
         }
         self.compare_responses(shard, &responses, Self::is_crash(&action))?;
         self.compare_streams(step.after)?;
-        if step.is_new {
+        // An earlier path may have taken this election, but with another layout of the logs.
+        if step.is_new || Self::is_crash(&action) {
             self.compare_states(step.after)?;
             self.compare_deadlock(step.after)?;
         }

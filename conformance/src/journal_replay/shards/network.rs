@@ -11,7 +11,8 @@ use fencepost_broker::cluster::inspect::{self, Content, Single};
 use fencepost_broker::node::NodeConfig;
 use fencepost_cluster::Event;
 
-use super::shard::{Shard, TICK};
+use crate::journal_replay::settings::LogLayout;
+use crate::journal_replay::shard::{Members, Shard, TICK};
 
 pub(super) const SHARDS: u16 = 3;
 const CONTROLLER: usize = 0;
@@ -32,8 +33,9 @@ pub(super) struct Network {
 
 impl Network {
     /// Founds the cluster.
-    pub(super) fn new(config: &NodeConfig) -> Result<Self, String> {
-        let shards = (0..SHARDS).map(|it| Shard::new(it, SHARDS, config.clone()));
+    pub(super) fn new(config: &NodeConfig, layout: LogLayout) -> Result<Self, String> {
+        let shards =
+            (0..SHARDS).map(|it| Shard::new(it, SHARDS, Members::One, config.clone(), layout));
         let mut network = Self {
             shards: shards.collect::<Result<_, _>>()?,
             streams: Default::default(),

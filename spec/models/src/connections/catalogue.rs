@@ -86,6 +86,16 @@ impl Scenario {
     pub fn faults(&self) -> impl Iterator<Item = (&'static str, u8)> + use<> {
         self.faults.named()
     }
+
+    /// Whether the producer retries a coordinator request that the fence has rejected. KafkaJS does not.
+    pub fn client_retries(&self) -> bool {
+        self.client != Client::WithoutRetries
+    }
+
+    /// Whether a follower may become a leader.
+    pub fn has_elections(&self) -> bool {
+        self.faults.elections > 0
+    }
 }
 
 /// A named scenario.

@@ -59,7 +59,8 @@ impl Api {
         }
     }
 
-    pub(super) fn is_write(self) -> bool {
+    /// Whether it goes to a partition or a group, and not to the transaction coordinator.
+    pub fn is_write(self) -> bool {
         self.classes().contains(&Class::Writes)
     }
 
@@ -111,7 +112,7 @@ impl Request {
     }
 
     /// The record of a Produce.
-    pub(super) fn record(self) -> Records {
+    pub fn record(self) -> Records {
         record(self.transaction, self.batch.index)
     }
 }

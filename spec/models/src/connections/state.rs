@@ -155,6 +155,17 @@ impl State {
         self.producer.epoch
     }
 
+    /// The lowest sequence number that a node has noted for this batch's epoch and partition.
+    pub fn lowest_sequence(&self, node: Node, request: Request) -> Option<u8> {
+        let key = (node, request.epoch, request.batch.partition);
+        self.lowest_sequences.get(&key).copied()
+    }
+
+    /// Whether a node has noted a batch for any partition.
+    pub fn has_noted_batches(&self, node: Node) -> bool {
+        self.lowest_sequences.keys().any(|key| key.0 == node)
+    }
+
     /// The index of the connection with this ID.
     pub fn index_of(&self, id: u8) -> Option<usize> {
         self.connections.iter().position(|it| it.id == id)
@@ -292,6 +303,16 @@ impl Connection {
     /// Whether the client has left it.
     pub fn is_abandoned(&self) -> bool {
         self.pool.is_none()
+    }
+
+    /// Whether it is retired because its node has been elected again since.
+    pub fn predates_term(&self) -> bool {
+        self.predates_term
+    }
+
+    /// The requests that the fence has rejected on it, and whose retry would renew it.
+    pub fn rejected(&self) -> impl Iterator<Item = Fingerprint> {
+        self.rejected.keys().copied()
     }
 
     /// Whether the client waits for a response on it.

@@ -1,4 +1,4 @@
-//! A shard of one real member, whose Raft engine is played by the caller.
+//! A shard of real members, whose Raft engine is played by the caller.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -6,21 +6,37 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use fencepost_broker::cluster::{Input, Member, Output, engine_config};
-use fencepost_broker::node::{Clock, ConnectionId, Event, Node, NodeConfig};
+use fencepost_broker::node::{Clock, ConnectionId, Event, Node, NodeConfig, Unchecked};
 use fencepost_cluster::{self as engine, Identity, ShardId, ShardSender, Sharding, Status};
 use fencepost_storage::replica::EncodedGroup;
 use fencepost_storage::{Group, Random};
 
-use crate::journal_replay::broker::{OBSERVER, START, only_response, run_node, text};
-use crate::journal_replay::call::Server;
-use crate::journal_replay::replica::Replica;
+use super::broker::{OBSERVER, START, only_response, run_node, text};
+use super::call::Server;
+use super::replica::Replica;
+use super::settings::LogLayout;
 
 /// The interval of a node's periodic tasks.
 pub(super) const TICK: Duration = Duration::from_millis(100);
 
-/// Its node ID and its peer address are its number.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Members {
+    One,
+    /// A leader and a follower, which share the committed log.
+    Two,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Role {
+    Leader,
+    Follower,
+}
+
+/// The node ID and the peer address of its leader are its number, whichever member leads.
 pub(super) struct Shard {
     member: Member,
+    follower: Option<Member>,
+    config: NodeConfig,
     identity: Identity,
     replica: Replica,
     pub term: u64,
@@ -41,7 +57,9 @@ impl Shard {
     pub(super) fn new(
         number: ShardId,
         shards: ShardId,
+        members: Members,
         mut config: NodeConfig,
+        layout: LogLayout,
     ) -> Result<Self, String> {
         let controllers = BTreeMap::from([(0, 0.to_string())]);
         let sharding = Sharding {
@@ -50,11 +68,14 @@ impl Shard {
             controllers,
         };
         let identity = Identity::of_sole_voter(number.into(), number.to_string(), sharding);
-        let (replica, state) = Replica::with_state().map_err(text)?;
+        let replica = Replica::new(layout).map_err(text)?;
         config.seed = config.seed * u64::from(shards) + u64::from(number);
+        let start = || start_member(&config, &identity, &replica, START);
         let mut shard = Self {
             random: Random::new(config.seed),
-            member: Member::new(config, &identity, engine_config(0), state, START).map_err(text)?,
+            member: start()?,
+            follower: (members == Members::Two).then(start).transpose()?,
+            config,
             identity,
             replica,
             term: 0,
@@ -64,7 +85,6 @@ impl Shard {
             responses: Vec::new(),
             sent: Vec::new(),
         };
-        shard.open(OBSERVER)?;
         shard.lead()?;
         Ok(shard)
     }
@@ -80,14 +100,41 @@ impl Shard {
 
     /// Sends a request on a new connection, because the model's network is unordered.
     pub(super) fn send(&mut self, frame: Bytes) -> Result<ConnectionId, String> {
+        let connection = self.open(Role::Leader)?;
+        self.send_on(Role::Leader, connection, frame)?;
+        Ok(connection)
+    }
+
+    pub(super) fn open(&mut self, role: Role) -> Result<ConnectionId, String> {
         self.last_connection.0 += 1;
-        let (connection, request) = (self.last_connection, frame.into());
-        self.open(connection)?;
-        self.step(Input::Client(Event::Request {
+        let (connection, host) = (self.last_connection, Ipv4Addr::LOCALHOST.into());
+        self.step(role, Input::Client(Event::Opened { connection, host }))?;
+        Ok(connection)
+    }
+
+    pub(super) fn send_on(
+        &mut self,
+        role: Role,
+        connection: ConnectionId,
+        frame: Bytes,
+    ) -> Result<(), String> {
+        // The server validates a batch before the node sees it. The node does so itself if the topic has changed in between.
+        let request = match Unchecked::read(frame.clone()) {
+            Ok(unchecked) if self.random.chance(75) => {
+                let checks = self.member(role)?.node().checks();
+                checks.check(unchecked, self.clock.now)
+            }
+            Ok(_) | Err(_) => frame.into(),
+        };
+        let event = Event::Request {
             connection,
             request,
-        }))?;
-        Ok(connection)
+        };
+        self.step(role, Input::Client(event))
+    }
+
+    pub(super) fn close(&mut self, role: Role, connection: ConnectionId) -> Result<(), String> {
+        self.step(role, Input::Client(Event::Closed { connection }))
     }
 
     /// Completes quorum rounds until the leader needs no more.
@@ -109,11 +156,31 @@ impl Shard {
         self.lead()
     }
 
+    /// The follower leads the next term, and the leader follows it. Everything must be committed.
+    pub(super) fn fail_over(&mut self) -> Result<(), String> {
+        self.notify(engine::Event::Deposed)?;
+        let follower = self.follower.as_mut().ok_or("the shard has no follower")?;
+        std::mem::swap(&mut self.member, follower);
+        self.lead()
+    }
+
+    /// A new process replaces the leader, and leads the next term. Everything must be committed.
+    pub(super) fn restart(&mut self) -> Result<(), String> {
+        self.replica.checkpoint().map_err(text)?;
+        self.config.seed = self.random.number();
+        self.member = start_member(&self.config, &self.identity, &self.replica, self.clock)?;
+        self.lead()
+    }
+
     fn apply(&mut self, groups: impl IntoIterator<Item = Group>) -> Result<(), String> {
         let log = groups
             .into_iter()
             .flat_map(|it| EncodedGroup::split(it, usize::MAX));
         let metadata = self.replica.apply(&Vec::from_iter(log)).map_err(text)?;
+        if self.follower.is_some() {
+            let applied = engine::Event::Applied(metadata.clone());
+            self.step(Role::Follower, Input::Engine(applied))?;
+        }
         self.notify(engine::Event::Applied(metadata))
     }
 
@@ -122,17 +189,29 @@ impl Shard {
         self.report_status()?;
         let state = self.replica.lead(self.term as i32).map_err(text)?;
         self.notify(engine::Event::Elected(self.term, Box::new(state)))?;
-        // The model lets a new leader serve at once, as the broker does if the controller is unreachable.
+        self.stop_holding()
+    }
+
+    /// The models let a new leader serve at once, as the broker does if the controller is unreachable.
+    pub(super) fn stop_holding(&mut self) -> Result<(), String> {
         self.member.stop_holding();
-        self.poll()
+        self.poll(Role::Leader)
     }
 
     /// The engine's periodic report, on which a leader sends its heartbeats.
     pub(super) fn report_status(&mut self) -> Result<(), String> {
-        self.notify(engine::Event::Status(Status::of_sole_voter(
-            &self.identity,
-            self.term,
-        )))
+        if self.follower.is_some() {
+            // The members have one node ID, so the follower must not hear that this ID leads.
+            let mut status = self.status();
+            status.leader = None;
+            self.step(Role::Follower, Input::Engine(engine::Event::Status(status)))?;
+        }
+        self.notify(engine::Event::Status(self.status()))
+    }
+
+    /// What the engine of a healthy leader reports.
+    pub(super) fn status(&self) -> Status {
+        Status::of_sole_voter(&self.identity, self.term)
     }
 
     pub(super) fn advance(&mut self, time: Duration) {
@@ -141,30 +220,33 @@ impl Shard {
     }
 
     pub(super) fn wake(&mut self) -> Result<(), String> {
-        self.step(Input::Client(Event::Wake))
+        self.step(Role::Leader, Input::Client(Event::Wake))
     }
 
     pub(super) fn notify(&mut self, event: engine::Event) -> Result<(), String> {
-        self.step(Input::Engine(event))
+        self.step(Role::Leader, Input::Engine(event))
     }
 
     pub(super) fn leader(&mut self) -> &mut Node {
         self.member.leader_node().expect("an election is one step")
     }
 
-    fn open(&mut self, connection: ConnectionId) -> Result<(), String> {
-        let host = Ipv4Addr::LOCALHOST.into();
-        self.step(Input::Client(Event::Opened { connection, host }))
+    fn member(&mut self, role: Role) -> Result<&mut Member, String> {
+        match role {
+            Role::Leader => Ok(&mut self.member),
+            Role::Follower => Ok(self.follower.as_mut().ok_or("the shard has no follower")?),
+        }
     }
 
-    fn step(&mut self, input: Input) -> Result<(), String> {
-        self.member.step(input, self.clock).map_err(text)?;
-        self.poll()
+    fn step(&mut self, role: Role, input: Input) -> Result<(), String> {
+        let clock = self.clock;
+        self.member(role)?.step(input, clock).map_err(text)?;
+        self.poll(role)
     }
 
-    fn poll(&mut self) -> Result<(), String> {
+    fn poll(&mut self, role: Role) -> Result<(), String> {
         let mut done = Vec::new();
-        for output in self.member.poll() {
+        for output in self.member(role)?.poll() {
             match output {
                 Output::Respond(connection, frame) => self
                     .responses
@@ -172,6 +254,8 @@ impl Shard {
                 Output::Close(connection, _) => self.responses.push((connection, None)),
                 Output::Job(tag, job) => done.push(Input::Done(tag, job.run())),
                 Output::Engine(engine::Input::Propose { group, .. }) => self.round = Some(group),
+                // The other shards would take the follower's probes for the leader's.
+                Output::Engine(engine::Input::SendToShard { .. }) if role == Role::Follower => {}
                 Output::Engine(engine::Input::SendToShard {
                     address, payload, ..
                 }) => {
@@ -182,8 +266,18 @@ impl Shard {
                 }
             }
         }
-        done.into_iter().try_for_each(|it| self.step(it))
+        done.into_iter().try_for_each(|it| self.step(role, it))
     }
+}
+
+fn start_member(
+    config: &NodeConfig,
+    identity: &Identity,
+    replica: &Replica,
+    clock: Clock,
+) -> Result<Member, String> {
+    let state = replica.follower_state().map_err(text)?;
+    Member::new(config.clone(), identity, engine_config(0), state, clock).map_err(text)
 }
 
 impl Server for Shard {
