@@ -37,14 +37,11 @@ pub(super) fn marker_row(outcome: MarkerOutcome) -> MarkerRow {
         MarkerOutcome::NoSuchPartition => MarkerRow::Done,
         MarkerOutcome::Answered(response) => match response {
             ErrorCode::None => MarkerRow::Done,
-            // A log too old for markers has no transactions to end.
-            ErrorCode::UnsupportedForMessageFormat | ErrorCode::UnsupportedVersion => {
-                MarkerRow::Done
-            }
             ErrorCode::InvalidProducerEpoch | ErrorCode::TransactionCoordinatorFenced => {
                 MarkerRow::Abandon
             }
-            // Kafka retries only some of these, and throws on the others, which leaves the transaction open.
+            // Kafka retries only some of these, and throws on the others, which leaves the transaction open. It drops the marker
+            // after UNSUPPORTED_FOR_MESSAGE_FORMAT or UNSUPPORTED_VERSION, which loses the commit if the partition has its records.
             _any_other => MarkerRow::Resend,
         },
     }

@@ -70,6 +70,24 @@ fn only_failed_markers_are_retried() {
 }
 
 #[test]
+fn a_marker_that_is_rejected_as_unsupported_is_sent_again() {
+    // Completing the commit would leave its records in an open transaction, which the producer's next abort marker ends.
+    for error in [
+        ErrorCode::UnsupportedForMessageFormat,
+        ErrorCode::UnsupportedVersion,
+    ] {
+        let mut fixture = prepared(TV2);
+        fixture.marker(MarkerOutcome::Answered(error));
+        fixture.marker(WRITTEN);
+        assert_eq!(fixture.appends, []);
+        fixture.step(Input::RetryCompletions);
+        assert_eq!(fixture.markers[0].1, p0());
+        fixture.settle();
+        assert_eq!(fixture.brief(), (CompleteCommit, P, 1));
+    }
+}
+
+#[test]
 fn a_retriable_error_after_success_queues_no_retry() {
     let mut fixture = prepared(TV2);
     let (ticket, _) = fixture.markers[0].clone();
