@@ -90,11 +90,11 @@ impl ProducerState {
     pub(super) fn is_of_ended_transaction(&self, epoch: ProducerEpoch, sequence: Sequence) -> bool {
         let open = self.current_txn_first_offset;
         let has_ended = |batch: &&BatchMetadata| open.is_none_or(|first| batch.last_offset < first);
-        let Some(last_ended) = self.batches.iter().rfind(has_ended) else {
-            return false;
-        };
-        let last = last_ended.last_sequence;
-        self.epoch == epoch && (sequence == last || sequence.precedes(last))
+        let covers = |last: Sequence| sequence == last || sequence.precedes(last);
+        // The last ended batch is not enough: a replay also restores the batches from before the producer's state expired, and
+        // its sequence numbers may have started again since.
+        let mut ended = self.batches.iter().filter(has_ended);
+        self.epoch == epoch && ended.any(|batch| covers(batch.last_sequence))
     }
 
     fn set_epoch(&mut self, epoch: ProducerEpoch) {

@@ -306,3 +306,34 @@ fn with_the_fixes_a_tv1_guard_does_not_survive_a_marker_in_a_fenced_instances_tv
         assert_eq!(response.map(Result::err), Some(error));
     }
 }
+
+#[test]
+fn a_replayed_batch_of_an_expired_producer_is_no_duplicate_for_its_next_transaction() {
+    // The producer expires, and starts again at sequence 0. A replay of the log then caches the sequences 0, 1 and 0, so the first
+    // batch of its next transaction matches one that is not the last of an ended transaction.
+    let mut leader = Leader::tv1();
+    leader.produce(Data::txn(1, 0, 0)).unwrap();
+    leader.produce(Data::txn(1, 0, 1)).unwrap();
+    leader.mark(Marker::tv1(1, 0, Commit)).unwrap();
+    leader.replicate_all();
+    let never = Timestamp::from_millis(i64::MAX);
+    leader.partition.expire_producer(ProducerId::new(1), never);
+    leader.produce(Data::txn(1, 0, 0)).unwrap();
+    leader.mark(Marker::tv1(1, 0, Commit)).unwrap();
+    leader.replicate_all();
+
+    let log = leader.partition.log();
+    let stored = Stored {
+        batches: log.batches_from(Offset::ZERO).cloned().collect(),
+        snapshot: None,
+        aborted: AbortedIndex::default(),
+        high_watermark: log.end_offset(),
+    };
+    leader.partition = Partition::recover(PartitionConfig::default(), stored).unwrap();
+    let leader_epoch = LeaderEpoch::new(9);
+    leader.step(Event::BecomeLeader { leader_epoch });
+    assert_eq!(
+        leader.produce_at(Data::txn(1, 0, 1)),
+        Err(ErrorCode::UnknownProducerId)
+    );
+}

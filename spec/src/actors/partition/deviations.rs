@@ -1,6 +1,6 @@
 //! Where a partition leader can differ from Kafka 4.4.0. Under Kafka's rules, each function returns false or `None`, and changes nothing.
 
-use super::{Partition, Record};
+use super::Partition;
 use crate::protocol::fetch::{AbortedTxn, Bound, Fetch};
 use crate::protocol::message::Produce;
 use crate::protocol::types::*;
@@ -170,22 +170,30 @@ pub(super) mod bug {
 pub(super) mod repair {
     use super::*;
 
-    /// The cached batch at `offset` has the same sequence, but has other records or belongs to a transaction that has ended (KAFKA-14397).
+    /// The batch has the sequence of a cached one with other records, or one that an ended transaction has used (KAFKA-14397).
     pub(crate) fn reuses_sequence(
         rules: &ProtocolRules,
         partition: &Partition,
         request: &Produce,
-        offset: Offset,
     ) -> bool {
         if !rules.repair.reused_sequence_is_rejected {
             return false;
         }
-        let open = partition
-            .producer(request.identity.producer_id)
-            .and_then(|it| it.open);
-        let has_ended = request.transactional && open.is_none_or(|first| offset < first);
-        let has_other_record = |stored: &Record| stored.payload != request.payload;
-        has_ended || partition.record_at(offset).is_some_and(has_other_record)
+        let entry = partition.producer(request.identity.producer_id);
+        let Some(entry) = entry.filter(|it| it.epoch == request.identity.producer_epoch) else {
+            return false;
+        };
+        let is_of_ended_transaction = entry.batches.iter().any(|batch| {
+            let has_ended = entry.open.is_none_or(|first| batch.offset < first);
+            // Sequences wrap, so the half of their range behind a batch precedes it.
+            let distance = batch.sequence.0.wrapping_sub(request.sequence.0) & i32::MAX;
+            has_ended && distance <= i32::MAX / 2
+        });
+        let mut cached = entry.batches.iter();
+        let original = cached.find(|batch| batch.sequence == request.sequence);
+        let original = original.and_then(|batch| partition.record_at(batch.offset));
+        (request.transactional && is_of_ended_transaction)
+            || original.is_some_and(|stored| stored.payload != request.payload)
     }
 
     /// The verification guard is not compared: for any write, or for those of TV2, whose epoch bump makes it unnecessary.

@@ -112,6 +112,11 @@ impl Partition {
         Step::Handled
     }
 
+    /// Whether the batch is rejected because its sequence has been used. Kafka has no such check.
+    pub fn reuses_sequence(&self, ctx: &Context<'_>, request: &Produce) -> bool {
+        repair::reuses_sequence(ctx.rules, self, request)
+    }
+
     /// The offset of an identical batch of this epoch, if one is among the cached batches.
     fn duplicate(&self, ctx: &Context<'_>, request: &Produce) -> Option<Offset> {
         let (identity, sequence) = (request.identity, request.sequence);
@@ -120,7 +125,7 @@ impl Partition {
             return None;
         }
         let batch = entry.batches.iter().find(|b| b.sequence == sequence)?;
-        if repair::reuses_sequence(ctx.rules, self, request, batch.offset) {
+        if repair::reuses_sequence(ctx.rules, self, request) {
             return None;
         }
         Some(batch.offset)
@@ -187,6 +192,10 @@ impl Partition {
             return gap;
         }
         if trunk::rejects_start_of_empty_log(ctx.rules, self, request) {
+            return gap;
+        }
+        // After an eviction and a replay, a reused sequence can also be the next one.
+        if repair::reuses_sequence(ctx.rules, self, request) {
             return gap;
         }
         let entry = known?;
