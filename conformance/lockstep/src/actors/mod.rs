@@ -40,7 +40,7 @@ pub use reads::Read;
 pub(crate) use reads::compare_read;
 pub use recovery::{Moment, RecoveredPartition};
 pub(crate) use recovery::{log_batch, records_of};
-pub use replica::{Replica, Stopped};
+pub use replica::{Replica, Stopped, abstract_batch, abstract_leading_without_log};
 
 use crate::map::Unmapped;
 use thiserror::Error;

@@ -154,12 +154,27 @@ fn claim(claimed: s::Identity) -> Result<c::Claim, Unmapped> {
     })
 }
 
-/// Translates a Produce request, at version 11 under TV1 and 12 under TV2, and validates it at `now`. Its record has this timestamp and key.
+/// Translates a Produce request whose one record has this timestamp and key, and validates it at `now`.
 pub(crate) fn produce_at(
     m: &Produce,
     copy: u8,
     created: i::Timestamp,
     key: Option<&'static [u8]>,
+    now: i::Timestamp,
+) -> Result<p::ProduceBatch, Unmapped> {
+    let value = Bytes::copy_from_slice(&[m.payload.0]);
+    let record = NewRecord::new(created, key.map(Bytes::from_static), Some(value));
+    produce(m, copy, vec![record], now)
+}
+
+/// Translates a Produce request with these records, at version 11 under TV1 and 12 under TV2, and validates it at `now`.
+///
+/// # Errors
+/// [`Unmapped`] for a value that a valid batch cannot hold.
+pub fn produce(
+    m: &Produce,
+    copy: u8,
+    records: Vec<NewRecord>,
     now: i::Timestamp,
 ) -> Result<p::ProduceBatch, Unmapped> {
     let token = PartitionToken::Produce {
@@ -178,11 +193,7 @@ pub(crate) fn produce_at(
         }),
         is_transactional: m.transactional,
         is_control: false,
-        records: vec![NewRecord::new(
-            created,
-            key.map(Bytes::from_static),
-            Some(Bytes::copy_from_slice(&[m.payload.0])),
-        )],
+        records,
     };
     let batch = batch
         .write()

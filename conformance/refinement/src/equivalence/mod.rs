@@ -1,30 +1,24 @@
-//! Shows by induction that the model's coordinator and production's are bisimilar, for one transactional ID.
+//! Compares each of the broker's actors alone with the model's, under the rules that describe our broker.
 //!
-//! 1. Both load a record that satisfies the invariant in `records`, or none. That is a *start state*.
-//! 2. Both get every input in `inputs`, and must produce the same response, appended record and markers. Each appended record
-//!    must satisfy the invariant.
-//! 3. Step 2 is repeated in every pair of states that follows: during an append, after its failure, and between the markers.
-//! 4. A path ends only in a pair that was compared before, or that equals a start state in every field.
-//!
-//! No execution can therefore leave the compared pairs, however long it is. The states themselves are never translated.
-//!
-//! `domain` explains why a few producer IDs and epochs represent all others. A special case for one epoch would defeat that
-//! argument, so a sweep also takes the first steps from a few records at each of the 32,768 epochs.
+//! Scenarios are deep and narrow: they have whole protocols, but few producers and one partition per request. An actor alone needs no
+//! peers, so it can get any input. `coordinator` is an induction. `partition` and `group` have a log that grows, so `search` compares
+//! them exhaustively to a depth, and on random sequences beyond it.
 
-mod inputs;
-mod model;
-mod pair;
-mod production;
-mod records;
+mod coordinator;
+mod errors;
+mod forms;
+mod group;
+mod mismatch;
+mod partition;
+mod producers;
 mod search;
 mod setting;
-mod text;
+mod summary;
 
-pub use text::Difference;
+pub use summary::{Actor, Difference, Summary};
 
 use fencepost_spec::rules::Setting as RuleSetting;
-use search::Search;
-use serde::Serialize;
+use search::Plan;
 use setting::Setting;
 
 /// A share of the check that does not depend on the others.
@@ -36,33 +30,50 @@ pub struct Part {
 
 #[derive(Clone, Copy, Debug)]
 enum Method {
-    Induction,
-    Sweep,
+    Coordinator(coordinator::Method),
+    Partition(Plan<partition::Pair>),
+    Group(Plan<group::Pair>),
 }
 
-/// What some parts have compared, up to the first difference.
-#[derive(Clone, Debug, Default, Serialize)]
-pub struct Summary {
-    /// The start states of the induction.
-    pub start_states: u64,
-    /// The pairs of states in which the induction compared every input.
-    pub states: u64,
-    /// The inputs that both sides got, in the induction and in the sweep.
-    pub steps: u64,
-    /// The first difference.
-    pub difference: Option<Difference>,
-}
-
-/// The whole check.
+/// The whole check, in the order of [`Actor::ALL`].
 pub fn parts() -> Vec<Part> {
-    let part = |method| move |setting| Part { setting, method };
-    let inductions = Setting::all().map(part(Method::Induction));
-    inductions
-        .chain(Setting::all().map(part(Method::Sweep)))
-        .collect()
+    let mut parts = Vec::new();
+    for method in coordinator::Method::ALL.map(Method::Coordinator) {
+        parts.extend(Setting::of_coordinator().map(|setting| Part { setting, method }));
+    }
+    let partition = partition::PLANS.into_iter().map(Method::Partition);
+    for method in partition.chain(group::PLANS.map(Method::Group)) {
+        let setting = Setting::default_broker();
+        parts.push(Part { setting, method });
+    }
+    parts
+}
+
+/// What the parts of this actor cover, in a sentence or two for reports.
+pub fn bounds(actor: Actor) -> String {
+    match actor {
+        Actor::Coordinator => coordinator::bounds(),
+        Actor::Partition => partition::bounds(),
+        Actor::Group => group::bounds(),
+    }
 }
 
 impl Part {
+    /// The actor that it compares.
+    pub fn actor(&self) -> Actor {
+        match self.method {
+            Method::Coordinator(_) => Actor::Coordinator,
+            Method::Partition(_) => Actor::Partition,
+            Method::Group(_) => Actor::Group,
+        }
+    }
+
+    /// Whether it covers executions only up to some length, unlike the coordinator's induction and its sweep of the epochs.
+    pub fn is_bounded(&self) -> bool {
+        use coordinator::Method::{Induction, Sweep};
+        !matches!(self.method, Method::Coordinator(Induction | Sweep))
+    }
+
     /// Changes a rule of the model alone, to show that the check notices.
     #[must_use]
     pub fn with_model_rule(mut self, rule: &RuleSetting) -> Self {
@@ -70,34 +81,23 @@ impl Part {
         self
     }
 
-    /// Compares the two sides, up to the first difference.
-    pub fn check(&self) -> Summary {
-        let mut search = Search::new(&self.setting);
-        let level = self.setting.level;
-        let result = match self.method {
-            Method::Induction => {
-                let records = records::representatives(level).into_iter().map(Some);
-                let mut starts = [None].into_iter().chain(records);
-                starts.try_for_each(|record| search.induct(record))
-            }
-            Method::Sweep => records::at_every_epoch(level).try_for_each(|it| search.sweep(it)),
-        };
-        Summary {
-            start_states: search.start_states,
-            states: search.states,
-            steps: search.steps,
-            difference: result.err().map(|difference| *difference),
+    /// Lowers the depth or the number of random sequences, for a quick test. An induction has neither.
+    #[must_use]
+    pub fn reduced(mut self) -> Self {
+        match &mut self.method {
+            Method::Coordinator(_) => {}
+            Method::Partition(plan) => plan.reduce(),
+            Method::Group(plan) => plan.reduce(),
         }
+        self
     }
-}
 
-impl FromIterator<Self> for Summary {
-    fn from_iter<I: IntoIterator<Item = Self>>(parts: I) -> Self {
-        parts.into_iter().fold(Self::default(), |sum, part| Self {
-            start_states: sum.start_states + part.start_states,
-            states: sum.states + part.states,
-            steps: sum.steps + part.steps,
-            difference: sum.difference.or(part.difference),
-        })
+    /// Compares the two sides on the calling thread, up to the first difference.
+    pub fn check(&self) -> Summary {
+        match self.method {
+            Method::Coordinator(method) => coordinator::check(&self.setting, method),
+            Method::Partition(plan) => plan.check(&self.setting),
+            Method::Group(plan) => plan.check(&self.setting),
+        }
     }
 }

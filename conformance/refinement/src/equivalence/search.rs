@@ -1,124 +1,236 @@
-//! Follows both coordinators from one start state at a time.
+//! Drives an actor with a log through every sequence of moves up to a depth, or through random sequences.
+//!
+//! A *move* is relative to the state, such as "producer 2 sends its next batch", and stands for any number of inputs. Every sequence of
+//! moves is therefore valid, also after some have been deleted from it.
 
-use super::inputs::{self, Input, WRITTEN};
-use super::pair::{Mismatch, Pair, compare};
+use super::mismatch::Mismatch;
 use super::setting::Setting;
-use super::text::Difference;
-use fencepost_spec::actors::coordinator::TransactionMetadata;
+use super::summary::{Actor, Difference, Summary};
+use proptest::strategy::{BoxedStrategy, Strategy, ValueTree};
+use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
+use std::collections::HashSet;
+use std::fmt::{Debug, Display};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 
-/// Far more pairs than any start state leads to.
-const MAX_PAIRS: usize = 1000;
+/// The model's actor and production's, after the same inputs.
+pub(super) trait Sides: Clone + Debug + Hash {
+    const ACTOR: Actor;
+    type Move: Clone + Debug;
+    type Input: Display;
 
-pub(super) struct Search<'a> {
-    setting: &'a Setting,
-    pub start_states: u64,
-    pub states: u64,
-    pub steps: u64,
+    /// Both sides with an empty log.
+    fn start(setting: &Setting) -> Result<Self, Mismatch>;
+
+    /// Gives both sides the inputs of this move, and compares their outputs and states after each.
+    fn apply(&mut self, trace: &mut Trace<'_, Self>, step: &Self::Move) -> Result<(), Mismatch>;
+
+    /// Compares every read, and what a restart would recover. Returns the number of reads.
+    fn inspect(&self, setting: &Setting) -> Result<u64, Mismatch>;
 }
 
-/// The inputs that may change a state, each with the pair that follows it.
-type Successors = Vec<(Input, Pair)>;
+/// The setting of a run, and the inputs that it has had.
+pub(super) struct Trace<'a, S: Sides> {
+    pub setting: &'a Setting,
+    pub inputs: Vec<S::Input>,
+}
 
-impl<'a> Search<'a> {
-    pub(super) fn new(setting: &'a Setting) -> Self {
-        Self {
-            setting,
-            start_states: 0,
-            states: 0,
-            steps: 0,
+/// One search.
+#[derive(Debug)]
+pub(super) struct Plan<S: Sides> {
+    pub search: Search<S>,
+    /// The moves that are tried on copies of each inspected state, given the move that led to it. The search does not follow them.
+    pub probes: fn(&S, &S::Move) -> Vec<S::Move>,
+}
+
+#[derive(Debug)]
+pub(super) enum Search<S: Sides> {
+    /// Every sequence of up to `depth` moves. Each new state is inspected.
+    Exhaustive {
+        depth: usize,
+        moves: fn(&S) -> Vec<S::Move>,
+    },
+    Random {
+        sample: Sample,
+        moves: fn() -> BoxedStrategy<S::Move>,
+    },
+}
+
+/// How many random sequences are tried.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Sample {
+    pub sequences: usize,
+    /// The moves in each.
+    pub length: usize,
+    /// The moves between two inspections. The last state is always inspected.
+    pub interval: usize,
+}
+
+// Deriving these would require `S: Copy`.
+impl<S: Sides> Copy for Plan<S> {}
+impl<S: Sides> Copy for Search<S> {}
+
+impl<S: Sides> Clone for Plan<S> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<S: Sides> Clone for Search<S> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<S: Sides> Plan<S> {
+    /// How many random sequences of this length it tries.
+    pub(super) fn sequences_of(&self, length: usize) -> usize {
+        match self.search {
+            Search::Random { sample, .. } if sample.length == length => sample.sequences,
+            Search::Random { .. } | Search::Exhaustive { .. } => 0,
         }
     }
 
-    /// Compares every input in the start state of `record`, and in every pair between it and the next start state.
-    pub(super) fn induct(
-        &mut self,
-        record: Option<TransactionMetadata>,
-    ) -> Result<(), Box<Difference>> {
-        let setting = self.setting;
-        let report = |path: &[Input], mismatch| Difference::new(setting, record, path, mismatch);
-        let start = Pair::load(setting, record).map_err(|mismatch| report(&[], mismatch))?;
-        self.start_states += 1;
-        let mut found = vec![(Vec::new(), start)];
-        let mut visited = 0;
-        while let Some((path, pair)) = found.get(visited) {
-            visited += 1;
-            self.states += 1;
-            let path: Vec<Input> = path.clone();
-            let then = |input| [&path[..], &[input]].concat();
-            if visited > MAX_PAIRS {
-                return Err(report(&path, Mismatch::NoReturn));
-            }
-            let inputs = inputs::all(pair.model.slot(), setting.level);
-            let successors = self.successors(pair, &inputs);
-            for (input, next) in successors.map_err(|(input, it)| report(&then(input), it))? {
-                let is_known = found.iter().any(|(_, known)| known.has_state_of(&next));
-                // Only a new record can lead to another start state.
-                if is_known || input == WRITTEN && next.is_start_state(setting) {
-                    continue;
+    pub(super) fn reduce(&mut self) {
+        match &mut self.search {
+            Search::Exhaustive { depth, .. } => *depth = (*depth / 2).max(1),
+            Search::Random { sample, .. } => sample.sequences = sample.sequences.div_ceil(25),
+        }
+    }
+
+    pub(super) fn check(&self, setting: &Setting) -> Summary {
+        let mut run = Run {
+            trace: Trace {
+                setting,
+                inputs: Vec::new(),
+            },
+            probes: self.probes,
+            counts: Summary::default(),
+        };
+        let result = match self.search {
+            Search::Exhaustive { depth, moves } => run.exhaust(depth, moves),
+            Search::Random { sample, moves } => run.sample(sample, &moves()),
+        };
+        let counts = run.counts.clone();
+        Summary {
+            difference: result.err().map(|moves| run.shrink(moves)),
+            ..counts
+        }
+    }
+}
+
+/// The moves that lead to a mismatch, in their last step or in the inspection after it.
+type Failure<S> = Vec<<S as Sides>::Move>;
+
+struct Run<'a, S: Sides> {
+    trace: Trace<'a, S>,
+    probes: fn(&S, &S::Move) -> Vec<S::Move>,
+    counts: Summary,
+}
+
+impl<S: Sides> Run<'_, S> {
+    /// Searches breadth first, and follows each state once.
+    fn exhaust(&mut self, depth: usize, moves: fn(&S) -> Vec<S::Move>) -> Result<(), Failure<S>> {
+        let start = S::start(self.trace.setting).map_err(|_| Vec::new())?;
+        let mut seen = HashSet::from([fingerprint(&start)]);
+        let mut frontier = vec![(Vec::new(), start)];
+        for level in 1..=depth {
+            for (path, before) in std::mem::take(&mut frontier) {
+                for step in moves(&before) {
+                    let mut sides = before.clone();
+                    let path = [path.as_slice(), &[step]].concat();
+                    self.advance(&mut sides, &path)?;
+                    if !seen.insert(fingerprint(&sides)) {
+                        continue;
+                    }
+                    self.inspect(&sides, &path)?;
+                    if level < depth {
+                        frontier.push((path, sides));
+                    }
                 }
-                found.push((then(input), next));
             }
         }
         Ok(())
     }
 
-    /// Compares the usual requests after loading `record`. Their appends succeed.
-    pub(super) fn sweep(&mut self, record: TransactionMetadata) -> Result<(), Box<Difference>> {
-        let setting = self.setting;
-        let report = |path: &[Input], it| Difference::new(setting, Some(record), path, it);
-        let start = Pair::load(setting, Some(record)).map_err(|it| report(&[], it))?;
-        let successors = self.successors(&start, &inputs::of_sweep(&record));
-        for (input, mut pair) in successors.map_err(|(input, it)| report(&[input], it))? {
-            let mut path = vec![input];
-            while let Some(input) = inputs::towards_completion(pair.model.slot()) {
-                path.push(input);
-                self.steps += 1;
-                pair.step(setting, &input).map_err(|it| report(&path, it))?;
+    fn sample(&mut self, sample: Sample, moves: &BoxedStrategy<S::Move>) -> Result<(), Failure<S>> {
+        let rng = TestRng::deterministic_rng(RngAlgorithm::XorShift);
+        let mut runner = TestRunner::new_with_rng(Config::default(), rng);
+        let sequences = proptest::collection::vec(moves, sample.length);
+        let start = S::start(self.trace.setting).map_err(|_| Vec::new())?;
+        for _ in 0..sample.sequences {
+            let tree = sequences.new_tree(&mut runner);
+            let sequence = tree.expect("no strategy rejects a value").current();
+            self.counts.sequences += 1;
+            let mut sides = start.clone();
+            for length in 1..=sample.length {
+                self.advance(&mut sides, &sequence[..length])?;
+                if length % sample.interval == 0 || length == sample.length {
+                    self.inspect(&sides, &sequence[..length])?;
+                }
             }
         }
         Ok(())
     }
 
-    /// Gives each input to a copy of `pair`.
-    fn successors(
-        &mut self,
-        pair: &Pair,
-        inputs: &[Input],
-    ) -> Result<Successors, (Input, Mismatch)> {
-        self.steps += inputs.len() as u64;
-        // Most inputs are rejected, and copying and comparing production's state would take most of their time. They share one
-        // copy, unless that shows a mismatch, whose cause could then be an earlier input.
-        self.compare_inputs(pair, inputs, true)
-            .or_else(|_| self.compare_inputs(pair, inputs, false))
+    /// Applies the last move of `path`.
+    fn advance(&mut self, sides: &mut S, path: &[S::Move]) -> Result<(), Failure<S>> {
+        let result = self.apply(sides, &path[path.len() - 1]);
+        result.map_err(|_| path.to_vec())
     }
 
-    fn compare_inputs(
-        &self,
-        pair: &Pair,
-        inputs: &[Input],
-        shares_copy: bool,
-    ) -> Result<Successors, (Input, Mismatch)> {
-        let current = pair.model.slot().metadata;
-        let (mut model, mut shared) = (pair.model.clone(), pair.production.clone());
-        let mut successors = Vec::new();
-        for (position, input) in (1..).zip(inputs) {
-            let expected = model.step(self.setting, input).messages;
-            // Production still counts the markers of an abandoned transaction, which the model does not.
-            let is_ignored = model == pair.model && !matches!(input, Input::MarkerResult(..));
-            let sent = if is_ignored {
-                shared.step(input, current.as_ref())
-            } else {
-                let mut production = pair.production.clone();
-                let sent = production.step(input, current.as_ref());
-                let model = std::mem::replace(&mut model, pair.model.clone());
-                successors.push((*input, Pair { model, production }));
-                sent
-            };
-            compare(self.setting, &expected, sent).map_err(|mismatch| (*input, mismatch))?;
-            if (!shares_copy || position == inputs.len()) && shared != pair.production {
-                return Err((*input, Mismatch::HiddenChange));
+    fn apply(&mut self, sides: &mut S, step: &S::Move) -> Result<(), Mismatch> {
+        self.trace.inputs.clear();
+        sides.apply(&mut self.trace, step)?;
+        self.counts.steps += self.trace.inputs.len() as u64;
+        Ok(())
+    }
+
+    fn inspect(&mut self, sides: &S, path: &[S::Move]) -> Result<(), Failure<S>> {
+        self.counts.states += 1;
+        let fetches = sides.inspect(self.trace.setting);
+        self.counts.fetches += fetches.map_err(|_| path.to_vec())?;
+        for probe in (self.probes)(sides, &path[path.len() - 1]) {
+            if self.apply(&mut sides.clone(), &probe).is_err() {
+                return Err([path, &[probe]].concat());
             }
         }
-        Ok(successors)
+        Ok(())
     }
+
+    /// Deletes moves until none can be deleted without losing the mismatch, and describes the rest.
+    fn shrink(&mut self, mut moves: Failure<S>) -> Difference {
+        loop {
+            let length = moves.len();
+            for at in (0..length).rev() {
+                let shorter = [&moves[..at], &moves[at + 1..]].concat();
+                if self.replay(&shorter).is_err() {
+                    moves = shorter;
+                }
+            }
+            if moves.len() == length {
+                break;
+            }
+        }
+        let mismatch = self
+            .replay(&moves)
+            .expect_err("both sides are deterministic");
+        let steps = self.trace.inputs.iter().map(ToString::to_string);
+        self.trace
+            .setting
+            .difference(S::ACTOR, steps.collect(), mismatch.into_lines())
+    }
+
+    /// Leaves all inputs in the trace.
+    fn replay(&mut self, moves: &[S::Move]) -> Result<u64, Mismatch> {
+        self.trace.inputs.clear();
+        let mut sides = S::start(self.trace.setting)?;
+        for step in moves {
+            sides.apply(&mut self.trace, step)?;
+        }
+        sides.inspect(self.trace.setting)
+    }
+}
+
+fn fingerprint(sides: &impl Hash) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::new().hash_one(sides)
 }

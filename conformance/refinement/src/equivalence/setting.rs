@@ -1,5 +1,6 @@
 //! A broker's configuration, with the rules under which the model describes that broker.
 
+use super::summary::{Actor, Difference};
 use fencepost_spec::actors::Context;
 use fencepost_spec::rules::{ProtocolRules, Setting as RuleSetting};
 use fencepost_spec::types::TransactionVersion;
@@ -13,9 +14,20 @@ pub(super) struct Setting {
 }
 
 impl Setting {
-    pub(super) fn all() -> impl Iterator<Item = Self> {
+    /// Both versions, with the differences of the coordinator's state machine.
+    pub(super) fn of_coordinator() -> impl Iterator<Item = Self> {
         let levels = [TransactionVersion::Tv2, TransactionVersion::Tv1].into_iter();
         levels.map(Self::new)
+    }
+
+    /// The rules of `--rules fencepost`.
+    pub(super) fn default_broker() -> Self {
+        let level = TransactionVersion::Tv2;
+        let mut rules = ProtocolRules::kafka(level);
+        for rule in DIFFERENCES.iter().flat_map(|it| it.default_rules()) {
+            rules.set(&RuleSetting::read(rule).expect("a rule of the model"));
+        }
+        Self { level, rules }
     }
 
     fn new(level: TransactionVersion) -> Self {
@@ -36,6 +48,25 @@ impl Setting {
 
     pub(super) fn change_model(&mut self, rule: &RuleSetting) {
         self.rules.set(rule);
+    }
+
+    /// A difference that was found under this setting.
+    pub(super) fn difference(
+        &self,
+        actor: Actor,
+        steps: Vec<String>,
+        differences: Vec<String>,
+    ) -> Difference {
+        Difference {
+            actor,
+            transaction_version: match self.level {
+                TransactionVersion::Tv1 => 1,
+                TransactionVersion::Tv2 => 2,
+            },
+            protocol_fixes: true,
+            steps,
+            differences,
+        }
     }
 
     /// What the model's handlers read.

@@ -116,7 +116,8 @@ impl Actor for Group {
 }
 
 impl Group {
-    fn receive(
+    /// Handles a request, or the response to a verification. `partition` is the offsets partition.
+    pub fn receive(
         &mut self,
         ctx: &Context<'_>,
         partition: &mut Partition,

@@ -156,7 +156,8 @@ impl Partition {
         }
     }
 
-    fn receive(&mut self, ctx: &Context<'_>, message: &Message, out: &mut Out) -> Step {
+    /// Handles a request, or the response to a verification.
+    pub fn receive(&mut self, ctx: &Context<'_>, message: &Message, out: &mut Out) -> Step {
         Arrival::handle(self.arrival(message), ctx, out, |out| {
             self.dispatch(ctx, message, out)
         })

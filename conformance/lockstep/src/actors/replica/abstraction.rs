@@ -93,7 +93,10 @@ pub(in crate::actors) fn abstract_leading(
 }
 
 /// Abstracts a leading partition to the model's, without its records or the responses to `disconnected` requests.
-pub(in crate::actors) fn abstract_leading_without_log(
+///
+/// # Errors
+/// [`Difference`] for a state that the model cannot represent.
+pub fn abstract_leading_without_log(
     empty: s::Partition,
     core: &Partition,
     disconnected: &[RequestId],

@@ -1,4 +1,4 @@
-//! Conversion between single-record batches and the model's records.
+//! Conversion between batches and the model's records.
 
 use super::{LEADERSHIP, now};
 use crate::actors::Difference;
@@ -11,11 +11,11 @@ use fencepost_spec::types::*;
 /// The key of data records, where they have one.
 pub(super) const KEY: &[u8] = b"key";
 
-/// A batch of one record as the model's record.
+/// A batch as the model's record.
 ///
 /// # Errors
 /// [`Unmapped`] for a batch that no scenario writes.
-pub(in crate::actors) fn abstract_batch(batch: &RecordBatch) -> Result<s::Record, Unmapped> {
+pub fn abstract_batch(batch: &RecordBatch) -> Result<s::Record, Unmapped> {
     let unmapped = || Unmapped::new("batch", batch);
     let producer = batch.producer().ok_or_else(unmapped)?;
     let identity = Identity::new(
@@ -57,13 +57,9 @@ pub(in crate::actors) fn abstract_batch(batch: &RecordBatch) -> Result<s::Record
     })
 }
 
-/// The payload of the batch's only record: a data record's single byte, or an offset commit's offset.
+/// The payload of the batch's last record: a data record's single byte, or an offset commit's offset.
 fn payload(batch: &RecordBatch) -> Option<Payload> {
-    let mut records = batch.records().ok()?;
-    let record = records.next()?.ok()?;
-    if records.next().is_some() {
-        return None;
-    }
+    let record = batch.records().ok()?.last()?.ok()?;
     match (record.key, record.value?) {
         (None | Some(KEY), [byte]) => Some(Payload(*byte)),
         (None, _) => None,

@@ -9,8 +9,10 @@ mod probes;
 mod replication;
 mod timeline;
 
-pub(super) use abstraction::{abstract_leading, abstract_leading_without_log};
-pub(super) use batch::{abstract_batch, seed_batch};
+pub(super) use abstraction::abstract_leading;
+pub use abstraction::abstract_leading_without_log;
+pub use batch::abstract_batch;
+pub(super) use batch::seed_batch;
 
 use super::limits::MAX_COPIES;
 use super::{Difference, Outbox, StepFrame, Write};

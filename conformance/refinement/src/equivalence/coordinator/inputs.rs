@@ -1,8 +1,8 @@
 //! The inputs that both coordinators get.
 
 use super::records::{DATA, OFFSETS, UNKNOWN_ID, request_epochs};
+use fencepost::error_code::ErrorCode;
 use fencepost_spec::actors::coordinator::{Slot, Stage, TransactionMetadata};
-use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::*;
 use fencepost_spec::types::*;
 
@@ -43,6 +43,8 @@ pub(super) enum Input {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum MarkerResult {
     Response(ErrorCode),
+    /// The cluster's metadata lacks the partition.
+    TopicDeleted,
     Disconnected,
     NoLeader,
 }
@@ -50,7 +52,7 @@ pub(super) enum MarkerResult {
 /// Every input that the induction compares in this state of the model.
 pub(super) fn all(slot: &Slot, level: TransactionVersion) -> Vec<Input> {
     let mut inputs = vec![Input::Timeout, Input::Expiry];
-    if let Some(Stage::Appending(_)) = slot.pending.map(|it| it.stage) {
+    if is_appending(slot) {
         let failures = [ErrorCode::NotEnoughReplicas, ErrorCode::NotLeaderOrFollower];
         inputs.push(WRITTEN);
         inputs.extend(failures.map(Input::AppendResult));
@@ -86,6 +88,10 @@ pub(super) fn all(slot: &Slot, level: TransactionVersion) -> Vec<Input> {
         }
     }
     inputs
+}
+
+pub(super) fn is_appending(slot: &Slot) -> bool {
+    matches!(slot.pending.map(|it| it.stage), Some(Stage::Appending(_)))
 }
 
 /// The timers, and the requests of a new instance and of the record's client, at its epoch and at the one before.
@@ -126,16 +132,13 @@ fn init(request: InitProducerId) -> Input {
 }
 
 fn add_marker_results(inputs: &mut Vec<Input>) {
-    let results = [
-        MarkerResult::Response(ErrorCode::None),
-        MarkerResult::Response(ErrorCode::UnknownTopicOrPartition),
-        MarkerResult::Response(ErrorCode::InvalidProducerEpoch),
-        MarkerResult::Response(ErrorCode::TransactionCoordinatorFenced),
-        MarkerResult::Response(ErrorCode::NotLeaderOrFollower),
+    let others = [
+        MarkerResult::TopicDeleted,
         MarkerResult::Disconnected,
         MarkerResult::NoLeader,
     ];
-    for result in results {
+    let responses = ErrorCode::ALL.into_iter().map(MarkerResult::Response);
+    for result in responses.chain(others) {
         inputs.extend([DATA, OFFSETS].map(|partition| Input::MarkerResult(partition, result)));
     }
 }
@@ -196,25 +199,41 @@ fn add_requests_of(inputs: &mut Vec<Input>, identity: Identity, version: Transac
         }));
     }
     for partition in [DATA, OFFSETS] {
-        add(Message::VerifyPartition(VerifyPartition {
-            partition,
-            transactional_id,
-            identity,
-            sequence: Sequence::FIRST,
-            verify_only: is_tv1,
-            ghost,
-        }));
+        let [of_client, verification, of_leader] = additions(identity, partition);
+        if is_tv1 {
+            add(verification);
+            add(of_client);
+        } else {
+            add(of_leader);
+        }
     }
     if is_tv1 {
-        let addition = |partition| AddPartitionsToTxn {
-            correlation,
-            transactional_id,
-            identity,
+        add(Message::AddOffsetsToTxn(addition(identity, OFFSETS)));
+    }
+}
+
+/// AddPartitionsToTxn from a TV1 client, from a partition leader that only verifies, and from one that adds.
+pub(super) fn additions(identity: Identity, partition: PartitionIndex) -> [Message; 3] {
+    let of_leader = |verify_only| {
+        Message::VerifyPartition(VerifyPartition {
             partition,
-            ghost,
-        };
-        add(Message::AddPartitionsToTxn(addition(DATA)));
-        add(Message::AddPartitionsToTxn(addition(OFFSETS)));
-        add(Message::AddOffsetsToTxn(addition(OFFSETS)));
+            transactional_id: ID,
+            identity,
+            sequence: Sequence::FIRST,
+            verify_only,
+            ghost: Ghost::NONE,
+        })
+    };
+    let of_client = Message::AddPartitionsToTxn(addition(identity, partition));
+    [of_client, of_leader(true), of_leader(false)]
+}
+
+fn addition(identity: Identity, partition: PartitionIndex) -> AddPartitionsToTxn {
+    AddPartitionsToTxn {
+        correlation: CORRELATION,
+        transactional_id: ID,
+        identity,
+        partition,
+        ghost: Ghost::NONE,
     }
 }

@@ -2,11 +2,14 @@
 
 use super::inputs::{BROKER, COORDINATOR_EPOCH, ID, Input, MarkerResult};
 use super::records::FRESH_ID;
-use super::setting::Setting;
+use crate::equivalence::setting::Setting;
+use fencepost::error_code::ErrorCode as ImplError;
+use fencepost_lockstep::map::spec_error;
 use fencepost_spec::actors::Out;
 use fencepost_spec::actors::coordinator::{
     Coordinator, Slot, Stage, TransactionLog, TransactionMetadata,
 };
+use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{AppendTxnRecordResponse, MarkerResponse, Message, WriteTxnMarkers};
 use fencepost_spec::types::*;
 
@@ -50,7 +53,7 @@ impl Model {
                     coordinator_epoch: COORDINATOR_EPOCH,
                     transactional_id: ID,
                     value: slot.pending.and_then(|pending| pending.to),
-                    error,
+                    error: model_error(error),
                 };
                 coordinator.receive(
                     &context,
@@ -59,19 +62,16 @@ impl Model {
                 );
             }
             Input::MarkerResult(partition, MarkerResult::Response(error)) => {
-                let response = MarkerResponse {
-                    broker: BROKER,
-                    coordinator_epoch: COORDINATOR_EPOCH,
-                    transactional_id: ID,
-                    round: 0,
-                    partition,
-                    error,
+                let error = match model_error(error) {
+                    // From a broker it means stale metadata. The model has this code only for a deleted topic.
+                    ErrorCode::UnknownTopicOrPartition => ErrorCode::NotLeaderOrFollower,
+                    other => other,
                 };
-                coordinator.receive(
-                    &context,
-                    &Message::WriteTxnMarkersResponse(response),
-                    &mut out,
-                );
+                coordinator.receive(&context, &marker_response(partition, error), &mut out);
+            }
+            Input::MarkerResult(partition, MarkerResult::TopicDeleted) => {
+                let response = marker_response(partition, ErrorCode::UnknownTopicOrPartition);
+                coordinator.receive(&context, &response, &mut out);
             }
             Input::MarkerResult(partition, MarkerResult::Disconnected) => {
                 coordinator.on_marker_lost(&context, &marker(&slot, partition));
@@ -100,6 +100,22 @@ impl Model {
             }
         }
     }
+}
+
+/// A code that the model lacks is an unknown error to it.
+fn model_error(error: ImplError) -> ErrorCode {
+    spec_error(error).unwrap_or(ErrorCode::UnknownServerError)
+}
+
+fn marker_response(partition: PartitionIndex, error: ErrorCode) -> Message {
+    Message::WriteTxnMarkersResponse(MarkerResponse {
+        broker: BROKER,
+        coordinator_epoch: COORDINATOR_EPOCH,
+        transactional_id: ID,
+        round: 0,
+        partition,
+        error,
+    })
 }
 
 fn marker(slot: &Slot, partition: PartitionIndex) -> WriteTxnMarkers {

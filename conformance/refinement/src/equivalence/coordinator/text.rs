@@ -2,47 +2,41 @@
 
 use super::inputs::{Input, MarkerResult};
 use super::pair::Mismatch;
-use super::setting::Setting;
+use crate::equivalence::errors::name;
+use crate::equivalence::setting::Setting;
+use crate::equivalence::summary::{Actor, Difference};
+use fencepost::error_code::ErrorCode as ImplError;
 use fencepost_lockstep::map::version_of;
 use fencepost_spec::actors::coordinator::TransactionMetadata;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{InitProducerId, Message};
-use fencepost_spec::types::TransactionVersion;
-use serde::Serialize;
 
-/// The steps from a start state to the first one that fails the check.
-#[derive(Clone, Debug, Serialize)]
-pub struct Difference {
-    /// The broker's `transaction.version`.
-    pub transaction_version: u8,
-    /// Always true: the broker has all protocol fixes. It remains a field of `--json`.
-    pub protocol_fixes: bool,
-    /// The load of a record, and the inputs after it.
-    pub steps: Vec<String>,
-    /// What is wrong after the last step.
-    pub differences: Vec<String>,
+/// The steps from the start state of `start` to the first one that fails the check.
+pub(super) fn of_path(
+    setting: &Setting,
+    start: Option<TransactionMetadata>,
+    path: &[Input],
+    mismatch: Mismatch,
+) -> Box<Difference> {
+    difference(setting, start, path.iter().map(input).collect(), mismatch)
 }
 
-impl Difference {
-    pub(super) fn new(
-        setting: &Setting,
-        start: Option<TransactionMetadata>,
-        path: &[Input],
-        mismatch: Mismatch,
-    ) -> Box<Self> {
-        let loaded = start.map_or("an empty log".to_owned(), |it| record(&it));
-        let mut steps = vec![format!("load {loaded}")];
-        steps.extend(path.iter().map(input));
-        Box::new(Self {
-            transaction_version: match setting.level {
-                TransactionVersion::Tv1 => 1,
-                TransactionVersion::Tv2 => 2,
-            },
-            protocol_fixes: true,
-            steps,
-            differences: differences(mismatch),
-        })
-    }
+/// Puts the load of `start` before these steps, and the mismatch after them.
+pub(super) fn difference(
+    setting: &Setting,
+    start: Option<TransactionMetadata>,
+    mut steps: Vec<String>,
+    mismatch: Mismatch,
+) -> Box<Difference> {
+    let loaded = start.map_or("an empty log".to_owned(), |it| record(&it));
+    steps.insert(0, format!("load {loaded}"));
+    Box::new(setting.difference(Actor::Coordinator, steps, differences(mismatch)))
+}
+
+/// A request or response that has these elements.
+pub(super) fn one_message(elements: &[Input]) -> String {
+    let elements = Vec::from_iter(elements.iter().map(input));
+    format!("in one message: {}", elements.join("; "))
 }
 
 fn differences(mismatch: Mismatch) -> Vec<String> {
@@ -62,6 +56,18 @@ fn differences(mismatch: Mismatch) -> Vec<String> {
             "both sides append {}, which violates the invariant of records",
             record(&it)
         )],
+        Mismatch::AppendError(code) => vec![
+            format!(
+                "the model acts as after NOT_ENOUGH_REPLICAS, and a waiting request gets {}",
+                name(code)
+            ),
+            "the implementation responds otherwise, or reaches another state".to_owned(),
+        ],
+        Mismatch::PartitionError { position, error } => vec![format!(
+            "if partition {} of the request fails with {}, the implementation does not fail only the others with OPERATION_NOT_ATTEMPTED",
+            position + 1,
+            name(error)
+        )],
         Mismatch::NoReturn => {
             vec![
                 "the steps do not lead back to a state that loading a record would give".to_owned(),
@@ -70,15 +76,16 @@ fn differences(mismatch: Mismatch) -> Vec<String> {
     }
 }
 
-fn input(input: &Input) -> String {
+pub(super) fn input(input: &Input) -> String {
     match input {
         Input::Request(request) => message(request),
-        Input::AppendResult(ErrorCode::None) => "the append succeeds".to_owned(),
-        Input::AppendResult(error) => format!("the append fails with {error}"),
+        Input::AppendResult(ImplError::None) => "the append succeeds".to_owned(),
+        Input::AppendResult(error) => format!("the append fails with {}", name(*error)),
         Input::MarkerResult(partition, result) => {
             let result = match result {
-                MarkerResult::Response(ErrorCode::None) => "is written".to_owned(),
-                MarkerResult::Response(error) => format!("fails with {error}"),
+                MarkerResult::Response(ImplError::None) => "is written".to_owned(),
+                MarkerResult::Response(error) => format!("fails with {}", name(*error)),
+                MarkerResult::TopicDeleted => "finds its topic deleted".to_owned(),
                 MarkerResult::Disconnected => "is lost in a disconnect".to_owned(),
                 MarkerResult::NoLeader => "finds no leader".to_owned(),
             };

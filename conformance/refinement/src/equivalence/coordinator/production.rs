@@ -2,16 +2,16 @@
 
 use super::inputs::{BROKER, COORDINATOR_EPOCH, ID, Input, MarkerResult};
 use super::records::{FRESH_ID, TOPICS};
-use super::setting::Setting;
+use crate::equivalence::setting::Setting;
 use fencepost::coordinator::{
-    self as imp, AppendOutcome, AppendTicket, Config, Coordinator, Effect, Effects, Leadership,
-    LogRecord, MarkerOutcome, MarkerTicket, ProducerIdBlock,
+    self as imp, AppendOutcome, AppendTicket, Config, Coordinator, Correlation, Effect, Effects,
+    Leadership, LogRecord, MarkerOutcome, MarkerTicket, ProducerIdBlock, Request,
 };
+use fencepost::error_code::ErrorCode;
 use fencepost::records::transaction_log::TransactionLogValue;
 use fencepost::types::Timestamp;
 use fencepost_lockstep::map::{self, Clock, CoordinatorToken, RecordForm, Unmapped};
 use fencepost_spec::actors::coordinator::TransactionMetadata;
-use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{AppendTxnRecord, Message, WriteTxnMarkers};
 use fencepost_spec::types::{Ghost, PartitionIndex};
 
@@ -87,14 +87,59 @@ impl Production {
 
     /// `current` is the model's record before the step, which determines the time.
     pub(super) fn step(&mut self, input: &Input, current: Option<&TransactionMetadata>) -> Sent {
-        let now = time_of(input, current);
+        let effects = self.effects(input, current)?;
+        self.translate(effects)
+    }
+
+    /// Takes a step without translating its effects.
+    pub(super) fn effects(
+        &mut self,
+        input: &Input,
+        current: Option<&TransactionMetadata>,
+    ) -> Result<Effects, Unmapped> {
         let translated = self.input(input)?;
-        let mut effects = self.coordinator.step(translated, now);
+        Ok(self.apply(translated, time_of(input, current)))
+    }
+
+    /// Handles an AddPartitionsToTxn that no message of the model can express.
+    pub(super) fn request(&mut self, to: Correlation, request: Request) -> Effects {
+        self.apply(imp::Input::Request(to, request), CLOCK.early())
+    }
+
+    /// Handles these marker results as one response.
+    pub(super) fn marker_results(&mut self, results: &[Input]) -> Sent {
+        let response = self.marker_response(results)?;
+        let effects = self.apply(response, CLOCK.late());
+        self.translate(effects)
+    }
+
+    fn apply(&mut self, input: imp::Input, now: Timestamp) -> Effects {
+        let is_request = matches!(input, imp::Input::Request(..));
+        let mut effects = self.coordinator.step(input, now);
         // The model retries a marker or a completion without a timer.
-        if !matches!(input, Input::Request(_)) {
+        if !is_request {
             effects.extend(self.coordinator.step(imp::Input::RetryCompletions, now));
         }
-        self.translate(effects)
+        effects
+    }
+
+    fn marker_response(&self, results: &[Input]) -> Result<imp::Input, Unmapped> {
+        let missing = || Unmapped::new("marker results", results);
+        let mut outcomes = Vec::new();
+        for input in results {
+            let Input::MarkerResult(partition, result) = *input else {
+                return Err(missing());
+            };
+            let outcome = match result {
+                MarkerResult::Response(error) => MarkerOutcome::Answered(error),
+                MarkerResult::TopicDeleted => MarkerOutcome::NoSuchPartition,
+                MarkerResult::Disconnected => MarkerOutcome::Disconnected,
+                MarkerResult::NoLeader => MarkerOutcome::LeaderNotAvailable,
+            };
+            outcomes.push((TOPICS.partition(partition), outcome));
+        }
+        let ticket = self.markers.clone().ok_or_else(missing)?;
+        Ok(imp::Input::MarkersAnswered(ticket, outcomes))
     }
 
     fn input(&mut self, input: &Input) -> Result<imp::Input, Unmapped> {
@@ -111,23 +156,15 @@ impl Production {
             }
             Input::AppendResult(error) => {
                 let ticket = self.append.take().ok_or_else(missing)?;
-                imp::Input::AppendFinished(ticket, AppendOutcome::Failed(map::impl_error(error)?))
+                imp::Input::AppendFinished(ticket, AppendOutcome::Failed(error))
             }
-            Input::MarkerResult(partition, result) => {
-                let outcome = match result {
-                    MarkerResult::Response(error) => map::marker_outcome(error)?,
-                    MarkerResult::Disconnected => MarkerOutcome::Disconnected,
-                    MarkerResult::NoLeader => MarkerOutcome::LeaderNotAvailable,
-                };
-                let ticket = self.markers.clone().ok_or_else(missing)?;
-                imp::Input::MarkersAnswered(ticket, vec![(TOPICS.partition(partition), outcome)])
-            }
+            Input::MarkerResult(..) => self.marker_response(&[*input])?,
             Input::Timeout => imp::Input::AbortTimedOutTransactions,
             Input::Expiry => imp::Input::RemoveExpiredTransactionalIds,
         })
     }
 
-    fn translate(&mut self, effects: Effects) -> Sent {
+    pub(super) fn translate(&mut self, effects: Effects) -> Sent {
         let mut sent = Vec::new();
         for effect in effects {
             match effect {

@@ -4,7 +4,8 @@ use super::inputs::Input;
 use super::model::Model;
 use super::production::{Production, Sent};
 use super::records::is_valid;
-use super::setting::Setting;
+use crate::equivalence::setting::Setting;
+use fencepost::error_code::ErrorCode;
 use fencepost_spec::actors::coordinator::TransactionMetadata;
 use fencepost_spec::message::{AppendTxnRecord, Message};
 
@@ -20,6 +21,10 @@ pub(super) enum Mismatch {
     HiddenChange,
     /// Both sides append this record, which no start state covers.
     InvalidRecord(TransactionMetadata),
+    /// An append error has another effect than the model's failure, with this code in the response.
+    AppendError(ErrorCode),
+    /// The response is wrong if the partition at this position of the request is unknown or unauthorized.
+    PartitionError { position: usize, error: ErrorCode },
     /// The steps keep leading to new pairs, none of which is a start state.
     NoReturn,
 }

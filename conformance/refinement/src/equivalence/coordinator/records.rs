@@ -5,10 +5,10 @@ use fencepost_lockstep::map::{Topics, spec_producer_epoch};
 use fencepost_spec::actors::coordinator::{TransactionMetadata, TransactionState};
 use fencepost_spec::types::*;
 
-/// One data partition and one of `__consumer_offsets`.
-pub(super) const TOPICS: Topics = Topics { data: 1 };
+/// Three data partitions and one of `__consumer_offsets`. The induction uses one of each topic.
+pub(super) const TOPICS: Topics = Topics { data: 3 };
 pub(super) const DATA: PartitionIndex = PartitionIndex(0);
-pub(super) const OFFSETS: PartitionIndex = PartitionIndex(1);
+pub(super) const OFFSETS: PartitionIndex = PartitionIndex(TOPICS.data);
 
 /// The producer IDs of a start state. The first is the current one.
 const PRODUCER_IDS: [ProducerId; 3] = [ProducerId(1), ProducerId(0), ProducerId(2)];
@@ -122,6 +122,22 @@ pub(super) fn representatives(level: TransactionVersion) -> Vec<TransactionMetad
             })
     };
     records.into_iter().flat_map(with_last_epochs).collect()
+}
+
+/// A record in each state with each set of partitions.
+pub(super) fn with_every_partition_set(level: TransactionVersion) -> Vec<TransactionMetadata> {
+    let mut records = vec![TransactionMetadata {
+        producer_epoch: ProducerEpoch(1),
+        client_version: level,
+        ..TransactionMetadata::created(PRODUCER_IDS[0], false)
+    }];
+    vary(&mut records, TransactionState::ALL, |it, state| {
+        it.state = state
+    });
+    let sets = (0..2 << TOPICS.data).map(PartitionSet);
+    vary(&mut records, sets, |it, set| it.partitions = set);
+    records.retain(|record| is_valid(record, level));
+    records
 }
 
 /// Replaces each record by one copy for each value of a field.
