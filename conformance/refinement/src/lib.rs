@@ -2,7 +2,7 @@
 //!
 //! [`check`] compares the coordinator and the partition with the protocol that `fencepost prove` proves. Whatever they append or
 //! acknowledge must be an enabled action of that protocol, with the same result. A rejection is always allowed.
-//! [`equivalence`] compares the coordinator with the model's, rejections included.
+//! [`equivalence`] compares the transaction coordinator, the partition and the group coordinator with the model's, rejections included.
 //!
 //! `domain` explains why the values tried represent all others.
 

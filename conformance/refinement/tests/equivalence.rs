@@ -2,7 +2,7 @@
 //!
 //! `fencepost conform` runs it unchanged, and `tests/faults/induction.txt` has bugs of the implementation for it.
 
-use fencepost_refinement::equivalence::{Difference, parts};
+use fencepost_refinement::equivalence::{Actor, Difference, parts};
 use fencepost_spec::rules::Setting;
 
 #[global_allocator]
@@ -10,7 +10,10 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn difference_with(rule: &str) -> Difference {
     let setting = Setting::read(rule).expect("a rule of the model");
-    let mut changed = parts().into_iter().map(|it| it.with_model_rule(&setting));
+    let parts = parts()
+        .into_iter()
+        .filter(|it| it.actor() == Actor::Coordinator);
+    let mut changed = parts.map(|it| it.with_model_rule(&setting));
     let difference = changed.find_map(|part| part.check().difference);
     difference.unwrap_or_else(|| panic!("{rule} makes no difference"))
 }

@@ -3,6 +3,7 @@
 //! It gets only the commits and markers that have been accepted, so its log is the part of the real log that concerns its key.
 
 use super::input::{Fetched, correlation};
+use crate::equivalence::forms::PARTITION;
 use fencepost::error_code::ErrorCode as ImplError;
 use fencepost_lockstep::map::impl_error;
 use fencepost_spec::actors::group::Group;
@@ -11,8 +12,6 @@ use fencepost_spec::actors::{Context, Out};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Message, TxnOffsetCommit, WriteTxnMarkers};
 use fencepost_spec::types::{Offset, Payload};
-
-use crate::equivalence::forms::PARTITION;
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Instance {

@@ -26,7 +26,7 @@ const INTERLEAVING_DEPTH: usize = 4;
 const INPUTS_DEPTH: usize = 3;
 
 const SAMPLE: Sample = Sample {
-    sequences: 100,
+    sequences: 200,
     length: 40,
     interval: 1,
 };

@@ -20,20 +20,22 @@ use proptest::sample::select;
 const INPUTS_DEPTH: usize = 3;
 /// The batches and markers of one producer: four transactions in every order of outcomes, or fewer and longer ones.
 const HISTORY_DEPTH: usize = 8;
+/// The batches and markers of one producer, some of whose transactions have no batch here.
+const EMPTY_TRANSACTIONS_DEPTH: usize = 6;
 /// The batches and markers of [`INTERLEAVED`] producers.
 const INTERLEAVING_DEPTH: usize = 5;
 const INTERLEAVED: u8 = 4;
 
 /// Sequences in which every state is inspected.
 const SHORT: Sample = Sample {
-    sequences: 100,
+    sequences: 150,
     length: 20,
     interval: 1,
 };
 
 /// An inspection takes time cubic in the length of the log, so these have few.
 const LONG: Sample = Sample {
-    sequences: 100,
+    sequences: 150,
     length: 60,
     interval: 20,
 };
@@ -46,10 +48,11 @@ const RECOVERIES: [Recovery; 3] = [
     Recovery::FromSegments,
 ];
 
-pub(in crate::equivalence) const PLANS: [Plan<Pair>; 9] = [
+pub(in crate::equivalence) const PLANS: [Plan<Pair>; 10] = [
     exhaustive(HISTORY_DEPTH, history::<0>, retries),
     exhaustive(HISTORY_DEPTH, history::<1>, retries),
     exhaustive(HISTORY_DEPTH, history::<4>, retries),
+    exhaustive(EMPTY_TRANSACTIONS_DEPTH, with_empty_transactions, retries),
     random(SHORT, any_move::<2>),
     random(SHORT, any_move::<{ PRODUCERS.len() as u8 }>),
     random(LONG, any_move::<3>),
@@ -95,6 +98,16 @@ const fn random(sample: Sample, moves: fn() -> BoxedStrategy<Move>) -> Plan<Pair
 /// The producer writes a batch, or its open transaction ends.
 fn history<const ID: u8>(pair: &Pair) -> Vec<Move> {
     progress(pair, ProducerId(ID))
+}
+
+/// Under TV1, a marker without an open transaction leaves the cached batches.
+fn with_empty_transactions(_: &Pair) -> Vec<Move> {
+    let id = ProducerId(2);
+    let markers = RESULTS.map(|result| Move::End(id, result, AtOnce));
+    [Move::Write(id, 1, AtOnce)]
+        .into_iter()
+        .chain(markers)
+        .collect()
 }
 
 fn interleaving(pair: &Pair) -> Vec<Move> {

@@ -69,13 +69,18 @@ impl Disk {
 
 /// A snapshot file must give back the producer state.
 pub(super) fn compare_snapshot(partition: &Partition) -> Result<(), Mismatch> {
-    let snapshot = reread_snapshot(&partition.snapshot())?;
-    compare_producers(partition.producers(), &snapshot.producers)
+    reread_snapshot(&partition.snapshot())
+        .and_then(|snapshot| compare_producers(partition.producers(), &snapshot.producers))
         .map_err(|it| it.during("a snapshot is written and read again"))
 }
 
 /// Recovery from the files of a checkpoint and the unreplicated batches must give back the state.
 pub(super) fn compare_checkpoint(partition: &Partition, disk: &Disk) -> Result<(), Mismatch> {
+    recover_from_checkpoint(partition, disk)
+        .map_err(|it| it.during("the broker writes a checkpoint, and restarts"))
+}
+
+fn recover_from_checkpoint(partition: &Partition, disk: &Disk) -> Result<(), Mismatch> {
     let written = partition.checkpoint();
     let checkpoint = Checkpoint {
         snapshot: written.snapshot.as_ref().map(reread_snapshot).transpose()?,
@@ -83,9 +88,7 @@ pub(super) fn compare_checkpoint(partition: &Partition, disk: &Disk) -> Result<(
         ..written
     };
     for recovery in [Recovery::InMemory, Recovery::FromSegments] {
-        disk.recover(checkpoint.clone(), recovery)
-            .and_then(|recovered| compare_recovered(partition, &recovered))
-            .map_err(|it| it.during("the broker writes a checkpoint, and restarts"))?;
+        compare_recovered(partition, &disk.recover(checkpoint.clone(), recovery)?)?;
     }
     Ok(())
 }
@@ -115,8 +118,8 @@ fn compare_recovered(before: &Partition, after: &Partition) -> Result<(), Mismat
 }
 
 fn compare_producers(before: &ProducerStates, after: &ProducerStates) -> Result<(), Mismatch> {
-    let states = [before, after].map(|it| it.iter().map(as_stored));
-    compare_all("the producer state", states)?;
+    let [expected, found] = [before, after].map(|it| Vec::from_iter(it.iter().map(as_stored)));
+    compare_lists("the producer state", &expected, &found, describe)?;
     compare_all(
         "the open transactions",
         [before, after].map(ProducerStates::ongoing),
@@ -130,6 +133,27 @@ fn as_stored((id, state): (ProducerId, &ProducerState)) -> (ProducerId, Producer
         batch.timestamp = state.last_timestamp;
     }
     (id, state)
+}
+
+fn describe((id, state): &(ProducerId, ProducerState)) -> String {
+    let batches = state.batches.iter().map(|batch| {
+        let (first, last) = (batch.first_sequence(), batch.last_sequence);
+        format!("sequences {first} to {last} at {}", batch.first_offset())
+    });
+    let batches = Vec::from_iter(batches).join(", ");
+    let time = state.last_timestamp.as_millis();
+    let mut text = format!("{id}/{} [{batches}], last timestamp {time}", state.epoch);
+    text.extend(
+        state
+            .current_txn_first_offset
+            .map(|first| format!(", open since offset {first}")),
+    );
+    text.extend(
+        state
+            .coordinator_epoch
+            .map(|epoch| format!(", coordinator epoch {epoch}")),
+    );
+    text
 }
 
 fn compare_all<T: Debug + PartialEq>(
