@@ -2,11 +2,11 @@
 //!
 //! [`run`] gathers the [`Results`] of each part. [`Results::outcome`] turns them into cases, from which the verdict follows.
 
+use super::conform_any_input::AnyInput;
 use super::conform_lockstep::{self, Compared};
 use super::conform_plan::{Comparison, Outcome as Finished, of_one_producer, selected};
 use super::{
-    conform_coordinator, conform_divergence, conform_journal, conform_scenarios, conform_scope,
-    conform_summary,
+    conform_divergence, conform_journal, conform_scenarios, conform_scope, conform_summary,
 };
 use crate::args::{Conform, ConformProfile};
 use fencepost_conformance::journal_replay::Replay;
@@ -20,7 +20,6 @@ use fencepost_model::output::print_text;
 use fencepost_model::parallel::in_order;
 use fencepost_model::reports::{self, Destination};
 use fencepost_model::{interrupt, select, warnings};
-use fencepost_refinement::equivalence::Summary;
 use fencepost_spec::scenario::{Entry, overflow};
 use fencepost_spec_models::scenarios::pairs;
 use fencepost_spec_models::scenarios::pairs::FaultCombination;
@@ -40,8 +39,8 @@ struct Results {
     /// The wire suite on an in-process broker.
     #[serde(skip_serializing_if = "Option::is_none")]
     cases: Option<InProcessReport>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    coordinator: Option<Summary>,
+    #[serde(flatten)]
+    any_input: Option<AnyInput>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
 }
@@ -65,14 +64,15 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
     let (args, warnings) = conform_scenarios::resolve(args)?;
     let args = &args;
     let comparisons = selected(args)?;
+    let any_input = AnyInput::compare(args, json)?;
     let finished = compare_all(args, &comparisons, json)?;
-    let (table, established) = summaries(args, &comparisons, &finished);
+    let (table, established) = summaries(args, &comparisons, &finished, any_input.as_ref());
     let mut results = Results {
         runs: Vec::new(),
         journal: Vec::new(),
         walks: walks(args),
         cases: wire_cases(args)?,
-        coordinator: conform_coordinator::compare(args),
+        any_input,
         warnings,
     };
     for run in finished {
@@ -105,7 +105,7 @@ impl Results {
         cases.extend(self.runs.iter().filter_map(Compared::remainder));
         cases.extend(self.journal.iter().map(conform_journal::case));
         cases.extend(self.walks.iter().map(Walks::case));
-        cases.extend(self.coordinator.iter().map(conform_coordinator::case));
+        cases.extend(self.any_input.iter().flat_map(AnyInput::cases));
         if let Some(report) = &self.cases {
             cases.extend(report.bad.iter().map(CaseResult::judged));
         }
@@ -125,8 +125,8 @@ impl Results {
         }
         if self.walks.iter().any(|it| it.divergence.is_some()) {
             "A random walk diverged.".to_owned()
-        } else if self.coordinator.iter().any(|it| it.difference.is_some()) {
-            "The coordinator differs from the model.".to_owned()
+        } else if let Some(difference) = self.any_input.as_ref().and_then(AnyInput::difference) {
+            difference
         } else if self.journal.iter().any(|it| it.divergence.is_some()) {
             "The broker differs from the model.".to_owned()
         } else if !lockstep.ok {
@@ -150,7 +150,6 @@ impl Results {
                 .map_or("agree".to_owned(), |it| format!("DIVERGED\n{it}"));
             text += &format!("Random walks from seed {seed}, {steps} steps: {verdict}\n");
         }
-        text.extend(self.coordinator.iter().map(conform_coordinator::text));
         if let Some(cases) = &self.cases {
             text += &format!(
                 "in-process broker over TCP: {} cases and walks passed, {} skipped, {} responses checked\n",
@@ -241,6 +240,7 @@ fn summaries(
     args: &Conform,
     comparisons: &[Comparison],
     finished: &[Finished<Compared>],
+    any_input: Option<&AnyInput>,
 ) -> (String, String) {
     let rows = finished
         .iter()
@@ -250,8 +250,9 @@ fn summaries(
             Finished::Replayed(replay) => conform_journal::row(comparison.scenario.kind, replay),
         });
     let mut rows = Vec::from_iter(rows);
-    rows.sort_by_key(|row| row.kind);
+    rows.sort_by_key(|row| (row.kind, row.is_replay));
     let mut established = conform_summary::established(&rows);
+    established.extend(any_input.map(AnyInput::established));
     if rows.iter().any(|row| row.kind == Kind::Protocol) {
         established += &match args.own_rules().is_fencepost() {
             true => conform_scope::assumptions(&rows),

@@ -1,4 +1,4 @@
-//! Reports the replays of the journal, cluster and shards models on the broker, for `fencepost conform`.
+//! Reports the replays of the journal, cluster, shards and connections models on the broker, for `fencepost conform`.
 
 use super::conform_summary::{Coverage, Row};
 use fencepost_conformance::journal_replay::Replay;
@@ -54,6 +54,7 @@ pub(super) fn text(run: &Replay) -> String {
 pub(super) fn row(kind: Kind, run: &Replay) -> Row<'_> {
     Row {
         kind,
+        is_replay: true,
         scenario: run.scenario,
         coverage: if run.is_complete() {
             Coverage::Complete
@@ -76,7 +77,7 @@ pub(super) fn row(kind: Kind, run: &Replay) -> Row<'_> {
 }
 
 pub(super) fn case(run: &Replay) -> Case {
-    let name = format!("{} {}", run.scenario, run.rules);
+    let name = format!("{} {} on the broker", run.scenario, run.rules);
     let Some(divergence) = &run.divergence else {
         return Case::held(name).with_seconds(run.seconds);
     };

@@ -46,6 +46,7 @@ impl Compared {
         let run = &self.run;
         Row {
             kind,
+            is_replay: false,
             scenario: &run.scenario,
             coverage: self.coverage,
             is_bisimilar: self.coverage == Coverage::Complete && run.differing_responses() == 0,

@@ -1,7 +1,9 @@
 //! Which runs of the catalogue `fencepost conform` compares with production, and how.
 
 use crate::args::{Conform, ConformProfile};
-use fencepost_conformance::journal_replay::{Replay, replay, replay_cluster, replay_shards};
+use fencepost_conformance::journal_replay::{
+    CONNECTIONS_PATHS, Replay, replay, replay_cluster, replay_connections, replay_shards,
+};
 use fencepost_conformance::suite as cases;
 use fencepost_lockstep::{self as lockstep, Deviation, GroupCase, Options, Run};
 use fencepost_model::args::RulesArg;
@@ -17,6 +19,9 @@ use std::cmp::Reverse;
 
 /// No limit on the number of replayed paths.
 const EXHAUSTIVE: u64 = u64::MAX;
+
+/// The paths of a large scenario outside the default profile.
+const LARGE_SAMPLE: u64 = 2_000;
 
 /// The replayed scenarios whose every transition fits in the default profile.
 const SMALL: [&str; 7] = [
@@ -65,6 +70,9 @@ impl Comparison {
             Source::Replicas(entry) => {
                 Outcome::Lockstep(lockstep::run_replicas_case(entry, rules, options))
             }
+            Source::Connections(entry) if self.max_paths != EXHAUSTIVE => {
+                Outcome::Replayed(replay_connections(entry, self.max_paths))
+            }
             Source::Offsets(_) | Source::ConsumerGroup(_) | Source::Connections(_) => {
                 Outcome::Lockstep(self.group_case().run(rules))
             }
@@ -100,6 +108,14 @@ impl Comparison {
         Outcome::Lockstep((run, reachable, deviations))
     }
 
+    /// Lockstep gives every step of the connections model to the fence alone. This sends a sample of its paths as real requests.
+    fn on_handlers(&self, max_paths: u64) -> Option<Self> {
+        (self.scenario.kind == Kind::Connections).then(|| Self {
+            max_paths,
+            ..self.clone()
+        })
+    }
+
     fn group_case(&self) -> GroupCase {
         GroupCase::find(&self.scenario.name).expect("lockstep has every scenario of these models")
     }
@@ -124,7 +140,7 @@ impl Comparison {
     }
 }
 
-/// The comparisons that the arguments select. A named scenario is compared exhaustively.
+/// The comparisons that the arguments select. A named scenario is compared exhaustively, except [on the handlers](Comparison::on_handlers).
 pub(super) fn selected(args: &Conform) -> Result<Vec<Comparison>, Failure> {
     let (mut all, rules) = (Vec::new(), args.own_rules());
     if args.names.is_empty() {
@@ -143,6 +159,13 @@ pub(super) fn selected(args: &Conform) -> Result<Vec<Comparison>, Failure> {
         }
         all.extend(runs);
     }
+    let paths = match args.profile {
+        ConformProfile::Default if args.names.is_empty() => CONNECTIONS_PATHS,
+        _ => LARGE_SAMPLE,
+    };
+    all.extend(Vec::from_iter(
+        all.iter().filter_map(|it| it.on_handlers(paths)),
+    ));
     // The protocol model has most of the states, so a divergence of any other is reported without waiting for it.
     all.sort_by_key(|comparison| Reverse(comparison.scenario.kind));
     match args.shard {
@@ -230,7 +253,7 @@ fn max_paths(scenario: &Scenario, profile: ConformProfile) -> Option<u64> {
             Some(100)
         }
         (ConformProfile::Default | ConformProfile::Nightly, true) => Some(EXHAUSTIVE),
-        (ConformProfile::Nightly, false) => is_replayed.then_some(2_000),
+        (ConformProfile::Nightly, false) => is_replayed.then_some(LARGE_SAMPLE),
         (ConformProfile::Default, false)
         | (ConformProfile::Mutation | ConformProfile::Pairs, _) => None,
     }

@@ -34,10 +34,11 @@ pub(super) fn assumptions(rows: &[Row<'_>]) -> String {
     text
 }
 
-/// Counts the runs of this scenario's model.
+/// Counts the replays of this scenario's model.
 fn replays(rows: &[Row<'_>], scenario: &str) -> String {
     let kind = model::built_in(scenario).expect("a built-in scenario").kind;
-    match rows.iter().filter(|row| row.kind == kind).count() {
+    let replays = rows.iter().filter(|row| row.kind == kind && row.is_replay);
+    match replays.count() {
         0 => format!("not in these runs: {scenario}"),
         runs => format!(
             "checked by {}",

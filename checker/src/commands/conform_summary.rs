@@ -21,6 +21,8 @@ pub(super) enum Coverage {
 /// What the summary needs of a run in lockstep or of a replay.
 pub(super) struct Row<'a> {
     pub kind: Kind,
+    /// Whether paths were replayed on a whole broker, instead of in lockstep.
+    pub is_replay: bool,
     pub scenario: &'a str,
     pub coverage: Coverage,
     /// Whether lockstep compared every transition, and no response differed.
@@ -31,6 +33,16 @@ pub(super) struct Row<'a> {
     pub crashes: u64,
     pub deviations: &'a [Deviation],
     pub exclusions: Vec<&'a str>,
+}
+
+impl Row<'_> {
+    fn heading(&self) -> &'static str {
+        // The row above has the same model's runs in lockstep.
+        if self.kind == Kind::Connections && self.is_replay {
+            return "  on the broker";
+        }
+        self.kind.name()
+    }
 }
 
 /// The counts, and the deliberate differences: in one line, unless `is_verbose`.
@@ -119,8 +131,8 @@ fn table(rows: &[Row<'_>]) -> String {
         "Crash points",
     ];
     let mut text = line("Model", headings.map(str::to_owned));
-    for rows in rows.chunk_by(|one, other| one.kind == other.kind) {
-        text += &line(rows[0].kind.name(), sums(rows));
+    for rows in rows.chunk_by(|one, other| one.heading() == other.heading()) {
+        text += &line(rows[0].heading(), sums(rows));
     }
     text + &line("total", sums(rows))
 }
@@ -181,6 +193,7 @@ mod tests {
         ];
         let rows = Vec::from_iter((0..400).map(|run| Row {
             kind: Kind::ConsumerGroup,
+            is_replay: false,
             scenario: "smoke",
             coverage: coverages[run % 4],
             is_bisimilar: run % 4 == 0,
