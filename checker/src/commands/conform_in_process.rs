@@ -12,7 +12,7 @@ use crate::args::{Conform, ConformProfile};
 use fencepost_conformance::journal_replay::Replay;
 use fencepost_conformance::suite::{self, CaseResult, InProcessReport};
 use fencepost_junit::{Case, Outcome, Verdict};
-use fencepost_lockstep::{self as lockstep, Report};
+use fencepost_lockstep::{self as lockstep, Deviation, Report};
 use fencepost_model::args::{RulesArg, Shard};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::Kind;
@@ -260,7 +260,9 @@ fn summaries(
         };
     }
     established += conform_scope::LEFT_TO_OTHER_CHECKS;
-    (conform_summary::text(&rows, args.verbose), established)
+    let built_in = Deviation::of_fencepost().filter(|_| args.own_rules().is_fencepost());
+    let table = conform_summary::text(&rows, &Vec::from_iter(built_in), args.verbose);
+    (table, established)
 }
 
 /// The mutation profile also runs the wire suite.

@@ -299,7 +299,12 @@ mod tests {
             ("sequence-wrap", None, "bisimilar"),
             ("sequence-wrap", Some(3), "Only"),
             ("two-phase-rotation", None, "bisimilar"),
-            ("rebalance", None, "responses differed"),
+            ("rebalance", None, "bisimilar"),
+            (
+                "group.member-expiry.static-replacement",
+                None,
+                "responses differed",
+            ),
             (
                 "P: send p0;faults: paused-handler",
                 None,

@@ -45,9 +45,10 @@ impl Row<'_> {
     }
 }
 
-/// The counts, and the deliberate differences: in one line, unless `is_verbose`.
-pub(super) fn text(rows: &[Row<'_>], is_verbose: bool) -> String {
-    let mut deviations = Vec::from_iter(rows.iter().flat_map(|row| row.deviations).copied());
+/// The counts, and the deliberate differences: in one line, unless `is_verbose`. `built_in` are those that the rule set has already.
+pub(super) fn text(rows: &[Row<'_>], built_in: &[Deviation], is_verbose: bool) -> String {
+    let of_runs = rows.iter().flat_map(|row| row.deviations);
+    let mut deviations = Vec::from_iter(of_runs.chain(built_in).copied());
     deviations.sort_by_key(|deviation| (deviation.reason, deviation.rule));
     deviations.dedup();
     let mut text = table(rows) + "\n";
@@ -204,13 +205,13 @@ mod tests {
             deviations: &deviations,
             exclusions: Vec::new(),
         }));
-        let summary = text(&rows, false) + &established(&rows);
+        let summary = text(&rows, &[], false) + &established(&rows);
         assert!(summary.lines().all(|line| line.len() <= 80), "{summary}");
         assert_eq!(summary.matches("100 runs: ").count(), 4, "{summary}");
         assert!(summary.contains(" 99% "), "{summary}");
         for deviation in &deviations {
             assert!(!summary.contains(deviation.rule));
-            assert!(text(&rows, true).contains(deviation.rule));
+            assert!(text(&rows, &[], true).contains(deviation.rule));
         }
     }
 }

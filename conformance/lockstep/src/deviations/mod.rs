@@ -92,6 +92,14 @@ impl Deviation {
         Self::all_in(|scope| matches!(scope, Scope::DefaultFix))
     }
 
+    /// Those that `--rules fencepost` has built in.
+    #[doc(hidden)]
+    pub fn of_fencepost() -> impl Iterator<Item = Self> {
+        let all = DIFFERENCES.iter();
+        all.filter(|it| !it.default_rules().is_empty())
+            .map(Self::of)
+    }
+
     /// One line of a report for each reason.
     #[doc(hidden)]
     pub fn describe(deviations: &[Self]) -> String {
