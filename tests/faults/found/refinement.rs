@@ -16,13 +16,19 @@ fn boundary_bugs_do_not_refine_the_proved_protocol() {
 
 #[test]
 fn coordinator_bugs_outside_every_scenario_break_the_equivalence() {
+    let mut wrong = Vec::new();
     for bug in Fault::INDUCTION.iter().copied().map(Some).chain([None]) {
         fault::set(bug);
-        let mut parts = parts().into_iter().filter(|it| it.actor() == Actor::Coordinator);
+        let mut parts = parts()
+            .into_iter()
+            .filter(|it| it.actor() == Actor::Coordinator);
         let difference = parts.find_map(|part| part.check().difference);
         println!("{bug:?}: {difference:#?}");
-        assert_eq!(difference.is_some(), bug.is_some(), "{bug:?}");
+        if difference.is_some() != bug.is_some() {
+            wrong.push(bug);
+        }
     }
+    assert_eq!(wrong, []);
 }
 
 #[test]
