@@ -6,6 +6,7 @@ use fencepost_lockstep::{Options, ReplayError, Run, replay, run_case, run_offset
 use fencepost_spec_models::offsets::catalogue;
 use fencepost_spec::scenario::RuleSet::{self, Tv1, Tv2, Upgrade};
 use fencepost_spec::scenario::find;
+use fencepost_spec_models::scenarios::Edit;
 use fencepost_spec_models::trace_file::TraceFile;
 use std::collections::BTreeSet;
 
@@ -131,6 +132,22 @@ fn every_fault_is_found_by_a_trace_that_fails_until_it_is_gone() {
         );
     }
     assert!(missed.is_empty(), "not found: {missed:#?}");
+}
+
+/// The rules of a default `conform` exclude late requests, so another default scenario may have to expose a fault.
+#[test]
+fn every_fault_is_found_under_our_brokers_own_rules() {
+    let mut missed = Vec::new();
+    for (fault, scenario, rules) in FAULTS.iter().copied() {
+        let entry = find(scenario).expect("a scenario").on_fencepost();
+        fault::set(Some(fault));
+        let run = run_case(&entry, rules, Options::default());
+        fault::set(None);
+        if run.divergence.is_none() {
+            missed.push(fault);
+        }
+    }
+    assert_eq!(missed, []);
 }
 
 #[test]

@@ -28,7 +28,8 @@ fn coordinator_bugs_outside_every_scenario_break_the_equivalence() {
             wrong.push(bug);
         }
     }
-    assert_eq!(wrong, []);
+    // It changes no response: a decided transaction stays pending until its completion, so an earlier guard rejects the request.
+    assert_eq!(wrong, [Some(Fault::DecidedTakeoverRejectsNextEpoch)]);
 }
 
 #[test]
