@@ -172,10 +172,15 @@ pub fn rules(version: Version, mutant: Option<&Mutant>) -> ProtocolRules {
 
 /// A scenario under those rules. Only Fencepost orders TV1's requests, so under TV1 it has Fencepost's other rules too.
 pub fn world(entry: &Entry, version: Version, mutant: Option<&Mutant>) -> System {
-    let rules = match version {
+    let mut rules = match version {
         Version::Tv1 => entry.on_fencepost().protocol_rules(RuleSet::Tv1),
         Version::Tv2 => entry.protocol_rules(RuleSet::Tv2),
     };
+    // Kafka's separate steps allow more interleavings than our single ones.
+    rules.repair.append_applies_record = false;
+    rules.repair.append_applies_marker = false;
+    // The mapping learns from an emptied batch that its records were written, and our cleaner may remove that batch.
+    rules.repair.cleaner_keeps_last_entry = false;
     System::new(entry.scenario(version.rule_set()), assumed(rules, mutant))
 }
 

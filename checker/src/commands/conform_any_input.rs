@@ -7,7 +7,7 @@ use fencepost_model::args::Shard;
 use fencepost_model::exit::Failure;
 use fencepost_model::output::{bold, print_text};
 use fencepost_model::parallel::in_order;
-use fencepost_model::wrap;
+use fencepost_model::{interrupt, wrap};
 use fencepost_refinement::equivalence::{Actor, Difference, Summary, bounds, parts};
 use serde::Serialize;
 use std::thread::available_parallelism;
@@ -32,6 +32,7 @@ impl AnyInput {
             return Ok(None);
         }
         let admission = check_admission(1);
+        interrupt::finished([case_of_admission(&admission)]);
         if let Some(steps) = admission.divergence.as_ref().filter(|_| !json) {
             print_text(&format!("{}\n{steps}\n", bold("Admission: DIVERGED")))?;
         }
@@ -77,14 +78,7 @@ impl AnyInput {
 
     pub(super) fn cases(&self) -> Vec<Case> {
         let mut cases = Vec::from(self.actors().map(case_of_actor));
-        const NAME: &str = "admission, each field of each request";
-        cases.push(match &self.admission.divergence {
-            None => Case::held(NAME),
-            Some(steps) => {
-                let reason = "the broker admits or rejects a request against its rules";
-                Case::new(NAME, Verdict::Differs, reason).with_details(steps)
-            }
-        });
+        cases.push(case_of_admission(&self.admission));
         cases
     }
 }
@@ -95,11 +89,21 @@ fn compare_alone(actor: Actor, json: bool) -> Result<Summary, Failure> {
     parts.retain(|part| part.actor() == actor);
     let check = |at: usize| Ok::<_, Failure>(parts[at].check());
     let summary = Summary::from_iter(in_order(threads, parts.len(), check, |_| Ok(()))?);
+    interrupt::finished([case_of_actor((actor, &summary))]);
     if let Some(difference) = summary.difference.as_ref().filter(|_| !json) {
         let title = bold(&format!("The {} alone: DIVERGED", actor.name()));
         print_text(&format!("{title}\n{}", steps(difference)))?;
     }
     Ok(summary)
+}
+
+fn case_of_admission(admission: &Admission) -> Case {
+    const NAME: &str = "admission, each field of each request";
+    let Some(steps) = &admission.divergence else {
+        return Case::held(NAME);
+    };
+    let reason = "the broker admits or rejects a request against its rules";
+    Case::new(NAME, Verdict::Differs, reason).with_details(steps)
 }
 
 fn case_of_actor((actor, summary): (Actor, &Summary)) -> Case {

@@ -12,7 +12,7 @@ use std::sync::LazyLock;
 const SUFFIX: &str = "-overflow";
 
 /// The largest default scenarios. Their variants would double the time of `check`.
-const LARGE: [&str; 19] = [
+const LARGE: [&str; 17] = [
     "retry",
     "markers",
     "election",
@@ -30,8 +30,6 @@ const LARGE: [&str; 19] = [
     "reader-interleaved",
     "poll-rebalance",
     "offsets-two-writers",
-    "librdkafka-outcomes",
-    "window-retry",
 ];
 
 /// The variants. They belong to the default profile.

@@ -55,7 +55,7 @@ impl Line {
         label.extend(self.field("txn").map(|it| format!(" ({it})")));
         // These tell the variations of an extended fault apart.
         for (key, value) in &self.fields {
-            if ["fails", "pause", "keeps", "in_place", "group"].contains(&&**key)
+            if ["fails", "pause", "keeps", "in_place", "group", "rejected"].contains(&&**key)
                 || value == "deposed"
             {
                 label += &format!(", {key}={value}");

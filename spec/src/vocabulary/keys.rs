@@ -68,6 +68,8 @@ pub(super) const FAILS: Key = may(
         "UNKNOWN_TOPIC_ID",
     ]),
 );
+/// The request gets a retriable error instead of reaching its handler.
+pub(super) const REJECTED: Key = may("rejected", True);
 /// How many unreplicated records the new leader has.
 pub(super) const KEEPS: Key = may("keeps", Number);
 
@@ -85,6 +87,7 @@ pub(super) const ADD: &[Key] = &[
     TXN,
     ARBITRARY_CLIENT,
     NAMES,
+    REJECTED,
 ];
 pub(super) const VERIFY: &[Key] = &[PARTITION, IDENTITY, SEQUENCE, TXN, ARBITRARY_CLIENT, NAMES];
 pub(super) const VERDICT: &[Key] = &[IDENTITY, SEQUENCE, ERROR, EPOCH];
@@ -130,6 +133,7 @@ pub(super) const PRODUCE: &[Key] = &[
     TXN,
     ARBITRARY_CLIENT,
     NAMES,
+    REJECTED,
 ];
 pub(super) const INIT: &[Key] = &[
     FROM,
@@ -143,6 +147,7 @@ pub(super) const INIT: &[Key] = &[
     ARBITRARY_CLIENT,
     NAMES,
     PAUSE,
+    REJECTED,
 ];
 pub(super) const STAGE: &[Key] = &[
     FROM,
@@ -156,6 +161,7 @@ pub(super) const STAGE: &[Key] = &[
     TXN,
     ARBITRARY_CLIENT,
     NAMES,
+    REJECTED,
 ];
 pub(super) const COORDINATOR_RESPONSE: &[Key] = &[
     NUMBER,

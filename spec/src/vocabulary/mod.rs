@@ -160,6 +160,7 @@ pub const VERBS: &[Verb] = &[
             TXN,
             ARBITRARY_CLIENT,
             NAMES,
+            REJECTED,
         ],
     ),
     verb(
@@ -315,7 +316,13 @@ pub const VERBS: &[Verb] = &[
         Group,
         "offset_fetch",
         "handles OffsetFetch",
-        &[FROM, NUMBER, ATTEMPT, may("at", Word(&["deposed"]))],
+        &[
+            FROM,
+            NUMBER,
+            ATTEMPT,
+            may("at", Word(&["deposed"])),
+            REJECTED,
+        ],
     ),
     verb(
         Group,

@@ -55,7 +55,7 @@ fn the_documented_job_passes_and_writes_its_reports() {
         stderr(&output)
     );
     for (report, case) in [
-        ("lockstep", "smoke"),
+        ("lockstep", "connections"),
         ("guarantees", "visible/02"),
         ("differences", "visible/02"),
         ("overflow", "epoch/02"),

@@ -1,5 +1,6 @@
 //! The stable JSON output.
 
+use fencepost_spec::system::Fault;
 use fencepost_tests::cpu;
 
 use crate::support::{code, fencepost, json};
@@ -90,6 +91,24 @@ fn check_finds_exactly_the_known_violations() {
     let report = json(&output);
     let runs = report["runs"].as_array().expect("runs");
     assert!(runs.len() > 200, "{} runs", runs.len());
+
+    let is_ours = |run: &&Value| run["rules"].to_string().contains("fencepost");
+    let ours = Vec::from_iter(runs.iter().filter(is_ours));
+    for violation in ours
+        .iter()
+        .flat_map(|run| run["violations"].as_array())
+        .flatten()
+    {
+        assert!(violation["limit"].is_string(), "{violation}");
+    }
+    // Only a mutant can skip the completion check.
+    for fault in Fault::ALL.iter().filter(|it| **it != Fault::SkippedTest) {
+        let name = fault.name();
+        let acts = |run: &&Value| {
+            run["bounds"]["faults"][name].is_u64() && !run["idle"].to_string().contains(name)
+        };
+        assert!(ours.iter().any(acts), "{name}");
+    }
 
     let cross_checked = Vec::from_iter(runs.iter().filter(|run| run["stateright"].is_object()));
     for run in &cross_checked {

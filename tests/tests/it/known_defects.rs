@@ -216,6 +216,26 @@ fn a_named_scenario_says_what_held_and_claims_no_more() {
 }
 
 #[test]
+fn our_column_holds_in_every_row_and_needs_our_repairs() {
+    let _cores = cpu::reserve(1);
+    let text = run(&["check", "--rules", "fencepost"], 0);
+    for row in PROPERTIES {
+        let line = format!("{} ({}) holds", row.name, row.id.name());
+        assert!(text.contains(&line), "{line}: {text}");
+    }
+    for limit in ["Sender race", "fsync=never"] {
+        assert!(text.contains(limit), "{text}");
+    }
+    // The scenario also has a client's defect, which must not excuse the lost commit.
+    let rule = "--rule=repair.first_batch_goes_first=off";
+    let text = run(
+        &["check", "librdkafka-overtake", "--rules=fencepost", rule],
+        1,
+    );
+    assert!(text.contains("Violated: no lost commit (S1)"), "{text}");
+}
+
+#[test]
 fn a_profile_opens_with_a_table_that_claims_only_what_its_runs_show() {
     let _cores = cpu::reserve(1);
     let upgrade = run(&["check", "--rules", "upgrade"], 0);

@@ -143,7 +143,8 @@ fn no_mutant_that_violates_a_theorem_refines_the_correct_protocol() {
 #[test]
 fn nothing_is_excluded_when_the_model_drops_late_messages() {
     let (protocol, mut random) = (correct(Tv1), Random::from_seed(0));
-    let rules = "rules: fencepost-tv1;rule: assume.no_late_coordinator_request=on;rule: assume.no_late_write=on;rule: assume.no_late_marker=on";
+    let rules = "rules: fencepost-tv1;rule: assume.no_late_coordinator_request=on;rule: assume.no_late_write=on;rule: assume.no_late_marker=on;\
+        rule: repair.cleaner_keeps_last_entry=off";
     for entry in assumptions::scenarios(Tv1).filter(|it| it.name != "operator") {
         let ordered =
             scenarios::named(&format!("like: {};{rules}", entry.name)).expect(&entry.name);

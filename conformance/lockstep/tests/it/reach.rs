@@ -114,10 +114,6 @@ fn no_step_of_a_long_walk_is_excluded() {
 fn the_search_continues_after_an_adapted_step() {
     for (text, adapted) in [
         (
-            "P: id 0, send p0;faults: compaction 2, broker-restart 1",
-            "emptied batches",
-        ),
-        (
             "P: id 0, commit offset;faults: offset-expiry 1, rebalance 1",
             "during a rebalance",
         ),
@@ -142,6 +138,15 @@ fn the_search_continues_after_an_adapted_step() {
             "{text}"
         );
     }
+}
+
+#[test]
+fn a_compacted_log_is_compared_without_an_adapted_step() {
+    let entry = scenario("P: id 0, send p0;faults: compaction 2, broker-restart 1");
+    let run = run_case(&entry, RuleSet::Tv2, Options::default());
+    assert!(run.is_ok(), "{run:?}");
+    assert_eq!(run.model_states, reachable_states(&entry, RuleSet::Tv2));
+    assert!(run.exclusions.iter().all(|it| !it.what.contains("batch")));
 }
 
 #[test]
@@ -185,7 +190,7 @@ fn production_lacks_the_violations_of_the_kafka_rules_that_it_does_not_follow() 
     ] {
         let rules = deviations(&scenario(name), RuleSet::Tv2);
         assert_eq!(rules[0].rule, rule);
-        assert!(Deviation::default_fixes().eq(rules[1..].iter().copied()));
+        assert!(Deviation::default_fixes().all(|fix| rules.contains(&fix)));
         let when_fixed = deviations(&scenario(name).fixed(), RuleSet::Tv2);
         assert!(when_fixed.iter().all(|it| it.rule != rule));
         let run = run_case(&scenario(name), RuleSet::Tv2, Options::default());

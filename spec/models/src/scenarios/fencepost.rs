@@ -82,7 +82,7 @@ pub const COMPACTION: Difference = Difference {
 /// The replicas model has it too.
 pub const CLEANER: Difference = Difference {
     rule: "repair.cleaner_keeps_last_entry=on",
-    reason: "Kafka's cleaner empties a marker that producer state needs, and Fencepost's keeps it",
+    reason: "our cleaner keeps a marker or a tombstone until its delete horizon, and does not empty a marker that producer state needs",
     scope: StateMachines(|scenario, _| scenario.budgets.has(Fault::Compaction)),
     findings: &[],
 };

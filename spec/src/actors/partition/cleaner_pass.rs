@@ -2,6 +2,7 @@
 //!
 //! SOURCE: KIP-534; Kafka's `Cleaner.cleanInto`, which empties a marker's batch where this keeps the marker.
 
+use super::deviations::repair;
 use super::{Partition, ProducerEntry, Record, RecordKind};
 use crate::protocol::types::*;
 use crate::rules::ProtocolRules;
@@ -21,15 +22,10 @@ impl Partition {
     /// The leader's next pass.
     pub fn next_pass(&self, rules: &ProtocolRules) -> CleanerPass {
         let stable = self.last_stable_offset();
-        let follower = self.follower.as_ref();
-        let follower = follower.filter(|_| rules.storage.compact_after_replicas);
         CleanerPass {
             // The cleaner touches only closed segments, and each of them ends with a snapshot.
             end: (self.snapshot.as_ref()).map_or(stable, |it| it.offset.min(stable)),
-            retain_from: match follower {
-                Some(log) => log.last().map_or(Offset(0), |it| it.offset.next()),
-                None => self.log_end,
-            },
+            retain_from: repair::awaited_by_follower(&rules.storage, self),
             has_one_key: false,
         }
     }

@@ -247,6 +247,16 @@ pub(super) mod repair {
         rules.repair.cleaner_keeps_last_entry
     }
 
+    /// The offset from which our cleaner leaves the markers, because the follower has yet to fetch them.
+    pub(crate) fn awaited_by_follower(rules: &StorageRules, partition: &Partition) -> Offset {
+        match &partition.follower {
+            Some(log) if rules.compact_after_replicas => {
+                log.last().map_or(Offset(0), |it| it.offset.next())
+            }
+            Some(_) | None => partition.log_end,
+        }
+    }
+
     /// A marker is not compacted until every replica has it.
     pub(crate) fn keeps_marker_for_follower(
         rules: &StorageRules,

@@ -118,7 +118,7 @@ fn never_states_its_bounds_assumptions_and_omissions() {
     let report = json(&fencepost(&[&arguments[..], &["--json"]].concat()));
     assert_eq!(idle_names(&report), ["Q"]);
     assert_eq!(report["not_searched"][0], "smoke tv2");
-    assert_eq!(report["assumptions"].as_array().map(Vec::len), Some(9));
+    assert_eq!(report["assumptions"].as_array().map(Vec::len), Some(10));
 }
 
 #[test]

@@ -31,10 +31,11 @@ pub fn replay_replicas(
     choices: &[usize],
 ) -> Result<usize, ReplayError> {
     let kafka = || Replicas::new(entry, rules, None);
+    // Each model also has the rules before its own: a cleaner that waits for a replica sets no delete horizon.
+    let mut model = kafka();
     let fixed = [COMPACTION, CLEANER].map(|deviation| {
-        let mut model = kafka();
         model.edit_rules(|rules| rules.set(&deviation.setting()));
-        (model, deviation)
+        (model.clone(), deviation)
     });
     replay_path(&kafka(), &fixed, choices, |path| {
         search::follow(kafka(), path)

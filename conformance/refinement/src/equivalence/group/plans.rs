@@ -68,9 +68,9 @@ pub(in crate::equivalence) const PLANS: [Plan<Pair>; 4] = [
 
 pub(in crate::equivalence) fn bounds() -> String {
     format!(
-        "{} groups and {UNKNOWN} partitions: every sequence of {REQUESTS_DEPTH} commits of any partitions in any order, of \
-         {INPUTS_DEPTH} inputs of one producer, and of {INTERLEAVING_DEPTH} commits and markers of {PRODUCERS} producers, and {} \
-         random sequences of {} steps. Every OffsetFetch and a reload of the log are compared in each state.",
+        "With {} groups and {UNKNOWN} partitions, every sequence of {REQUESTS_DEPTH} commits of any partitions in any order, of \
+         {INPUTS_DEPTH} inputs from one producer, and of {INTERLEAVING_DEPTH} steps of {PRODUCERS} producers. Beyond that, {} random \
+         sequences of {} steps. Every OffsetFetch and a reload of the log are compared after each step.",
         GROUPS.len(),
         SAMPLE.sequences,
         SAMPLE.length

@@ -63,9 +63,10 @@ pub(in crate::equivalence) const PLANS: [Plan<Pair>; 10] = [
 
 pub(in crate::equivalence) fn bounds() -> String {
     format!(
-        "Every sequence of {INPUTS_DEPTH} inputs or {HISTORY_DEPTH} batches and markers of one producer, and of {INTERLEAVING_DEPTH} \
-         of {INTERLEAVED} producers. With up to {} producers, {} random sequences of {} steps and {} of {}. Every fetch range \
-         and a snapshot's round trip are compared in each state, but in the long sequences only every {} steps.",
+        "Every sequence of {INPUTS_DEPTH} inputs from one producer, of {HISTORY_DEPTH} of its batches and markers, and of \
+         {INTERLEAVING_DEPTH} steps of {INTERLEAVED} producers. Beyond that, up to {} producers take {} random sequences of {} steps \
+         and {} of {} steps. Every fetch range and a snapshot's round trip are compared after each step, or in the longer sequences \
+         after every {}.",
         PRODUCERS.len(),
         sequences(SHORT),
         SHORT.length,
