@@ -6,6 +6,9 @@
 //! A client retries a partition's batches in order. So when a batch arrives for the second time, every earlier batch is either written
 //! or has reached the same node before it, whichever node or layer rejected it at first. A producer may therefore start at sequence 0, or
 //! at the lowest sequence number that has reached this node, once that arrives again. N15 to N18 are the mutants in the model.
+//!
+//! The same holds for the first batch after an abort, if the client may reuse a written batch's sequence numbers (KAFKA-14397). The partition
+//! then takes the second batch for the next one, although it has not seen the first.
 
 use std::collections::BTreeMap;
 
@@ -19,14 +22,16 @@ const ENTRY_BYTES: usize = 100;
 /// How long a batch that is not retried holds back later ones. Its client has given it up by then, or has written it on another node.
 pub const MAX_IDLE_MS: i64 = 30_000;
 
-/// Whether a batch may be its producer's first in a partition. It matters only if the partition has no state for the producer.
+/// Whether a batch may be its producer's first in a partition, or its first after an abort.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[must_use]
 pub enum Start {
     /// No earlier batch is missing.
     Allowed,
-    /// The partition returns a retriable error.
+    /// The partition returns a retriable error if it has no state for the producer.
     Deferred,
+    /// It returns one unless an earlier batch has opened the producer's transaction meanwhile.
+    DeferredAfterAbort,
 }
 
 type Key = (ProducerId, ProducerEpoch, TopicPartition);
@@ -60,6 +65,19 @@ impl FirstBatches {
             Start::Allowed
         } else {
             Start::Deferred
+        }
+    }
+
+    /// The same for a batch whose producer's last one in that partition was aborted.
+    pub fn note_after_abort(
+        &mut self,
+        at: &TopicPartition,
+        producer: BatchProducer,
+        now: Timestamp,
+    ) -> Start {
+        match self.note(at, producer, now) {
+            Start::Allowed => Start::Allowed,
+            Start::Deferred | Start::DeferredAfterAbort => Start::DeferredAfterAbort,
         }
     }
 

@@ -100,11 +100,36 @@ impl Partition {
             }));
         }
         CLIENT_GUARDS.iter().try_for_each(|guard| guard(&check))?;
-        if check.state.is_none() && start == Start::Deferred {
+        let open = check.state.and_then(|it| it.current_txn_first_offset);
+        let is_deferred = match start {
+            Start::Allowed => false,
+            Start::Deferred => check.state.is_none(),
+            Start::DeferredAfterAbort => open.is_none(),
+        };
+        if is_deferred {
             // Every client retries this error. OUT_OF_ORDER_SEQUENCE_NUMBER would be fatal for a producer whose state has expired.
             return Err(ErrorCode::NotEnoughReplicas);
         }
         Ok(Row::Append)
+    }
+
+    /// Whether this producer's last batch of this epoch was aborted, or retention has deleted the evidence.
+    #[must_use]
+    pub fn last_batch_may_be_aborted(&self, producer: BatchProducer) -> bool {
+        let Some(state) = self.producers().get(producer.producer_id) else {
+            return false;
+        };
+        if state.epoch != producer.producer_epoch || state.current_txn_first_offset.is_some() {
+            return false;
+        }
+        let Some(last) = state.batches.last().map(|batch| batch.last_offset) else {
+            return false;
+        };
+        let aborted = self.aborted().collect(last, Offset::new(last.get() + 1));
+        last < self.log().start_offset()
+            || aborted
+                .iter()
+                .any(|it| it.producer_id == producer.producer_id)
     }
 
     fn check(

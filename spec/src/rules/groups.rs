@@ -320,7 +320,7 @@ rules! {
         connection_fence: bool = false, "KAFKA-17754";
         /// No late InitProducerId of a two-phase producer acts on a later transaction. This is one clause of `repair.connection_fence`.
         two_phase_init_fence: bool = false, "KIP-939";
-        /// A partition without state for a producer appends none of its batches before an earlier one that is still in flight.
+        /// A partition without state for a producer appends none of its batches before an earlier one that is still in flight. Nor does it after librdkafka's abort.
         first_batch_goes_first: bool = false, "KAFKA-14359";
         /// A producer sends no batch while the fifth before it is unacknowledged, so that a partition recognizes every retry.
         batches_stay_in_window: bool = false, "KAFKA-18905";

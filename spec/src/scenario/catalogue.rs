@@ -111,6 +111,7 @@ const FILES: &[(Profile, &str, &str)] = files![
     Default "librdkafka-overtake",
     Default "librdkafka-outcomes",
     Default "window-retry",
+    Default "librdkafka-reuse",
 ];
 
 /// Every named scenario.

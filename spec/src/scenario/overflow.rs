@@ -12,7 +12,7 @@ use std::sync::LazyLock;
 const SUFFIX: &str = "-overflow";
 
 /// The largest default scenarios. Their variants would double the time of `check`.
-const LARGE: [&str; 17] = [
+const LARGE: [&str; 18] = [
     "retry",
     "markers",
     "election",
@@ -30,6 +30,7 @@ const LARGE: [&str; 17] = [
     "reader-interleaved",
     "poll-rebalance",
     "offsets-two-writers",
+    "librdkafka-reuse",
 ];
 
 /// The variants. They belong to the default profile.

@@ -13,6 +13,7 @@ use crate::protocol::fault::Fault;
 use crate::protocol::message::Message;
 use crate::protocol::types::{BrokerId, CoordinatorEpoch, PartitionIndex, ProducerIndex};
 use crate::protocol::variation::{AppendError, LoadError, MarkerError, Variation};
+use crate::rules::Client;
 
 /// How the environment lets a step occur.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -153,7 +154,18 @@ impl System {
             return false;
         };
         let partition = world.partition(batch.partition);
-        partition.producer(batch.identity.producer_id).is_none()
+        let cannot_check_sequence = match partition.producer(batch.identity.producer_id) {
+            None => true,
+            // librdkafka may have reused the sequence of the batch that it aborted, so that its second batch looks like the next.
+            Some(entry) => {
+                self.rules.clients.of(producer.index) == Client::Librdkafka
+                    && entry.open.is_none()
+                    && (entry.batches.last()).is_some_and(|last| {
+                        partition.is_aborted(batch.identity.producer_id, last.offset)
+                    })
+            }
+        };
+        cannot_check_sequence
             && producer.in_flight.iter().any(|earlier| {
                 (earlier.partition, earlier.identity) == (batch.partition, batch.identity)
                     && earlier.sequence < batch.sequence

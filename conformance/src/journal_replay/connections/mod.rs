@@ -90,6 +90,8 @@ impl<'a> ConnectionsPath<'a> {
     pub(super) fn new(model: &'a Connections, seed: u64) -> Result<Self, String> {
         let (scenario, mut random) = (&model.scenario, Random::new(seed));
         let mut candidates = Software::ALL.to_vec();
+        // The broker defers its first batch after an abort too. This model lacks that clause, as its producer reuses no written sequence.
+        candidates.retain(|it| *it != Software::Librdkafka1);
         // Only an election treats a client without retries differently.
         if scenario.has_elections() {
             candidates.retain(|it| (*it != Software::KafkaJs) == scenario.client_retries());

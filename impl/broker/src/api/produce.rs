@@ -66,6 +66,8 @@ pub(super) fn handle(
     let topology = &config.topology;
     store.check_health();
     let transaction = transaction_of(&request).map_or(Ok(()), |it| cx.access.require(it));
+    let may_skip =
+        request.transactional_id.is_some() && cx.lookup.software.may_skip_batch_after_abort();
     let (mut batches, mut layout) = (Vec::new(), Vec::new());
     for topic in request.topic_data {
         let name = topics
@@ -88,6 +90,11 @@ pub(super) fn handle(
                     if authorized.is_ok() && !knows(topics, at, producer) =>
                 {
                     first_batches.note(at, producer, cx.now)
+                }
+                (Some(at), Some(producer))
+                    if authorized.is_ok() && may_skip && follows_abort(topics, at, producer) =>
+                {
+                    first_batches.note_after_abort(at, producer, cx.now)
                 }
                 // If the producer's state expires before the append, the retry is noted.
                 _ => Start::Deferred,
@@ -253,6 +260,12 @@ fn knows(topics: &Topics, at: &TopicPartition, producer: BatchProducer) -> bool 
     topics
         .get(at)
         .is_some_and(|it| it.producers().get(producer.producer_id).is_some())
+}
+
+fn follows_abort(topics: &Topics, at: &TopicPartition, producer: BatchProducer) -> bool {
+    topics
+        .get(at)
+        .is_some_and(|it| it.last_batch_may_be_aborted(producer))
 }
 
 fn transactional_producer(admitted: &Admitted) -> Option<(ProducerId, ProducerEpoch)> {

@@ -80,6 +80,19 @@ impl Software {
         }
     }
 
+    /// Whether the client may reuse a written batch's sequence numbers after an abort, and takes an acknowledgement as proof of the
+    /// earlier batches. librdkafka 2 would too, but it [bumps its epoch](Self::bumps_epoch_on_request) at each abort.
+    pub(crate) fn may_skip_batch_after_abort(self) -> bool {
+        match self {
+            Self::Librdkafka1 => true,
+            Self::PossiblyKafkaJs
+            | Self::FranzGo
+            | Self::Java
+            | Self::Librdkafka2
+            | Self::Other => false,
+        }
+    }
+
     /// Whether the client repeats an EndTxn after a retriable error. KafkaJS fails the transaction.
     pub(crate) fn retries_end_txn(self) -> bool {
         match self {

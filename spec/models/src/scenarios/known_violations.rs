@@ -283,6 +283,12 @@ fn cause_with_remedy(scenario: &str, rules: &str) -> Option<Cause> {
             None,
             "rule: repair.connection_fence=on;rule: repair.reused_sequence_is_rejected=on",
         ),
+        ("librdkafka-reuse", _) => (
+            "an abort in librdkafka discards a batch or precedes its AddPartitionsToTxn, or a second batch overtakes the first",
+            None,
+            "rule: repair.connection_fence=on;rule: repair.reused_sequence_is_rejected=on;\
+             rule: repair.first_batch_goes_first=on;rule: repair.abort_waits_for_registration=on",
+        ),
         ("rejections", _) => (
             "a partition without state for the producer accepts its second batch after the first was rejected",
             Some("KAFKA-14359"),

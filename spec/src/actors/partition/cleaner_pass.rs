@@ -95,11 +95,14 @@ impl Partition {
 
     /// Whether it is a data record that is not aborted.
     fn has_value(&self, record: &Record) -> bool {
-        let is_aborted = self.aborted.iter().any(|txn| {
-            txn.producer_id == record.identity.producer_id
-                && (txn.first..txn.last).contains(&record.offset)
-        });
-        record.kind == RecordKind::Data && !is_aborted
+        record.kind == RecordKind::Data
+            && !self.is_aborted(record.identity.producer_id, record.offset)
+    }
+
+    /// Whether the transaction index has this producer's record at this offset.
+    pub(crate) fn is_aborted(&self, id: ProducerId, offset: Offset) -> bool {
+        let mut aborted = self.aborted.iter();
+        aborted.any(|txn| txn.producer_id == id && (txn.first..txn.last).contains(&offset))
     }
 
     /// Whether recovery needs it for its producer's sequence or epoch, or a consumer to reach the end of the log.

@@ -10,6 +10,7 @@ use fencepost_storage::Random;
 use super::*;
 use crate::node::{ConnectionId, InjectedError, Request};
 use crate::security::session::Session;
+use crate::state::software::Software;
 
 const ID: &str = "payments";
 const PARTITIONS: usize = 2;
@@ -194,6 +195,70 @@ fn no_batch_overtakes_a_rejected_one() {
                 "seed {seed}, {cause:?}"
             );
         }
+    }
+}
+
+/// A producer whose first transaction has written sequence number 0 to a partition, and whose second has added that partition.
+fn in_second_transaction(first_commits: bool) -> (Fixture, ProducerId) {
+    let mut broker = with_topic(1);
+    let producer = broker.init_producer(ID);
+    broker.succeed(3, &add_partition(ID, producer, "t", 0));
+    assert_eq!(send(&mut broker, Software::Librdkafka1, producer, 0), None);
+    broker.succeed(3, &abort(ID, producer).with_committed(first_commits));
+    broker.succeed(3, &add_partition(ID, producer, "t", 0));
+    (broker, producer)
+}
+
+/// Sends a transactional batch on a new connection, which the fence trusts.
+fn send(
+    broker: &mut Fixture,
+    software: Software,
+    producer: ProducerId,
+    sequence: i32,
+) -> Option<ResponseError> {
+    let batch = transactional(producer.0, sequence).write().unwrap();
+    let request = produce("t", 0, &batch).with_transactional_id(Some(name(ID)));
+    let mut request = Request::new(frame(9, &request), Session::anonymous());
+    request.lookup.software = software;
+    let connection = broker.connect();
+    broker.step(Event::Request {
+        connection,
+        request,
+    });
+    first_error(&broker.receive::<ProduceRequest>(9, connection).unwrap())
+}
+
+/// The client has missed the acknowledgement of sequence number 0, and uses it again. It would take that of 1 for both batches.
+#[test]
+fn after_an_abort_no_batch_of_librdkafka_1_overtakes_one_with_a_reused_sequence() {
+    for reaches_this_node in [true, false] {
+        let (mut broker, producer) = in_second_transaction(false);
+        let send =
+            |broker: &mut _, sequence| send(broker, Software::Librdkafka1, producer, sequence);
+        if reaches_this_node {
+            broker.node.low_on_space(true);
+            assert_eq!(send(&mut broker, 0), Some(KafkaStorageError));
+            broker.node.low_on_space(false);
+        }
+        assert_eq!(send(&mut broker, 1), Some(NotEnoughReplicas));
+        assert_eq!(send(&mut broker, 0), Some(UnknownProducerId));
+        assert_eq!(send(&mut broker, 1), Some(NotEnoughReplicas));
+    }
+}
+
+#[test]
+fn only_librdkafka_1_retries_its_next_batch_and_only_after_an_abort() {
+    for (software, first_commits, retries) in [
+        (Software::Librdkafka1, false, true),
+        (Software::Librdkafka1, true, false),
+        (Software::Java, false, false),
+    ] {
+        let (mut broker, producer) = in_second_transaction(first_commits);
+        let mut send = |sequence| send(&mut broker, software, producer, sequence);
+        if retries {
+            assert_eq!([send(1), send(2)], [Some(NotEnoughReplicas); 2]);
+        }
+        assert_eq!([send(1), send(2)], [None; 2], "{software:?}");
     }
 }
 
