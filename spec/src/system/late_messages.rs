@@ -2,7 +2,7 @@
 
 use super::{System, World};
 use crate::actors::partition::{ParkedRequest, Partition, RecordKind};
-use crate::actors::producer::{Outcome, Phase};
+use crate::actors::producer::{Outcome, Phase, Producer};
 use crate::protocol::message::{Correlation, InitProducerId, Message, TxnOffsetCommit};
 use crate::protocol::types::TransactionVersion::Tv1;
 use crate::protocol::types::{Ghost, Identity, TransactionResult};
@@ -22,10 +22,14 @@ impl System {
     /// Whether `repair.connection_fence` drops the message. This is what `fencepost_spec_models::connections` shows that the fence achieves.
     pub(super) fn is_fenced(&self, state: &impl World, message: &Message) -> bool {
         let sender = |correlation: Correlation| state.find_producer(correlation.producer);
-        // A write that its producer has given up has no retry that would retire its connection.
+        // A write that its producer has given up has no retry that would retire its connection. A committed transaction has no such write.
         let is_retried = |request: TxnOffsetCommit| {
-            request.version == Tv1
-                && sender(request.correlation).is_some_and(|it| !it.ghost_gave_up)
+            let txn = request.ghost.ghost_reveal(self.scenario.ghost_key);
+            let has_retry = |producer: &Producer| {
+                let outcome = txn.map(|(_, txn)| producer.outcome[usize::from(txn)]);
+                !producer.ghost_gave_up || outcome == Some(Outcome::CommitAcknowledged)
+            };
+            request.version == Tv1 && sender(request.correlation).is_some_and(|it| has_retry(it))
         };
         let is_covered = match (*message, awaiting_write(state, message)) {
             (Message::InitProducerId(request), _) => return is_superseded(state, &request),
