@@ -1,6 +1,6 @@
 //! What a passing `conform` assumes, and what it leaves to other checks.
 
-use super::conform_summary::Row;
+use super::conform_summary::{Coverage, Row};
 use fencepost_model::model;
 use fencepost_model::numbers::several;
 use fencepost_spec_models::scenarios::fencepost::{DIFFERENCES, Evidence, Scope};
@@ -19,7 +19,8 @@ recover. It leaves Raft, disk faults, retention and admin requests to
 
 /// What the protocol model assumes of the node, each with the runs that check it.
 pub(super) fn assumptions(rows: &[Row<'_>]) -> String {
-    let mut text = "\nThe protocol model assumes this of the broker:\n".to_owned();
+    let mut text =
+        "\nThe protocol model assumes this of the broker, and these runs check it:\n".to_owned();
     for difference in DIFFERENCES {
         let Scope::Node(name, evidence) = difference.scope else {
             continue;
@@ -37,12 +38,13 @@ pub(super) fn assumptions(rows: &[Row<'_>]) -> String {
 /// Counts the replays of this scenario's model.
 fn replays(rows: &[Row<'_>], scenario: &str) -> String {
     let kind = model::built_in(scenario).expect("a built-in scenario").kind;
-    let replays = rows.iter().filter(|row| row.kind == kind && row.is_replay);
-    match replays.count() {
-        0 => format!("not in these runs: {scenario}"),
-        runs => format!(
-            "checked by {}",
-            several(runs, &format!("{} run", kind.name()))
-        ),
+    let replays = Vec::from_iter(rows.iter().filter(|row| row.kind == kind && row.is_replay));
+    if replays.is_empty() {
+        return format!("not in these runs: {scenario}");
     }
+    let runs = several(replays.len(), &format!("{} run", kind.name()));
+    let sampled = replays
+        .iter()
+        .filter(|row| row.coverage != Coverage::Complete);
+    format!("{runs}, {} sampled", sampled.count())
 }

@@ -87,7 +87,7 @@ pub const LIMITS: &[Row] = &[
         name: "Early abort",
         origin: Origin::Client,
         scenario: "librdkafka-early-abort",
-        cause: "The producer aborts a transaction that it has not begun, which looks like an abort of the one that it has committed",
+        cause: "The producer aborts a transaction that it has not begun, which under TV1 can look like an abort of the previous one",
         remedy: Some("rule: repair.abort_waits_for_registration=on"),
         violates: &[S7],
     },

@@ -31,7 +31,7 @@ pub(super) fn of(args: &Check, report: &Report, outcome: &Outcome) -> Result<Str
     if args.is_of_all() {
         out += &guarantees::table(args, report);
         if runs_of(args, report, Subject::Fencepost).next().is_some() {
-            out += &limits::text(report, args.verbose);
+            out += &limits::text(args.verbose);
         }
         if mutant.is_none() && args.inputs.changes.is_empty() {
             out += &defect_list::of(args, report);
@@ -286,7 +286,7 @@ fn tally(report: &Report, rules: RuleSet) -> Option<String> {
         + &part("with known defects", |run| {
             has_undeclared_defect(run) && !has_new_violation(run)
         })
-        + &part("with violations that no broker prevents", |run| {
+        + &part("with violations outside the guarantees", |run| {
             !run.unexpected.is_empty() && !has_undeclared_defect(run) && !has_new_violation(run)
         })
         + &part("with new violations", has_new_violation)
