@@ -56,7 +56,7 @@ fn a_replay_names_the_step_and_the_rule_of_a_deliberate_difference() {
         ("S1_leaderless_tv2", "markers.drop_leaderless=off"),
         (
             "S2_replicas_compaction_tv2",
-            "storage.compact_after_replicas=on",
+            "repair.cleaner_keeps_last_entry=on",
         ),
         (
             "S6_consumer_two_revocations_tv2",

@@ -176,6 +176,8 @@ impl<'a> StepCache<'a> {
         let offsets = state.coordinators.len() + state.partitions.len() - 1;
         let lockstep = self.lockstep;
         lockstep.compare_admissions(state, || self.production(origin.machines))?;
+        // A named client has several requests in flight, so whether one waits also depends on the network, which is in no key.
+        let is_cached = self.is_enabled && !lockstep.model.rules.clients.are_named();
         let mut count = 0;
         for (message, broker) in requests(&lockstep.model, state) {
             let recipient = broker.map_or(offsets, |broker| usize::from(broker.0));
@@ -194,7 +196,7 @@ impl<'a> StepCache<'a> {
             let is_rejected = checked.map_err(|mismatch| (action, mismatch))?;
             let counters = self.count(counters);
             count += u64::from(is_rejected);
-            if self.is_enabled {
+            if is_cached {
                 self.requests.insert(key, (is_rejected, counters));
             }
         }

@@ -1,4 +1,4 @@
-//! `faulty-conform FAULT|None`: `fencepost conform` without arguments, on an implementation with one fault enabled.
+//! `faulty-conform FAULT`: `fencepost conform` without arguments, on an implementation with one fault enabled.
 
 use std::env;
 use std::process::ExitCode;
@@ -15,9 +15,8 @@ fn main() -> ExitCode {
     let mut faults = [Fault::CORES, Fault::ACTORS, Fault::HANDLERS]
         .into_iter()
         .flatten();
-    match faults.find(|it| format!("{it:?}") == name) {
-        Some(fault) => fault::INITIAL.set(*fault).expect("set only here"),
-        None => assert_eq!(name, "None"),
-    }
+    let fault = faults.find(|it| format!("{it:?}") == name);
+    let fault = *fault.expect("a listed fault");
+    fault::INITIAL.set(fault).expect("set only here");
     execute(&Arguments::parse_from(["fencepost", "conform"])).expect("a verdict")
 }

@@ -28,7 +28,8 @@ fn first_divergence(fault: Fault) -> Option<String> {
 #[test]
 fn it_reports_every_bug_in_an_actor_or_a_handler() {
     let mut missed = Vec::new();
-    for fault in [Fault::ACTORS, Fault::HANDLERS].concat() {
+    let of_late_requests = [Fault::MarkerOfSameEpoch, Fault::AbortAnswersCommit];
+    for fault in [Fault::ACTORS, Fault::HANDLERS, &of_late_requests].concat() {
         let start = Instant::now();
         match first_divergence(fault) {
             Some(line) => println!("{fault:?}, after {:.0?}: {line}", start.elapsed()),

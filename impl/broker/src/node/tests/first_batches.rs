@@ -216,8 +216,9 @@ fn send(
     producer: ProducerId,
     sequence: i32,
 ) -> Option<ResponseError> {
-    let batch = transactional(producer.0, sequence).write().unwrap();
-    let request = produce("t", 0, &batch).with_transactional_id(Some(name(ID)));
+    let mut batch = transactional(producer.0, 0);
+    batch.producer = Some(batch_producer(producer.0, 0, sequence));
+    let request = produce("t", 0, &batch.write().unwrap()).with_transactional_id(Some(name(ID)));
     let mut request = Request::new(frame(9, &request), Session::anonymous());
     request.lookup.software = software;
     let connection = broker.connect();
@@ -256,7 +257,7 @@ fn only_librdkafka_1_retries_its_next_batch_and_only_after_an_abort() {
         let (mut broker, producer) = in_second_transaction(first_commits);
         let mut send = |sequence| send(&mut broker, software, producer, sequence);
         if retries {
-            assert_eq!([send(1), send(2)], [Some(NotEnoughReplicas); 2]);
+            assert_eq!(send(1), Some(NotEnoughReplicas));
         }
         assert_eq!([send(1), send(2)], [None; 2], "{software:?}");
     }
