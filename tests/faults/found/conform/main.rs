@@ -1,4 +1,4 @@
-//! `fencepost conform`, without any argument, fails for each bug that no scenario of the protocol model exposes.
+//! `fencepost conform`, without any argument, fails for each bug in the handlers, or behind inputs that scenarios lack.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
