@@ -68,7 +68,7 @@ impl FirstBatches {
         }
     }
 
-    /// The same for a batch whose producer's last one in that partition was aborted.
+    /// Notes a batch that follows an aborted batch of its producer in that partition. Call it even if the batch is then rejected.
     pub fn note_after_abort(
         &mut self,
         at: &TopicPartition,

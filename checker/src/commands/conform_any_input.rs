@@ -33,7 +33,7 @@ impl AnyInput {
         }
         let admission = check_admission(1);
         interrupt::finished([case_of_admission(&admission)]);
-        if let Some(steps) = admission.divergence.as_ref().filter(|_| !json) {
+        if !json && let Some(steps) = &admission.divergence {
             print_text(&format!("{}\n{steps}\n", bold("Admission: DIVERGED")))?;
         }
         Ok(Some(Self {
@@ -90,7 +90,7 @@ fn compare_alone(actor: Actor, json: bool) -> Result<Summary, Failure> {
     let check = |at: usize| Ok::<_, Failure>(parts[at].check());
     let summary = Summary::from_iter(in_order(threads, parts.len(), check, |_| Ok(()))?);
     interrupt::finished([case_of_actor((actor, &summary))]);
-    if let Some(difference) = summary.difference.as_ref().filter(|_| !json) {
+    if !json && let Some(difference) = &summary.difference {
         let title = bold(&format!("The {} alone: DIVERGED", actor.name()));
         print_text(&format!("{title}\n{}", steps(difference)))?;
     }

@@ -260,8 +260,11 @@ fn summaries(
         };
     }
     established += conform_scope::LEFT_TO_OTHER_CHECKS;
-    let built_in = Deviation::of_fencepost().filter(|_| args.own_rules().is_fencepost());
-    let table = conform_summary::text(&rows, &Vec::from_iter(built_in), args.verbose);
+    let mut built_in = Vec::new();
+    if args.own_rules().is_fencepost() {
+        built_in.extend(Deviation::of_fencepost());
+    }
+    let table = conform_summary::text(&rows, &built_in, args.verbose);
     (table, established)
 }
 

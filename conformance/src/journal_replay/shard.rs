@@ -201,7 +201,7 @@ impl Shard {
     /// The engine's periodic report, on which a leader sends its heartbeats.
     pub(super) fn report_status(&mut self) -> Result<(), String> {
         if self.follower.is_some() {
-            // The members have one node ID, so the follower must not hear that this ID leads.
+            // The members have one node ID, so the follower's status must not name that ID as the leader.
             let mut status = self.status();
             status.leader = None;
             self.step(Role::Follower, Input::Engine(engine::Event::Status(status)))?;

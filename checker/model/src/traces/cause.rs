@@ -99,11 +99,13 @@ impl Cause {
         let name = target.scenario.key();
         let mechanism = of_scenario(name).or_else(|| of_scenario(overflow::original(name)));
         let Some((entry, rules)) = target.entry() else {
-            let ours = target.limit(property).filter(|_| target.has_our_rules);
-            let ours = ours.map(|limit| limit.cause);
+            let description = match target.limit(property) {
+                Some(limit) if target.has_our_rules => limit.cause,
+                Some(_) | None => &target.scenario.description,
+            };
             return Some(Self {
                 mechanism,
-                ..Self::new(ours.unwrap_or(&target.scenario.description), &[])
+                ..Self::new(description, &[])
             });
         };
         let (text, reference) = match FaultCombination::of(entry) {

@@ -394,14 +394,18 @@ impl Violation {
                 address::counterexample(target, id),
             ),
         };
-        let is_ours = known && trace.target.is_on_fencepost();
+        let limit = if known && trace.target.is_on_fencepost() {
+            trace.target.limit(id)
+        } else {
+            None
+        };
         let saved = trace.save(args.traces.as_deref())?;
         let faults = found.sampled_faults.iter().flat_map(|it| it.members());
         let variants = found.variants.iter().filter(|it| it.last_action.is_some());
         Ok(Self {
             property: id.name(),
             defect: known_defect(trace, id).map(Defect::summary),
-            limit: trace.target.limit(id).filter(|_| is_ours),
+            limit,
             requested: None,
             faults: faults.map(Fault::name).collect(),
             path: Path::of(&found),

@@ -152,9 +152,11 @@ fn is_same(a: &Target, b: &Target) -> bool {
 }
 
 fn profile(profile: CheckProfile, rules: RulesArg) -> Vec<Scenario> {
-    let single_faults = FAULTS_OF_LIMITS.iter().filter(|_| rules.is_fencepost());
-    let single_faults = single_faults.flat_map(|name| pairs::named(name));
-    let single_faults = Vec::from_iter(single_faults.map(Scenario::from));
+    let mut single_faults = Vec::new();
+    if rules.is_fencepost() {
+        let entries = FAULTS_OF_LIMITS.into_iter().flat_map(pairs::named);
+        single_faults.extend(entries.map(Scenario::from));
+    }
     let up_to = |largest| {
         SCENARIOS
             .iter()

@@ -66,8 +66,11 @@ fn additions(record: &TransactionMetadata) -> Vec<Vec<Message>> {
     let mut additions = Vec::new();
     for list in lists {
         // A rejection does not depend on the partitions, so the short lists are enough for it.
-        let rejected = (list.len() == 2).then_some(fenced);
-        for identity in [record.identity()].into_iter().chain(rejected) {
+        let mut identities = vec![record.identity()];
+        if list.len() == 2 {
+            identities.push(fenced);
+        }
+        for identity in identities {
             let forms = Vec::from_iter(list.iter().map(|it| inputs::additions(identity, *it)));
             let of_form = |form: usize| forms.iter().map(|all| all[form]).collect();
             additions.extend((0..forms[0].len()).map(of_form));
