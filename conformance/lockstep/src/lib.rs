@@ -52,8 +52,9 @@ pub use models::replicas::{
 };
 pub use report::counters::Counters;
 pub use report::crash_points::{CrashPoints, WriteKind};
-pub use report::divergence::{Divergence, Mismatch, Side};
+pub use report::divergence::{Divergence, Side};
 pub use report::exclusion::{Exclusion, Exclusions};
+pub use report::mismatch::Mismatch;
 pub use report::properties::PropertyVerdicts;
 pub use report::run::{CrashRow, ExclusionRow, HiddenRow, Properties, Report, Run};
 pub use search::product::{Options, run, run_all, run_case};

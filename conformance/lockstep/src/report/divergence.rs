@@ -1,127 +1,19 @@
 //! A step on which the two sides diverge, and the trace that leads to it.
 
+use super::mismatch::Mismatch;
 use crate::map::with_ghosts;
+use fencepost_spec::message::Message;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{Entry, RuleSet};
 use fencepost_spec::system;
-use fencepost_spec::system::{Actors, System};
-use fencepost_spec::trace::{Fact, Line, changes, facts};
+use fencepost_spec::system::{Action, Actors, System};
+use fencepost_spec::trace::{Fact, Line, facts};
 use fencepost_spec_models::mutants::Mutant;
 use fencepost_spec_models::trace_file::{Expect, TraceFile};
 use serde::Serialize;
 use stateright::Model;
 use std::path::{Path, PathBuf};
 use std::{fmt, io};
-
-/// How the two sides differ after a step.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Mismatch {
-    /// They send different messages.
-    Sent {
-        /// The model's messages, one per line.
-        model: Vec<String>,
-        /// Production's messages.
-        production: Vec<String>,
-    },
-    /// They are in different states.
-    States(Box<(Actors, Actors)>),
-    /// They differ in something that is not part of a state.
-    Value {
-        /// The name of the value.
-        what: String,
-        /// The model's value.
-        model: String,
-        /// Production's value.
-        production: String,
-    },
-    /// Production cannot take the step.
-    Refused(String),
-}
-
-impl Mismatch {
-    /// The differences, one per line: the name, the model's value and production's value.
-    pub fn lines(&self) -> Vec<String> {
-        let pair = |what: &str, model: &str, production: &str| {
-            format!("{what}: model {model}; production {production}")
-        };
-        match self {
-            Self::Sent { model, production } => {
-                let missing = model.iter().filter(|message| !production.contains(message));
-                let extra = production.iter().filter(|message| !model.contains(message));
-                let mut lines: Vec<String> = missing
-                    .map(|message| format!("only the model sends: {message}"))
-                    .chain(extra.map(|message| format!("only production sends: {message}")))
-                    .collect();
-                if lines.is_empty() {
-                    lines.push(format!(
-                        "the model sends {model:?}, production {production:?}"
-                    ));
-                }
-                lines
-            }
-            Self::States(states) => {
-                let (model, production) = &**states;
-                let found = changes(&facts(model), &facts(production));
-                let none = || "nothing".to_owned();
-                let mut lines: Vec<String> = found
-                    .into_iter()
-                    .map(|change| {
-                        let what = format!("{} {}", change.actor, change.field);
-                        let model = change.before.unwrap_or_else(none);
-                        let production = change.after.unwrap_or_else(none);
-                        pair(&what, &model, &production)
-                    })
-                    .collect();
-                lines.extend(raw_differences(model, production));
-                lines
-            }
-            Self::Value {
-                what,
-                model,
-                production,
-            } => vec![pair(what, model, production)],
-            Self::Refused(why) => vec![format!("production: {why}")],
-        }
-    }
-}
-
-/// The lines that differ in the actors' debug output, which covers anything that the facts omit.
-fn raw_differences(model: &Actors, production: &Actors) -> Vec<String> {
-    let text = |state: &Actors| {
-        format!(
-            "{:#?}\n{:#?}\n{:#?}\n{:#?}",
-            state.coordinators, state.partitions, state.group, state.producers
-        )
-    };
-    let model = text(model);
-    let production = text(production);
-    let (left, right): (Vec<&str>, Vec<&str>) =
-        (model.lines().collect(), production.lines().collect());
-    let mut lines = Vec::new();
-    // The lines that open the enclosing values.
-    let mut open: Vec<&str> = Vec::new();
-    for (a, b) in left.iter().zip(&right) {
-        if a == b {
-            if a.ends_with(['{', '[', '(']) {
-                open.push(a.trim());
-            } else if a.trim().starts_with(['}', ']', ')']) {
-                open.pop();
-            }
-        } else {
-            let fields = open.iter().filter_map(|line| Some(line.split_once(':')?.0));
-            lines.push(format!(
-                "in `{}`: model {}; production {}",
-                Vec::from_iter(fields).join("."),
-                a.trim().trim_end_matches(','),
-                b.trim().trim_end_matches(',')
-            ));
-            if lines.len() == 8 {
-                break;
-            }
-        }
-    }
-    lines
-}
 
 /// The first divergence of a run: a shortest trace, and how the sides differ after its last step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -138,6 +30,15 @@ pub struct Divergence {
     pub differences: Vec<String>,
     /// The properties that production's state violates and the model's does not.
     pub broken: Vec<&'static str>,
+    /// The fields that differ.
+    #[serde(skip)]
+    pub fields: Vec<Side>,
+    /// The messages that only the model sends, and those that only production sends.
+    #[serde(skip)]
+    pub messages: [Vec<Message>; 2],
+    /// The request of [`Self::waiting`].
+    #[serde(skip)]
+    pub deferred: Option<Action>,
 }
 
 /// One fact about the state, on either or both sides.
@@ -157,7 +58,7 @@ pub(crate) struct Location<'a> {
     pub(crate) rules: RuleSet,
     pub(crate) mutant: Option<&'static Mutant>,
     pub(crate) lines: Vec<Line>,
-    pub(crate) waiting: Option<Line>,
+    pub(crate) waiting: Option<Action>,
     /// The model's state after the last step.
     pub(crate) after: &'a system::State,
     /// Both sides after that step in normal form, if production's state can be abstracted.
@@ -165,9 +66,24 @@ pub(crate) struct Location<'a> {
 }
 
 impl Divergence {
+    /// The divergence of the last of these steps, in a model whose trace is only their list.
+    pub(crate) fn after(steps: &[impl fmt::Display], mismatch: &Mismatch) -> Self {
+        Self {
+            trace: steps.iter().map(|step| format!("{step}\n")).collect(),
+            steps: steps.len(),
+            waiting: None,
+            states: Vec::new(),
+            differences: mismatch.lines(None),
+            broken: Vec::new(),
+            fields: mismatch.fields(None),
+            messages: Default::default(),
+            deferred: None,
+        }
+    }
+
     /// The divergence of a trace's last step.
     pub(crate) fn new(model: &System, place: Location<'_>, mismatch: &Mismatch) -> Self {
-        let differences = mismatch.lines();
+        let differences = mismatch.lines(Some(model));
         // A message that differs takes two lines, one for each side.
         let first = differences[..differences.len().min(2)].join("; ");
         let steps = place.lines.len();
@@ -200,10 +116,18 @@ impl Divergence {
         Self {
             trace: file.to_string(),
             steps,
-            waiting: place.waiting.map(|line| line.to_string()),
+            waiting: place.waiting.map(|it| Line::from(&it).to_string()),
             states,
             differences,
             broken,
+            fields: mismatch.fields(Some(world)),
+            messages: match mismatch {
+                Mismatch::Sent { model, production } => [model.clone(), production.clone()],
+                Mismatch::States(_) | Mismatch::Fields(_) | Mismatch::Refused(_) => {
+                    Default::default()
+                }
+            },
+            deferred: place.waiting,
         }
     }
 }
@@ -246,6 +170,19 @@ fn broken_by_production(
 }
 
 impl Divergence {
+    /// Both sides' states, as comments of a trace file.
+    pub fn states_as_comments(&self) -> String {
+        let mut text = "# Both sides' states, `!` where they differ:\n".to_owned();
+        let compared = self.states.iter().any(|side| side.production.is_some());
+        for side in &self.states {
+            text += &match compared && side.differs() {
+                true => format!("# ! {side}\n"),
+                false => format!("#   {}: {}\n", side.what, side.values()[0]),
+            };
+        }
+        text
+    }
+
     /// Saves it in `directory` as a regression trace, which replays on the model and fails on production until the divergence
     /// is fixed.
     ///
@@ -260,9 +197,29 @@ impl Divergence {
 }
 
 impl Side {
+    pub(crate) fn new(what: String, model: String, production: String) -> Self {
+        Self {
+            what,
+            model: Some(model),
+            production: Some(production),
+        }
+    }
+
+    /// The model's value and production's.
+    pub fn values(&self) -> [&str; 2] {
+        [&self.model, &self.production].map(|it| it.as_deref().unwrap_or("nothing"))
+    }
+
     /// Whether the two sides' values differ.
     pub fn differs(&self) -> bool {
         self.model != self.production
+    }
+}
+
+impl fmt::Display for Side {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [model, production] = self.values();
+        write!(f, "{}: model {model}; production {production}", self.what)
     }
 }
 
@@ -279,20 +236,7 @@ impl fmt::Display for Divergence {
         if !self.broken.is_empty() {
             writeln!(f, "# Production violates {}.", self.broken.join(", "))?;
         }
-        writeln!(f, "# Both sides' states, `!` where they differ:")?;
-        let compared = self.states.iter().any(|side| side.production.is_some());
-        for side in &self.states {
-            let nothing = || "nothing".to_owned();
-            let model = side.model.clone().unwrap_or_else(nothing);
-            if compared && side.differs() {
-                let production = side.production.clone().unwrap_or_else(nothing);
-                let what = &side.what;
-                writeln!(f, "# ! {what}: model {model}; production {production}")?;
-            } else {
-                writeln!(f, "#   {}: {model}", side.what)?;
-            }
-        }
-        Ok(())
+        f.write_str(&self.states_as_comments())
     }
 }
 

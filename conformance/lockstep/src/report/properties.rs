@@ -6,8 +6,8 @@
 //!
 //! Where the comparison has shown that abstraction to equal the model's state, a cached search evaluates them once for both.
 
-use crate::Mismatch;
 use crate::report::divergence::names;
+use crate::{Mismatch, Side};
 
 /// What was checked, and the violations found.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -33,11 +33,10 @@ pub(crate) struct Disagree {
 
 impl From<Disagree> for Mismatch {
     fn from(disagree: Disagree) -> Self {
-        Self::Value {
-            what: "violated properties".to_owned(),
-            model: names(disagree.model).join(", "),
-            production: names(disagree.production).join(", "),
-        }
+        let [model, production] =
+            [disagree.model, disagree.production].map(|it| names(it).join(", "));
+        let what = "violated properties".to_owned();
+        Self::Fields(vec![Side::new(what, model, production)])
     }
 }
 

@@ -169,7 +169,7 @@ impl Product {
                 rules,
                 mutant: None,
                 lines,
-                waiting: found.waiting.as_ref().map(Line::from),
+                waiting: found.waiting,
                 after: &after,
                 sides: found.sides,
             };

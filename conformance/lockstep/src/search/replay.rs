@@ -5,7 +5,7 @@ use crate::report::divergence::Location;
 use crate::step::Comparison;
 use crate::{Counters, Deviation, Divergence, Edge, Exclusion, Exclusions, Mismatch, deviations};
 use fencepost_spec::system::{Action, State};
-use fencepost_spec::trace::{Line, NotEnabled};
+use fencepost_spec::trace::NotEnabled;
 use fencepost_spec_models::trace_file::TraceFile;
 use stateright::Model;
 use thiserror::Error;
@@ -125,7 +125,7 @@ fn follow(
                 rules: trace.rules,
                 mutant: trace.mutant,
                 lines: actions[..steps].iter().map(Action::line).collect(),
-                waiting: waiting.as_ref().map(Line::from),
+                waiting,
                 after,
                 sides,
             };

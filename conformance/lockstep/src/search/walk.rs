@@ -11,7 +11,6 @@ use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
 use fencepost_spec::system::{Action, Actors, Fault, State, System};
-use fencepost_spec::trace::Line;
 use stateright::Model;
 use std::mem::{Discriminant, discriminant};
 
@@ -245,7 +244,7 @@ impl Comparison {
             rules,
             mutant: None,
             lines: walk.actions.iter().map(Action::line).collect(),
-            waiting: walk.waiting.as_ref().map(Line::from),
+            waiting: walk.waiting,
             after: &walk.last,
             sides: walk.sides.as_deref().cloned(),
         };

@@ -46,11 +46,8 @@ impl Comparison {
             let expected = !self.model.rejects_operator_marker(&state.world, &action);
             match admits.map_err(|difference| (action, rejected(difference)))? {
                 Some(admits) if admits != expected => {
-                    let mismatch = Mismatch::Value {
-                        what: "whether the leader admits the marker".to_owned(),
-                        model: expected.to_string(),
-                        production: admits.to_string(),
-                    };
+                    let what = "whether the leader admits the marker";
+                    let mismatch = Mismatch::between(what, &expected, &admits);
                     return Err((action, mismatch));
                 }
                 Some(_) | None => {}

@@ -157,11 +157,11 @@ pub(crate) fn compare_actors(
         if let Some(stable) = stable
             && stable != expected
         {
-            return Err(Mismatch::Value {
-                what: format!("last stable offset of p{}", partition.index.0),
-                model: format!("{expected:?}"),
-                production: format!("{stable:?}"),
-            });
+            return Err(Mismatch::between(
+                &format!("last stable offset of p{}", partition.index.0),
+                &expected,
+                &stable,
+            ));
         }
     }
     for (partition, replica) in after.partitions.iter().zip(production.replicas()) {
@@ -183,11 +183,11 @@ fn compare_follower(model: &Partition, found: Option<List<Record, 6>>) -> Result
     if found == expected {
         return Ok(());
     }
-    Err(Mismatch::Value {
-        what: format!("log of p{}'s follower", model.index.0),
-        model: format!("{expected:?}"),
-        production: format!("{found:?}"),
-    })
+    Err(Mismatch::between(
+        &format!("log of p{}'s follower", model.index.0),
+        &expected,
+        &found,
+    ))
 }
 
 pub(crate) fn rejected(difference: Difference) -> Mismatch {

@@ -5,7 +5,8 @@ use super::Comparison;
 use super::compare::rejected;
 use crate::actors::{Difference, Moment, Production, RecoveredPartition, StepFrame, Write};
 use crate::map::{normal_coordinator, normal_group, normal_partition, spec_transactional_id};
-use crate::{CrashPoints, Mismatch, WriteKind};
+use crate::report::fields;
+use crate::{CrashPoints, Mismatch, Side, WriteKind};
 use fencepost::coordinator::LogRecord;
 use fencepost::records::transaction_log::TransactionLogKey;
 use fencepost_search::Fingerprint;
@@ -87,14 +88,14 @@ impl Comparison {
             for moment in Moment::ALL {
                 points.record(kind, moment);
                 if !has_passed
-                    && let Some((model, production)) =
+                    && let Some(mut sides) =
                         crash_at(&frame, taken, (write, sent), moment).map_err(rejected)?
                 {
-                    return Err(Mismatch::Value {
-                        what: format!("after a crash, {} {}", moment.name(), kind.name()),
-                        model,
-                        production,
-                    });
+                    let when = format!("after a crash, {} {}", moment.name(), kind.name());
+                    for side in &mut sides {
+                        side.what = format!("{when}: {}", side.what);
+                    }
+                    return Err(Mismatch::Fields(sides));
                 }
             }
             self.passed.lock().insert(fingerprint);
@@ -136,7 +137,7 @@ fn crash_at(
 }
 
 /// The model's and production's state as text, if they differ.
-type Differing = Option<(String, String)>;
+type Differing = Option<Vec<Side>>;
 
 /// The transactional ID of a record. One step may write records for several.
 fn record_id(record: &LogRecord) -> Result<TransactionalId, Difference> {
@@ -187,7 +188,7 @@ fn differing_coordinator(expected: &Coordinator, recovered: &[Coordinator]) -> D
             ..expected.clone()
         };
         if *found != expected {
-            return Some((format!("{expected:?}"), format!("{found:?}")));
+            return Some(fields::of_values("coordinator", &expected, found));
         }
     }
     None
@@ -241,5 +242,5 @@ fn differing_partition(
     recovered: Vec<RecoveredPartition>,
 ) -> Differing {
     let found = recovered.into_iter().find(|found| found != expected)?;
-    Some((format!("{expected:?}"), format!("{found:?}")))
+    Some(fields::of_values("partition", expected, &found))
 }

@@ -10,7 +10,7 @@ use crate::actors::{
     Excluded, LAST_PRODUCER_ID, LOST_MEMBERSHIP, Outbox, Production, StepOutput, adaptation,
     compare_read,
 };
-use crate::{Counters, Exclusion, Mismatch};
+use crate::{Counters, Exclusion, Mismatch, Side};
 use fencepost_spec::system::{Action, Actors, State};
 
 /// The result of a step.
@@ -119,11 +119,14 @@ impl Comparison {
         }
         let read = compare_read(&self.model, production, &self.frame(before), action);
         match read.map_err(rejected)? {
-            Some(read) if read.model != read.production => Err(Mismatch::Value {
-                what: "records returned to the consumer".to_owned(),
-                model: read.model,
-                production: read.production,
-            }),
+            Some(read) if read.model != read.production => {
+                let what = "records returned to the consumer".to_owned();
+                Err(Mismatch::Fields(vec![Side::new(
+                    what,
+                    read.model,
+                    read.production,
+                )]))
+            }
             Some(_) | None => Ok(()),
         }
     }

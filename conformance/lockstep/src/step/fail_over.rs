@@ -38,11 +38,11 @@ pub(crate) fn compare_truncated(
         let found = leader.abstract_state().map_err(rejected)?;
         let found = comparable(frame, found);
         if found != expected {
-            return Err(Mismatch::Value {
-                what: format!("p{index} after truncation"),
-                model: format!("{expected:?}"),
-                production: format!("{found:?}"),
-            });
+            return Err(Mismatch::between(
+                &format!("p{index} after truncation"),
+                &expected,
+                &found,
+            ));
         }
     }
     Ok(())

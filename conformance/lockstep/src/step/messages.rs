@@ -5,7 +5,6 @@ use crate::map::without_ghost;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use fencepost_spec::system::{Action, Actors};
-use fencepost_spec::trace::Line;
 
 /// Takes the message that an action delivers out of the network.
 pub(crate) fn consume(state: &mut Actors, action: &Action) {
@@ -59,21 +58,17 @@ pub(crate) fn same_messages(model: Vec<Message>, production: Vec<Message>) -> Re
     if model == production {
         return Ok(());
     }
-    let as_line: fn(&Message) -> String = |&message| {
-        Line::from(&Action::Deliver {
-            message,
-            broker: None,
-        })
-        .to_string()
-    };
-    // The syntax of traces omits some fields, and the difference may be in one of them.
-    let text = if model.iter().map(as_line).eq(production.iter().map(as_line)) {
-        |message: &Message| format!("{message:?}")
-    } else {
-        as_line
-    };
+    let (mut only_model, mut only_production) = (Vec::new(), production);
+    for message in model {
+        match only_production.iter().position(|it| *it == message) {
+            Some(at) => {
+                only_production.remove(at);
+            }
+            None => only_model.push(message),
+        }
+    }
     Err(Mismatch::Sent {
-        model: model.iter().map(text).collect(),
-        production: production.iter().map(text).collect(),
+        model: only_model,
+        production: only_production,
     })
 }

@@ -82,9 +82,5 @@ pub(super) fn same<T: PartialEq + Debug>(
     if model == production {
         return Ok(());
     }
-    Err(Mismatch::Value {
-        what: what.to_owned(),
-        model: format!("{model:?}"),
-        production: format!("{production:?}"),
-    })
+    Err(Mismatch::between(what, &model, &production))
 }

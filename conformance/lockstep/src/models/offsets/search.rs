@@ -86,7 +86,7 @@ where
             .expect("an enabled action");
         let taken = production.take(model, (&state, *action, &next));
         if let Err(mismatch) = taken.and_then(|()| production.compare(model, &next)) {
-            return Some(divergence(&path[..=at], &mismatch));
+            return Some(Divergence::after(&path[..=at], &mismatch));
         }
         state = next;
     }
@@ -114,7 +114,7 @@ impl Search {
         while let Some((production, state, path)) = queue.pop_front() {
             // Every edge is compared, also one that leads to a known state.
             if let Err(mismatch) = production.compare(model, &state) {
-                return Some(divergence(&path, &mismatch));
+                return Some(Divergence::after(&path, &mismatch));
             }
             let fingerprint = production.fingerprint().bits();
             let seen = self.seen.entry(Fingerprint::of(&state).bits()).or_default();
@@ -124,7 +124,7 @@ impl Search {
             if P::probe_key(&state).is_some_and(|key| self.probed.insert((key.bits(), fingerprint)))
                 && let Err(mismatch) = production.probe(model, &state)
             {
-                return Some(divergence(&path, &mismatch));
+                return Some(Divergence::after(&path, &mismatch));
             }
             let steps = model.next_steps(&state);
             self.verdicts.states += 1;
@@ -137,22 +137,11 @@ impl Search {
                 let mut production = production.clone();
                 let path = [&path[..], &[action]].concat();
                 if let Err(mismatch) = production.take(model, (&state, action, &next)) {
-                    return Some(divergence(&path, &mismatch));
+                    return Some(Divergence::after(&path, &mismatch));
                 }
                 queue.push_back((production, next, path));
             }
         }
         None
-    }
-}
-
-fn divergence(path: &[impl Display], mismatch: &Mismatch) -> Divergence {
-    Divergence {
-        trace: path.iter().map(|action| format!("{action}\n")).collect(),
-        steps: path.len(),
-        waiting: None,
-        states: Vec::new(),
-        differences: mismatch.lines(),
-        broken: Vec::new(),
     }
 }

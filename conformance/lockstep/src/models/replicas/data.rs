@@ -86,11 +86,11 @@ impl Followers {
             let expected = normal_partition(&model.log, false);
             let found = follower.abstract_state().map_err(rejected)?;
             if found != expected {
-                return Err(Mismatch::Value {
-                    what: format!("p0-replica/{}", model.number),
-                    model: format!("{expected:?}"),
-                    production: format!("{found:?}"),
-                });
+                return Err(Mismatch::between(
+                    &format!("p0-replica/{}", model.number),
+                    &expected,
+                    &found,
+                ));
             }
         }
         Ok(())

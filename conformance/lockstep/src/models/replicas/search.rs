@@ -342,17 +342,7 @@ impl Search {
         let links = Vec::from_iter(std::iter::successors(last, |(parent, _)| {
             self.links[*parent]
         }));
-        Divergence {
-            trace: links
-                .iter()
-                .rev()
-                .map(|(_, action)| format!("{action}\n"))
-                .collect(),
-            steps: links.len(),
-            waiting: None,
-            states: Vec::new(),
-            differences: mismatch.lines(),
-            broken: Vec::new(),
-        }
+        let steps = Vec::from_iter(links.iter().rev().map(|(_, action)| action));
+        Divergence::after(&steps, &mismatch)
     }
 }

@@ -137,11 +137,11 @@ fn same_records(
     if expected == found {
         return Ok(());
     }
-    Err(Mismatch::Value {
-        what: format!("records of {what}"),
-        model: format!("{expected:?}"),
-        production: format!("{found:?}"),
-    })
+    Err(Mismatch::between(
+        &format!("records of {what}"),
+        &expected,
+        &found,
+    ))
 }
 
 fn decode(topics: Topics, log: &[RecordBatch]) -> Result<Vec<Record>, Difference> {
