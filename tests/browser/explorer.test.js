@@ -1,145 +1,15 @@
-// The Explorer in a headless Chromium. FENCEPOST names the program, CHROMIUM the browser and, where
-// pictures are wanted, SCREENSHOTS a folder for them.
+// The Explorer’s start page, and the page of a model.
 
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { readdir, readFile } from 'node:fs/promises';
+import { spawnSync } from 'node:child_process';
+import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { after, afterEach, before, beforeEach, test } from 'node:test';
-import { launch, start } from './processes.js';
-
-let browser;
-let server;
-let page;
-let wrong;
-/** Whether the test may leave for another port of the same host. */
-let anyPort;
-
-async function stop() {
-    server.child.kill('SIGINT');
-    const [code] = await once(server.child, 'exit');
-    assert.equal(code, 0, 'an interrupt is the way to end it');
-}
-
-/** Goes to an address and waits for the steps. */
-async function open(address) {
-    await page.goto(new URL(address, server.url).href);
-    await drawn();
-}
-
-async function drawn() {
-    await page.waitForSelector('main:not(.waiting) #chart [aria-current]');
-}
-
-async function picture(name) {
-    if (process.env.SCREENSHOTS) {
-        await page.waitForTimeout(300);
-        await page.screenshot({ path: path.join(process.env.SCREENSHOTS, `${name}.png`) });
-    }
-}
-
-const text = (selector) => page.locator(selector).innerText();
-const count = (selector) => page.locator(selector).count();
-const step = () => text('#where');
-const texts = (selector) => page.locator(selector).allInnerTexts();
-const isAt = (place) => page.waitForFunction((wanted) => document.getElementById('where').textContent === wanted
-    && !document.querySelector('main.waiting'), place);
-const box = (selector) => page.locator(selector).first().boundingBox();
-const style = (selector, property) => page.locator(selector).first().evaluate(
-    (element, name) => getComputedStyle(element)[name], property);
-/** A row of the drawing, at the selected step. */
-const log = (name) => `.log[data-log="${name}"]:visible`;
-const cells = async (name) => (await texts(`${log(name)} .slot`)).map((cell) => cell.replace(/\s+/g, ' ').trim());
-
-/** The matches of a selector are wholly inside their pane, and on the screen. */
-async function areInView(selector, pane) {
-    const outside = await page.locator(selector).evaluateAll((parts, paneSelector) => {
-        const view = document.querySelector(paneSelector).getBoundingClientRect();
-        return parts.length === 0 ? ['nothing matches'] : parts.filter((part) => {
-            const own = part.getBoundingClientRect();
-            return own.height === 0 || own.top < view.top - 1 || own.bottom > Math.min(view.bottom, innerHeight) + 1
-                || own.right > view.right + 1;
-        }).map((part) => part.textContent);
-    }, pane);
-    assert.deepEqual(outside, [], `${selector} in ${page.url()}`);
-}
-
-const LAPTOPS = [{ width: 1024, height: 700 }, { width: 1440, height: 900 }, { width: 1280, height: 800 }];
-
-/**
- * At each size, the page does not scroll sideways, and the parts begin on the screen without covering each other. `parts` maps
- * selectors to limits in pixels. Only a part that `scrolls` may have contents that are wider than itself.
- */
-async function fitsLaptops(name, parts) {
-    for (const size of LAPTOPS) {
-        await page.setViewportSize(size);
-        const problems = await page.evaluate((entries) => {
-            const found = document.documentElement.scrollWidth > innerWidth ? ['the page scrolls sideways'] : [];
-            const boxes = [];
-            for (const [selector, { minWidth = 1, minHeight = 1, maxHeight = Infinity, scrolls }] of entries) {
-                const part = document.querySelector(selector);
-                const box = part.getBoundingClientRect();
-                const shownHeight = Math.min(box.bottom, innerHeight) - box.top;
-                const covers = (other) => Math.min(box.right, other.right) - Math.max(box.left, other.left) > 1
-                    && Math.min(box.bottom, other.bottom) - Math.max(box.top, other.top) > 1;
-                const checks = {
-                    'is off the screen': box.left < 0 || box.top < 0 || box.right > innerWidth + 1,
-                    'is too small': box.width < minWidth || shownHeight < minHeight,
-                    'is too high': box.height > maxHeight,
-                    'is cut off': !scrolls && part.scrollWidth > part.clientWidth + 1,
-                    'covers another part': boxes.some(covers),
-                };
-                found.push(...Object.keys(checks).filter((key) => checks[key]).map((key) => `${selector} ${key}: ${JSON.stringify(box)}`));
-                boxes.push(box);
-            }
-            return found;
-        }, Object.entries(parts));
-        await picture(`${name}-${size.width}`);
-        assert.deepEqual(problems, [], `${name} at ${size.width}: ${problems}`);
-    }
-}
-
-async function modelFitsLaptops(name) {
-    await fitsLaptops(name, {
-        header: { maxHeight: 150 }, '#chart': { minWidth: 430, minHeight: 280 }, '#state': { minWidth: 570, minHeight: 420 },
-    });
-}
-
-before(async () => {
-    browser = await launch();
-    server = await start();
-});
-
-after(async () => {
-    await browser.close();
-    await stop();
-});
-
-beforeEach(async () => {
-    wrong = [];
-    anyPort = false;
-    page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
-    page.setDefaultTimeout(60_000);
-    page.on('pageerror', (error) => wrong.push(error.message));
-    page.on('console', (message) => {
-        // stateright's server has no icon.
-        if (message.type() === 'error' && !message.location().url.endsWith('/favicon.ico')) {
-            wrong.push(message.text());
-        }
-    });
-    page.on('request', (request) => {
-        const url = new URL(request.url());
-        const isOurs = anyPort ? url.hostname === new URL(server.url).hostname : url.host === server.address;
-        if (url.protocol !== 'data:' && !isOurs) {
-            wrong.push(`asks ${url.host}`);
-        }
-    });
-});
-
-afterEach(async () => {
-    await page.close();
-    assert.deepEqual(wrong, []);
-});
+import { test } from 'node:test';
+import {
+    areInView, box, cells, count, drawn, expectErrors, fitsLaptops, isAt, log, modelFitsLaptops, open, page, picture, restart,
+    server, step, style, text, texts,
+} from './session.js';
 
 test('the start page leads to a mutant’s counterexample at its last step', async () => {
     await page.goto(server.url);
@@ -305,26 +175,7 @@ test('the fullest header, the pairs of faults and an error page fit a laptop', a
     await fitsLaptops('pairs', { header: {}, main: { minHeight: 350 } });
     await page.goto(new URL('/defect/99', server.url).href);
     await fitsLaptops('error', { main: { minWidth: 500 } });
-    wrong = wrong.filter((message) => !message.includes('404'));
-});
-
-test('stateright’s page keeps its diagram beside the path, also after clicks', async () => {
-    anyPort = true;
-    const parts = { '.main-flex-left': { minWidth: 300 }, '.status-note': { minWidth: 600 } };
-    // The actors, and a trace of the model with reductions.
-    for (const [scenario, property] of [['uncommitted-load', 'S3'], ['leaderless', 'L1']]) {
-        await page.goto(new URL(`/stateright/${scenario}/tv2/none?at=${property}`, server.url).href);
-        assert.match(await text('.status-note'), /counts only the states on the paths/);
-        await fitsLaptops(`stateright-${property}`, { ...parts, '.sequence': { minWidth: 600, minHeight: 150 } });
-        for (const number of [30, 3]) {
-            await page.locator('.path-list a', { hasText: new RegExp(`^\\s*${number}\\. `) }).click();
-            await page.waitForSelector(`.caption:has-text("step ${number}.")`);
-            const row = await page.locator('.path-list .is-selected-state').boundingBox();
-            assert.ok(row.y + row.height > 0 && row.y < page.viewportSize().height, 'the list keeps its position');
-            await fitsLaptops(`stateright-${property}-${number}`,
-                { '.main-flex-left': {}, '.hscroll': { minWidth: 600, minHeight: 400, scrolls: true }, '.font-small': {} });
-        }
-    }
+    expectErrors('404');
 });
 
 test('the filter matches common terms, and reports an empty result', async () => {
@@ -422,8 +273,7 @@ test('Back and Next go through the key steps, or on request through all', async 
     const key = await page.locator('.step.key').evaluateAll((rows) => rows.map((row) => row.dataset.step));
     assert.ok(key.length > 5 && key.length < last * 0.7, `${key}`);
     assert.match(await text('.step[aria-current]'), /Violated: [^(]*\(S1\)/);
-    // Where several steps can follow, the reader chooses one.
-    assert.equal(await page.locator('#forth').isDisabled(), await count('#actions li') !== 1);
+    assert.ok(await page.locator('#forth').isDisabled());
     await page.click('#back');
     await isAt(`Step ${key.at(-2)} of ${last}`);
     await page.keyboard.press('Home');
@@ -488,11 +338,13 @@ test('a lasso shows where it repeats', async () => {
     await isAt(`Step ${first - 1} of ${last}`);
     assert.deepEqual(await facts(), atTheEnd);
 
-    // Another run than the trace's is no lasso.
+    // The trace's own next action keeps the trace, and another run is no lasso.
     await page.keyboard.press('Home');
     await isAt(`Step 0 of ${last}`);
     await page.click('#actions summary');
     await page.click('#actions li:first-child a');
+    await isAt(`Step 1 of ${last}`);
+    await page.goto(page.url().replace(/#.*/, '#/steps/0/0'));
     await isAt('Step 1 of 1');
     assert.equal(await count('.ending, .repeats'), 0);
 });
@@ -511,8 +363,7 @@ test('a bookmark outlives the process', async () => {
     await drawn();
     const bookmark = page.url();
     const seen = [await step(), await text('#chart [aria-current]'), await text('#state')];
-    await stop();
-    server = await start(server.address);
+    await restart();
     await page.goto('about:blank');
     await page.goto(bookmark);
     await drawn();
@@ -523,7 +374,7 @@ test('the URL of a nonexistent step shows an error', async () => {
     await page.goto(new URL('/explore/smoke/tv2/none/#/steps/0/7', server.url).href);
     await page.waitForSelector('#problem:visible');
     assert.match(await text('#problem'), /no such run/);
-    wrong = wrong.filter((message) => !message.includes('404'));
+    expectErrors('404');
 });
 
 test('it is readable in dark mode', async () => {
@@ -535,66 +386,45 @@ test('it is readable in dark mode', async () => {
     await picture('dark');
 });
 
-test('a rule is changed on the page, and the link to the search repeats it', async () => {
-    await open('/explore/smoke/tv2/none/');
-    await page.click('#ask');
-    assert.match(await page.inputValue('[name=scenario]'), /^scenario: smoke\n/);
-    await page.click('#search');
-    await page.waitForSelector('#verdict .holds');
-    await page.selectOption('#add-change', 'end_txn.bump_epoch_at_prepare=off');
-    await page.click('#search');
-    const violated = await text('#verdict .violated');
-    await fitsLaptops('ask', { '#form': { minWidth: 350 }, '#verdict': { minWidth: 500 } });
-    const link = await page.locator('#share').evaluate((anchor) => anchor.href);
-    assert.equal(page.url(), link);
-
-    await page.goto('about:blank');
-    await page.goto(link);
-    assert.equal(await text('#verdict .violated'), violated);
-    await page.locator('#verdict a.open').first().click();
-    await drawn();
-    assert.match(await text('#cause'), /Violated: [^]*The rule change end_txn\.bump_epoch_at_prepare=off/);
+test('Next stops at the end of a trace, and “All steps” survives a reload', async () => {
+    await open('/trace/tour/1_commit.trace');
+    await page.goto(page.url().replace(/#.*/, '#/steps/0/0'));
+    await page.reload();
+    await isAt('Step 1 of 1');
+    assert.equal(await count('#actions li'), 1);
+    assert.ok(await page.locator('#forth').isDisabled());
+    await page.check('#all');
+    await page.keyboard.press('Home');
+    await isAt('Step 0 of 1');
+    await page.reload();
+    await isAt('Step 0 of 1');
+    assert.ok(await page.isChecked('#all'));
 });
 
-test('a search shows progress, is cancelled, and the next one runs', async () => {
+test('a stop in the middle of a counterexample says that the harm comes later', async () => {
+    await open('/tour/7');
+    assert.match(await text('#cause'), /^Later, by step \d+:\s*Violated/);
+    await page.keyboard.press('End');
+    await page.waitForSelector('#last:disabled');
+    assert.match(await text('#cause'), /^Violated/);
+});
+
+test('the filter finds a defect by its argument and by the address of its ticket', async () => {
     await page.goto(server.url);
-    await page.click('nav a[href="/ask"]');
-    await page.fill('[name=scenario]', 'P: id 0, 3 transactions, send p0, send p1\n'
-        + 'Q: id 1, 3 transactions, send p0, send p1\nfaults: resent-request 2, timer 2');
-    await page.fill('[name=states]', '100000000');
-    await page.click('#search');
-    await page.waitForSelector('#progress:has-text("states, depth")');
-    await page.click('#cancel');
-    await page.waitForSelector('#progress:has-text("Cancelled")');
-    assert.ok(await page.locator('#cancel').isDisabled());
-    await page.fill('[name=states]', '10');
-    await page.click('#search');
-    assert.equal(await text('#verdict h2'), 'Inconclusive');
+    for (const words of ['dropped-marker', 'https://issues.apache.org/jira/browse/KAFKA-20734?page=all']) {
+        await page.fill('#filter', words);
+        assert.deepEqual(await texts('#defects tbody tr:visible th'), ['Dropped marker']);
+    }
 });
 
-test('markup in the form is shown as text in the parser’s error', async () => {
-    await page.goto(new URL('/ask', server.url).href);
-    await page.fill('[name=scenario]', 'P: id 0, send p0\nfaults: <img> 1');
-    await page.click('#search');
-    assert.match(await text('#verdict .error'), /line 2[^]*<img>/);
-    assert.equal(await count('img'), 0);
-});
-
-test('a model’s page leads to stateright’s own Explorer, and to its counterexample', async () => {
-    anyPort = true;
-    await open('/explore/late/tv2/M02/?at=S7');
-    await page.click('#stateright');
-    await page.waitForSelector('li:has-text("Always S14")');
-    assert.equal(await page.title(), 'Stateright Explorer');
-
-    await open('/explore/late/tv2/M02/?at=S7');
-    await page.click('#stateright-at');
-    await page.waitForSelector('.main-flex-right svg');
-    const steps = new URL(page.url()).hash.split('/').slice(2);
-    assert.ok(steps.length > 5);
-    // The list begins with a placeholder.
-    assert.equal(await count('.path-list li'), steps.length + 1);
-    await page.waitForSelector('li:has-text("Counterexample found"):has-text("S7 accurate responses")');
-    assert.match(await text('.main-flex-right h3'), /Violated: [^(]*\(S7\)/);
-    await picture('stateright');
+test('the page of a divergence marks one step, and has both responses in view', async () => {
+    const folder = await mkdtemp(path.join(tmpdir(), 'divergence-'));
+    const scenario = 'like: rotation;resend: end_txn;rule: overflow.retry_by_prev_producer_id=off';
+    spawnSync(process.env.FENCEPOST, ['conform', scenario, '--rules', 'tv2', '--traces', folder]);
+    await page.setContent(await readFile(path.join(folder, 'rotation_tv2.html'), 'utf8'));
+    await rm(folder, { recursive: true });
+    assert.equal(await text('h1'), 'rotation tv2');
+    assert.deepEqual(await texts('.step.defect .number'), ['26']);
+    assert.deepEqual(await texts('.differences tbody :is(th, td)'), ['coordinator -> P', 'INVALID_PRODUCER_ID_MAPPING', 'OK, use 73/0']);
+    await areInView('.differences, .step.defect', 'main');
 });

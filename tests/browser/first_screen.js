@@ -1,9 +1,9 @@
-// Opens each URL of stateright's Explorer at 1,440 by 900 pixels, and requires the cause that follows it on the first screen.
+// Opens each URL of stateright's Explorer at 1,280 by 800 pixels, and requires the cause that follows it on the first screen.
 
 import assert from 'node:assert/strict';
 import { launch } from './processes.js';
 
-const viewport = { width: 1440, height: 900 };
+const viewport = { width: 1280, height: 800 };
 const browser = await launch();
 try {
     for (let index = 2; index < process.argv.length; index += 2) {
@@ -11,7 +11,7 @@ try {
         const page = await browser.newPage({ viewport });
         page.setDefaultTimeout(120_000);
         await page.goto(url);
-        for (const part of ['p:has-text("Cause:")', '.sequence']) {
+        for (const part of ['p:has-text("Cause:")', '.drawing']) {
             const box = await page.locator(`.main-flex-right ${part}`).first().boundingBox();
             assert.ok(box.y < viewport.height / 2 && box.x + box.width <= viewport.width, `${url}: ${part} at ${JSON.stringify(box)}`);
         }

@@ -1,14 +1,11 @@
 //! Adapts a model to stateright's server: states as facts, actions as sentences, paths as sequence charts.
 
-use crate::presentation::conditions;
-use fencepost_model::actor_model::is_checked;
 use fencepost_model::export::{Chart, svg};
 use fencepost_model::model::{AnyAction, AnyModel, AnyState, Model};
 use fencepost_model::output;
 use fencepost_model::traces::Execution;
-use fencepost_spec::properties::PROPERTIES;
 use fencepost_spec::trace::Line;
-use stateright::{Path, Property};
+use stateright::Path;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,20 +14,18 @@ use std::{fmt, slice};
 /// Marks a record for which a property fails.
 const BLAMED: &str = " ◀";
 
-/// On our own pages it declares no properties to stateright, because violations are part of each state's text.
+/// It declares no properties to stateright, because violations are part of each state's text.
 #[derive(Clone)]
 pub(crate) struct Adapter {
     model: Arc<AnyModel>,
     title: String,
     drawn: Arc<AtomicBool>,
-    /// Whether it is shown on stateright's page, which lists the invariants.
-    is_standalone: bool,
 }
 
 /// A state whose `Debug` form, which stateright serves, lists its facts.
 #[derive(Clone)]
 pub(crate) struct Facts {
-    state: AnyState,
+    pub state: AnyState,
     model: Arc<AnyModel>,
 }
 
@@ -81,24 +76,12 @@ impl Adapter {
             model: Arc::new(model),
             title,
             drawn: Arc::default(),
-            is_standalone: false,
-        }
-    }
-
-    pub(crate) fn standalone(self) -> Self {
-        Self {
-            is_standalone: true,
-            ..self
         }
     }
 
     /// Whether this model or a clone has drawn a chart.
     pub(crate) fn has_drawn(&self) -> bool {
         self.drawn.load(Ordering::Relaxed)
-    }
-
-    fn holds<const BIT: u32>(&self, facts: &Facts) -> bool {
-        self.model.violations(&facts.state) & 1 << BIT == 0
     }
 
     fn wrap(&self, state: AnyState) -> Facts {
@@ -122,15 +105,6 @@ impl stateright::Model for Adapter {
 
     fn next_state(&self, from: &Facts, action: AnyAction) -> Option<Facts> {
         Some(self.wrap(self.model.next_state(&from.state, action)?))
-    }
-
-    fn properties(&self) -> Vec<Property<Self>> {
-        let conditions = conditions!(fn(&Self, &Facts) -> bool);
-        let invariants = self.model.invariants().iter().map(|it| it.id());
-        let ids = PROPERTIES.iter().map(|row| row.id).chain(invariants);
-        ids.filter(|id| self.is_standalone && is_checked(*id))
-            .map(|id| Property::always(id.name(), conditions[id.bit().trailing_zeros() as usize]))
-            .collect()
     }
 
     fn format_action(&self, action: &AnyAction) -> String {

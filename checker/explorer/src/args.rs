@@ -29,7 +29,7 @@ pub enum Command {
 pub enum Ui {
     /// Fencepost's: every model, traces and shortest counterexamples.
     Fencepost,
-    /// stateright's unmodified Explorer, on a scenario's actor model or on a trace. A liveness violation opens as a trace.
+    /// stateright's own Explorer, on a scenario's actor model or on a trace. A liveness violation opens as a trace.
     Stateright,
 }
 

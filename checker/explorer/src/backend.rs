@@ -3,6 +3,7 @@
 //! That server accepts any `Host` header, and can listen only on TCP.
 
 use http::{Method, StatusCode};
+use std::env;
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
@@ -21,6 +22,12 @@ pub(crate) fn hidden_address() -> io::Result<SocketAddr> {
         // macOS has only this address.
         .or_else(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0)))?
         .local_addr()
+}
+
+/// Leaves the user's directory, because stateright's server prefers the files of a directory `ui` there to its own.
+pub(crate) fn leave_working_directory() -> io::Result<()> {
+    let program = env::current_exe()?;
+    env::set_current_dir(program.parent().ok_or(io::ErrorKind::NotFound)?)
 }
 
 /// The response is always read to its end, because a client that disconnects early can terminate stateright's server.

@@ -16,13 +16,7 @@ impl Child {
         arguments: &[String],
         stderr: Stdio,
     ) -> io::Result<(Self, ChildStdout)> {
-        let program = env::current_exe()?;
-        let mut command = Command::new(&program);
-        if let Some(folder) = program.parent() {
-            // stateright's server serves pages from `ui` in its working directory, if that exists.
-            command.current_dir(folder);
-        }
-        let mut process = command
+        let mut process = Command::new(env::current_exe()?)
             .arg(name)
             .args(arguments)
             .stdin(Stdio::piped())

@@ -2,12 +2,13 @@
 //!
 //! It uses our engine, because the search of stateright's server is neither shortest nor sound for liveness.
 
+use crate::ask::Form;
 use fencepost_model::exit::Failure;
 use fencepost_model::model::Target;
 use fencepost_model::plan::condition::{Plan, Scope};
 use fencepost_model::plan::properties::{omitted, violations};
 use fencepost_model::traces::Trace;
-use fencepost_model::{idle, program};
+use fencepost_model::{address, idle, program};
 use fencepost_search::Options;
 use fencepost_spec::properties::Id;
 use std::time::Duration;
@@ -60,6 +61,17 @@ pub(crate) fn counterexample(target: &Target, property: Id) -> Result<Trace, Fai
         }
     }
     Err(Failure::Usage(message))
+}
+
+/// The query of the page for a counterexample of `searched`. A change's harm may show only in a variant of that target, with fewer
+/// faults or without a known cause, and "Edit and search" must still lead to the target itself.
+pub(crate) fn query(searched: &Target, trace: &Trace) -> String {
+    let mut query = Vec::from_iter(trace.violates().map(|id| format!("at={}", id.name())));
+    if trace.target.scenario.key() != searched.scenario.key() {
+        let form = Form::from(searched.clone()).query();
+        query.push(format!("searched={}", address::encode(&form)));
+    }
+    query.join("&")
 }
 
 fn hint(target: &Target, property: Id) -> String {

@@ -1,7 +1,7 @@
 //! `fencepost explore`: the start page, or a scenario or the end of a trace in the Explorer.
 
 use crate::args::{DEFAULT_IDLE, DEFAULT_MODELS, Explore, Ui};
-use crate::counterexample::counterexample;
+use crate::counterexample::{self, counterexample};
 use crate::front::{Settings, listen, serve};
 use crate::stateright_ui::Server;
 use fencepost_model::args::RulesArg;
@@ -66,16 +66,11 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
                 ));
             }
             Subject::Scenario(target, property) => {
-                let mut known = target.known_violations();
-                known.retain(|id| actor_model::is_checked(*id));
-                let server = Server::of_scenario(listener, &target, property, &known)?;
+                let server = Server::of_scenario(listener, &target, property)?;
                 (target, server)
             }
             Subject::Trace(trace) => match replay(&trace) {
-                Ok(run) => (
-                    trace.target.clone(),
-                    Server::of_trace(listener, &trace, &run)?,
-                ),
+                Ok(_) => (trace.target.clone(), Server::of_trace(listener, trace)?),
                 Err(error) => return Ok(not_enabled(&error)),
             },
         };
@@ -87,21 +82,20 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
         )?;
         return Err(server.wait());
     }
-    // With the property in its address, the page names the defect.
-    let query = match &subject {
-        Subject::Scenario(target, Some(id)) if Defect::shown_by(target, *id).is_some() => {
-            format!("?at={}", id.name())
-        }
-        Subject::Defect(defect) => {
-            format!("?at={}&defect={}", defect.property.name(), defect.number)
-        }
-        _ => String::new(),
-    };
     let named_trace = match &subject {
         Subject::Trace(trace) => Some(trace.clone()),
         Subject::StartPage | Subject::Scenario(..) | Subject::Defect(_) => None,
     };
     let trace = subject.trace()?;
+    let query = match (&subject, &trace) {
+        (Subject::Scenario(target, Some(_)), Some(trace)) => {
+            format!("?{}", counterexample::query(target, trace))
+        }
+        (Subject::Defect(defect), _) => {
+            format!("?at={}&defect={}", defect.property.name(), defect.number)
+        }
+        _ => String::new(),
+    };
     let path = match trace.as_ref().map(|it| (&it.target, replay(it))) {
         None => "/".to_owned(),
         Some((target, Ok(run))) => {
@@ -148,13 +142,13 @@ enum Subject {
 
 impl Subject {
     /// The trace to open, which is empty for a scenario alone; `None` for the start page.
-    fn trace(self) -> Result<Option<Trace>, Failure> {
+    fn trace(&self) -> Result<Option<Trace>, Failure> {
         Ok(match self {
             Self::StartPage => None,
-            Self::Trace(trace) => Some(trace),
+            Self::Trace(trace) => Some(trace.clone()),
             Self::Defect(defect) => Some(Example::Defect(defect).trace()?),
-            Self::Scenario(target, Some(property)) => Some(counterexample(&target, property)?),
-            Self::Scenario(target, None) => Some(Trace::empty(target)),
+            Self::Scenario(target, Some(property)) => Some(counterexample(target, *property)?),
+            Self::Scenario(target, None) => Some(Trace::empty(target.clone())),
         })
     }
 }
@@ -167,10 +161,14 @@ fn subject(args: &Explore) -> Result<Subject, Failure> {
         inputs.files.push(file.into());
     }
     let files = inputs.entries()?;
-    if let Some(name) = name.filter(|_| files.is_empty())
+    let has_own_model = has_options || args.mutant.is_some();
+    // A name that a defect and a scenario share opens the defect, unless an option needs the scenario.
+    if let Some(name) = name
+        && files.is_empty()
+        && !(has_own_model && names::is_scenario(name))
         && let Some(example) = names::example(name)?
     {
-        if has_options || args.mutant.is_some() {
+        if has_own_model {
             return usage(
                 "a trace has its own rules, and so has a defect or ticket; expected no --rules, --rule, --mutant or --at",
             );

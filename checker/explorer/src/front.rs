@@ -1,10 +1,10 @@
 //! The front-end server: serves the explorer's pages on a loopback address, and proxies to one server per open model.
 
 use super::ask::{Form, Searches};
-use super::counterexample::counterexample;
+use super::counterexample::{self, counterexample};
 use super::guard::guard;
 use super::models::Models;
-use super::pages::{self, Problem};
+use super::pages::{self, Problem, Purpose};
 use super::saved::Saved;
 use super::server::{self, Body, Request, Response, content, with_header};
 use super::{assets, tour};
@@ -186,6 +186,22 @@ struct Opened {
     trace: Option<String>,
     tour: Option<usize>,
     defect: Option<u8>,
+    /// The query of the search form that has led here.
+    searched: Option<String>,
+}
+
+impl Front {
+    /// The trace that a model's page was opened for.
+    fn opened_trace(&self, model: &Target, opened: &Opened) -> Option<Trace> {
+        if let Some(name) = &opened.trace {
+            return Trace::read(&self.saved.path(name)?).ok();
+        }
+        let trace = self.trace.as_ref()?;
+        if opened.at.is_some() || address::page(&trace.target) != address::page(model) {
+            return None;
+        }
+        Some(trace.clone())
+    }
 }
 
 fn model_page(front: &Front, model: &Target, opened: &Opened) -> Result<String, Problem> {
@@ -195,22 +211,18 @@ fn model_page(front: &Front, model: &Target, opened: &Opened) -> Result<String, 
         .map(|name| model.property(name))
         .transpose()?;
     let defect = opened.defect.and_then(Defect::numbered);
-    if let Some(defect) = defect.or_else(|| Defect::shown_by(model, property?)) {
-        return Ok(pages::defect(model, defect));
-    }
-    if let Some(number) = opened.tour.filter(|number| tour::stop(*number).is_some()) {
-        return Ok(pages::stop(model, number));
-    }
-    let name = opened.trace.as_deref();
-    let trace = match name {
-        Some(name) => front.saved.path(name).and_then(|it| Trace::read(&it).ok()),
-        None if property.is_some() => None,
-        None => {
-            let is_of_model = |trace: &Trace| address::page(&trace.target) == address::page(model);
-            front.trace.clone().filter(is_of_model)
-        }
+    let defect = defect.or_else(|| Defect::shown_by(model, property?));
+    let stop = opened.tour.filter(|number| tour::stop(*number).is_some());
+    let trace = front.opened_trace(model, opened);
+    let purpose = match (defect, stop, &trace) {
+        (Some(defect), ..) => Purpose::Defect(defect),
+        (None, Some(number), _) => Purpose::Stop(number),
+        (None, None, Some(trace)) => Purpose::Trace(opened.trace.as_deref(), trace),
+        (None, None, None) => Purpose::Model(property),
     };
-    Ok(pages::model(model, property, trace.map(|it| (name, it))))
+    let searched = opened.searched.as_deref().map(serde_urlencoded::from_str);
+    let searched: Option<Form> = searched.transpose().map_err(Problem::malformed)?;
+    Ok(pages::model(model, &purpose, searched.as_ref()))
 }
 
 /// Views of a run, or stateright's script and steps from the model's process.
@@ -224,25 +236,17 @@ fn behind(
         .strip_prefix("run")
         .and_then(|it| it.rsplit_once('/'))
     {
-        let choices = address::choices(run);
+        let own = front.opened_trace(model, opened);
         // A state may violate several properties. A saved trace names the one that it is about.
-        let of_trace = || {
-            Trace::read(&front.saved.path(opened.trace.as_deref()?)?)
-                .ok()?
-                .violates()
-        };
-        let property = opened.at.as_deref().and_then(Id::parse).or_else(of_trace);
-        // The user may have left the defect's trace for another run.
-        let defect = opened.defect.and_then(Defect::numbered).filter(|defect| {
-            let found = front.found.lock().unwrap_or_else(PoisonError::into_inner);
-            let location = found.get(&format!("/defect/{}", defect.number));
-            location.is_none_or(|location| location.ends_with(&format!("#/steps{run}")))
-        });
-        let trace = choices.and_then(|choices| from_choices(model, &choices, property));
+        let property = opened.at.as_deref().and_then(Id::parse);
+        let property = property.or_else(|| own.as_ref()?.violates());
+        let trace = address::choices(run).and_then(|it| from_choices(model, &it, property));
         let mut trace = trace.ok_or_else(|| Failure::Usage("There is no such run.".to_owned()))?;
-        // A scenario may have several defects, and a trace's description tells which one it shows.
-        if let Some(condition) = defect.and_then(Defect::query) {
-            trace.description = Trace::description_for(&condition);
+        // The user may have left the trace for another run.
+        if let Some(own) = own
+            && replay(&own).is_ok_and(|it| address::steps(&it.choices) == run)
+        {
+            (trace.description, trace.differences) = (own.description, own.differences);
         }
         return Ok(view_of(&trace, view)?);
     }
@@ -259,35 +263,18 @@ fn behind(
     Ok(content(kind, Body::Complete(response.body)))
 }
 
-/// A run as its page shows it, as a download, or as an explanation, which is empty unless the run violates a property or rotates a
-/// producer ID.
+/// A run as its page shows it, or as a download.
 fn view_of(trace: &Trace, view: &str) -> Result<Response, Failure> {
     let attachment = format!("attachment; filename=\"{}.{view}\"", trace.file_stem());
     let download = |response| with_header(response, header::CONTENT_DISPOSITION, &attachment);
     Ok(match view {
-        "cause" => {
-            let replay = replay(trace)?;
-            let parts = [
-                html::cause(trace, &replay),
-                html::producer_ids(&replay.execution),
-            ];
-            server::html(String::from_iter(
-                parts.into_iter().flatten().map(|it| it.into_string()),
-            ))
-        }
         "view" => server::html(html::view(trace, &replay(trace)?).into_string()),
         "html" => download(server::html(html::page(trace, &replay(trace)?))),
         "trace" => download(content(
             "text/plain; charset=utf-8",
             Body::Complete(trace.to_string().into()),
         )),
-        _ => {
-            return Err(Failure::unknown(
-                "view",
-                view,
-                ["cause", "view", "html", "trace"],
-            ));
-        }
+        _ => return Err(Failure::unknown("view", view, ["view", "html", "trace"])),
     })
 }
 
@@ -308,8 +295,10 @@ fn is_steps(subpath: &str) -> bool {
 fn at(front: &Front, model: &Target, property: &str) -> Result<Response, Problem> {
     let property = model.property(property)?;
     let key = address::counterexample(model, property);
-    let query = format!("at={}", property.name());
-    search_once(front, key, query, || counterexample(model, property))
+    search_once(front, key, || {
+        let trace = counterexample(model, property)?;
+        location(&trace, &counterexample::query(model, &trace), None)
+    })
 }
 
 /// A defect that is reproduced on Kafka, at the last step of its trace.
@@ -318,15 +307,16 @@ fn defect(front: &Front, number: &str) -> Result<Response, Problem> {
     let defect = defect.ok_or_else(|| Problem::nothing("There is no such defect."))?;
     let query = format!("at={}&defect={}", defect.property.name(), defect.number);
     let key = format!("/defect/{}", defect.number);
-    search_once(front, key, query, || Example::Defect(defect).trace())
+    search_once(front, key, || {
+        location(&Example::Defect(defect).trace()?, &query, None)
+    })
 }
 
-/// Redirects to the end of the trace that `search` finds, and remembers that under `key`.
+/// Redirects to the location that `search` finds, and remembers that under `key`.
 fn search_once(
     front: &Front,
     key: String,
-    query: String,
-    search: impl FnOnce() -> Result<Trace, Failure>,
+    search: impl FnOnce() -> Result<String, Failure>,
 ) -> Result<Response, Problem> {
     let _turn = front
         .searching
@@ -336,7 +326,7 @@ fn search_once(
     if let Some(location) = found().get(&key) {
         return Ok(redirect(location));
     }
-    let location = location(&search()?, &query, None)?;
+    let location = search()?;
     found().insert(key, location.clone());
     Ok(redirect(&location))
 }

@@ -2,7 +2,7 @@
 //! fails, and can be terminated by an ill-timed client disconnect.
 
 use super::adapter::Adapter;
-use super::backend::hidden_address;
+use super::backend::{hidden_address, leave_working_directory};
 use super::child::exit_with_parent;
 use super::presentation::Presentation;
 use fencepost_model::exit::{Exit, Failure};
@@ -26,6 +26,7 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 /// Serves a model for the front-end server, and prints its address on stdout.
 pub(crate) fn run(target: &Target) -> Result<Exit, Failure> {
     exit_with_parent();
+    leave_working_directory().map_err(|error| Failure::Internal(error.to_string()))?;
     // The server panics if its port is taken, which is expected.
     panic::set_hook(Box::new(|_| {}));
     let started = start(
@@ -48,7 +49,7 @@ fn start(
     for _ in 0..TRIES {
         let address = pick().map_err(|error| Failure::Internal(error.to_string()))?;
         // With the same type as stateright's own page has, its server is compiled once.
-        let served = Presentation::new(shown.clone(), &[], Vec::new());
+        let served = Presentation::new(shown.clone(), None);
         let server = thread::spawn(move || drop(served.checker().threads(1).serve(address)));
         if listens(address, &server, shown) {
             return Ok((address, server));

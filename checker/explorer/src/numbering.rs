@@ -9,11 +9,47 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-/// A state or an action with the number of its step. That is no part of its identity, so a search counts the same states.
+/// A state or an action with its place in a trace. That is no part of its identity.
 #[derive(Clone)]
 pub(crate) struct Numbered<T> {
-    pub step: usize,
+    pub position: Position,
     pub value: T,
+}
+
+/// How an action of the actors counts in a trace.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Part {
+    /// It is a step.
+    Step,
+    /// The scenario takes it at once, within the step that enables it.
+    Immediate,
+    /// It is always part of the step before it.
+    Signal,
+}
+
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Position {
+    pub step: usize,
+    /// Whether the action belongs to the step before it.
+    pub continues: bool,
+    /// Whether the path has put off an immediate action. From then on such an action need not follow its step, so it counts as one.
+    has_delayed: bool,
+}
+
+impl Position {
+    /// The position after an action. `has_immediate` tells whether an immediate action is enabled in this position.
+    pub(crate) fn after(self, part: Part, has_immediate: bool) -> Self {
+        let continues = match part {
+            Part::Step => false,
+            Part::Immediate => !self.has_delayed,
+            Part::Signal => true,
+        };
+        Self {
+            step: self.step + usize::from(!continues),
+            continues,
+            has_delayed: self.has_delayed || part == Part::Step && has_immediate,
+        }
+    }
 }
 
 impl<T: PartialEq> PartialEq for Numbered<T> {

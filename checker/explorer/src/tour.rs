@@ -55,7 +55,7 @@ pub(crate) const STOPS: [Stop; 10] = [
     Stop {
         title: "The coordinator fails over",
         description: "The new coordinator loads the transaction log. It finds a prepared transaction that is not complete, and \
-               sends the markers again.",
+               sends its markers.",
         step: 24,
         trace: "tour/6_fail_over.trace",
     },

@@ -4,9 +4,10 @@ use crate::exit::Failure;
 use crate::model::{Catalogued, Model, Target};
 use crate::modes::Observed;
 use crate::search::{self, Counterexample, Searched, Stats};
-use crate::traces::Trace;
+use crate::traces::{Replay, Trace, replay_states};
+use fencepost_runs::any_model::Variant;
 use fencepost_search::Options;
-use fencepost_spec::actor_model::{self, ActorSystem};
+use fencepost_spec::actor_model::{self, ActorSystem, SystemAction};
 use fencepost_spec::properties::{Id, Kind};
 use fencepost_spec::system::System;
 use fencepost_spec_models::trace_file::Expect;
@@ -34,6 +35,27 @@ pub fn system(target: &Target) -> Result<ActorSystem, Failure> {
         ))
     })?;
     Ok(ActorSystem::from_system(&System::build(entry, target)))
+}
+
+/// The target whose model has every step of the actors, and their states.
+pub fn without_reductions(target: &Target) -> Target {
+    target.with_every_delivery_a_step().with_every_response()
+}
+
+/// A path of the actors as a run of the target [without reductions](without_reductions).
+pub fn replay_path(
+    actors: &ActorSystem,
+    unreduced: &Target,
+    path: &[SystemAction],
+) -> Option<(Trace, Replay)> {
+    let (system, actions) = (actors.system(), actors.model_actions(path));
+    let mut states = vec![system.initial()];
+    for action in &actions {
+        states.push(system.take(states.last()?, action)?);
+    }
+    let actions = actions.into_iter().map(System::any_action).collect();
+    let states = states.into_iter().map(System::any_state).collect();
+    Some(replay_states(unreduced, actions, states))
 }
 
 /// Checks the safety properties. stateright computes no digest and counts no terminal states, so those statistics are empty.

@@ -2,6 +2,7 @@
 
 use crate::exit::Failure;
 use crate::model::{self, Target};
+use crate::traces::Trace;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
 
@@ -53,9 +54,10 @@ pub fn page(target: &Target) -> String {
     format!("/explore/{}/", path(target))
 }
 
-/// The page at the last step of a run.
-pub fn end_of(target: &Target, choices: &[usize]) -> String {
-    page(target) + &fragment(choices, None)
+/// The page at the last step of a trace. A state can violate several properties, so the address names the trace's own.
+pub fn end_of(trace: &Trace, choices: &[usize]) -> String {
+    let query = trace.violates().map(|id| format!("?at={}", id.name()));
+    page(&trace.target) + &query.unwrap_or_default() + &fragment(choices, None)
 }
 
 /// Redirects to the shortest counterexample of a property.

@@ -1,7 +1,7 @@
 //! The catalogue of Kafka's known defects. Most are reproduced on Kafka 4.4.0, and numbered as in docs/results/kafka-violations.md.
 
 use crate::address;
-use crate::model::{self, Target};
+use crate::model::Target;
 use fencepost_spec::condition::Condition;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
@@ -80,13 +80,9 @@ impl Summary {
         (harm.unwrap_or(HARMS.len()), self.number)
     }
 
-    /// Its name as an argument of a command, as in `dropped-marker`. It is quoted if that word would be a scenario.
+    /// Its name as an argument of a command, as in `dropped-marker`.
     pub fn argument(&self) -> String {
-        let word = self.name.to_lowercase().replace(' ', "-");
-        match model::scenario(&word) {
-            Ok(_) => format!("'{}'", self.name),
-            Err(_) => word,
-        }
+        self.name.to_lowercase().replace(' ', "-")
     }
 
     /// The result that stands for it.

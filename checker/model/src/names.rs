@@ -58,15 +58,27 @@ impl Example {
     }
 }
 
-/// The examples that a name stands for, the most harmful first. Empty if it is to be read as a scenario or a scenario file, which
-/// includes a name that resembles nothing else.
+/// The examples that a name stands for, the most harmful first. Empty if it is to be read only as a scenario or a scenario file,
+/// which includes a name that resembles nothing else.
 pub fn examples(name: &str) -> Result<Vec<Example>, Failure> {
-    if model::built_in(name).is_some() || select::is_known(name) || is_scenario_file(name) {
-        return Ok(Vec::new());
+    if !is_scenario(name) {
+        if is_scenario_file(name) {
+            return Ok(Vec::new());
+        }
+        if let Some(path) = trace_path(name) {
+            return Ok(vec![Example::Trace(Trace::read(&path)?)]);
+        }
     }
-    if let Some(path) = trace_path(name) {
-        return Ok(vec![Example::Trace(Trace::read(&path)?)]);
-    }
+    defects(name)
+}
+
+/// Whether it names a built-in scenario, or several. A defect may have the same name.
+pub fn is_scenario(name: &str) -> bool {
+    model::built_in(name).is_some() || select::is_known(name)
+}
+
+/// The examples of a defect or a ticket, the most harmful first. It reads no file.
+pub fn defects(name: &str) -> Result<Vec<Example>, Failure> {
     let mut defects = Vec::from_iter(KNOWN.iter().filter(|defect| is_named(defect, name)));
     defects.sort_by_key(|defect| defect.rank());
     let results = defects.iter().flat_map(|defect| {
@@ -77,10 +89,13 @@ pub fn examples(name: &str) -> Result<Vec<Example>, Failure> {
     if examples.is_empty() {
         examples.extend(mutant_of_ticket(name));
     }
-    match misspelt(name).filter(|_| examples.is_empty()) {
-        Some(failure) => Err(failure),
-        None => Ok(examples),
+    if examples.is_empty()
+        && !is_scenario(name)
+        && let Some(failure) = misspelt(name)
+    {
+        return Err(failure);
     }
+    Ok(examples)
 }
 
 /// The first of [`examples`], for a command that shows one. It names the other defects of a ticket on stderr.
@@ -106,8 +121,8 @@ pub fn trace(path: &Path) -> Result<Trace, Failure> {
         return example.trace();
     }
     let scenarios = Vec::from_iter(SCENARIOS.iter().map(|it| it.name.as_str()));
-    let is_scenario = name.contains(':') || select::is_known(name);
-    if !is_scenario && (name.contains(['/', '.']) || closest(name, &scenarios).is_none()) {
+    let is_written = name.contains(':') || select::is_known(name);
+    if !is_written && (name.contains(['/', '.']) || closest(name, &scenarios).is_none()) {
         return Trace::read(path);
     }
     of_scenario(name)

@@ -1,6 +1,7 @@
 //! Searches for a short run with few faults that satisfies a condition.
 
 use crate::args::Limits;
+use crate::defects::Defect;
 use crate::exit::Failure;
 use crate::model::{Catalogued, Model, Target};
 use crate::plan::condition::{Plan, Scope, Search, Stage};
@@ -10,7 +11,7 @@ use crate::{address, idle, run, warnings};
 use fencepost_runs::{Path, any_model};
 use fencepost_search::{Options, Reason};
 use fencepost_spec::condition::Condition;
-use fencepost_spec::properties::WITH_LASSOS;
+use fencepost_spec::properties::{Id, WITH_LASSOS};
 use fencepost_spec::scenario::{Entry, Seed};
 use fencepost_spec::system::{Action, Budgets, Idle, System};
 use fencepost_spec_models::query::{QueryModel, key_steps};
@@ -184,10 +185,7 @@ fn execute(
         report.steps = Some(trace.lines.len());
         report.loop_start = found.loop_start;
         report.trace = trace.actions();
-        report.url = Some(address::url(&address::end_of(
-            &trace.target,
-            &replay.choices,
-        )));
+        report.url = Some(address::url(&address::end_of(trace, &replay.choices)));
         return Ok((report, Some(found)));
     }
     report.incomplete.extend(plan.skipped.iter().cloned());
@@ -258,7 +256,7 @@ fn shortest(search: &Search, options: &Options) -> Searched {
     let result = any_model::find(&query, options)?;
     let found = result
         .way
-        .map(|path| annotated(query.world(), search, &path));
+        .map(|path| annotated(query.world(), search, &path, None));
     Ok((found.transpose()?, result.distinct, result.incomplete))
 }
 
@@ -273,33 +271,37 @@ fn nearest_cycle(world: System, search: &Search, options: &Options) -> Searched 
         actions: lasso.trace.actions,
         states: Vec::from_iter(lasso.trace.states.into_iter().map(|it| it.state)),
     };
-    let mut found = annotated(query.world(), search, &path)?;
-    found.loop_start = Some(lasso.loop_start);
     // A trace file can state a cycle only as the violation of a property.
     let mut claims = WITH_LASSOS
         .into_iter()
         .map(|id| Expect::Lasso(id, lasso.loop_start));
-    if let Some(claim) = claims.find(|it| query.world().confirms(it, &path.actions, &path.states)) {
-        (found.trace.expect, found.trace.target.fair) = (claim, true);
-    }
+    let cycle = claims.find(|it| query.world().confirms(it, &path.actions, &path.states));
+    let mut found = annotated(query.world(), search, &path, cycle)?;
+    found.loop_start = Some(lasso.loop_start);
     Ok((Some(found), outcome.distinct, None))
 }
 
-/// A path as a trace, with a note on each step that makes a part of the condition true.
+/// A path as a trace, with a note on each step that makes a part of the condition true. `cycle` is what its cycle violates.
 fn annotated<M: Model>(
     model: &M,
     search: &Search,
     path: &Path<M::State, M::Action>,
+    cycle: Option<Expect>,
 ) -> Result<Match, Failure> {
     let condition = &search.condition;
     let mut trace = Trace::new::<M>(&search.target, Expect::Holds, &path.actions);
     trace.description = Trace::description_for(condition);
-    let mut replay = replay(&trace)?;
-    if !replay.execution.violated.is_empty() {
-        trace.expect = Expect::Violates(replay.execution.violated.clone());
+    let mask = model.final_violations(&path.states[path.actions.len()]);
+    let mut violated = Vec::from_iter(Id::in_mask(mask));
+    // The first one is explained. A defect's own condition need not name a property.
+    let of_defect = Defect::found_in(&trace).map(|defect| defect.property);
+    violated.sort_by_key(|id| (!condition.names_property(id.bit()), Some(*id) != of_defect));
+    if let Some(cycle) = cycle {
+        (trace.expect, trace.target.fair) = (cycle, true);
+    } else if !violated.is_empty() {
+        trace.expect = Expect::Violates(violated);
     }
-    let mut violated = replay.execution.violated.iter().copied();
-    replay.execution.sought = violated.find(|id| condition.names_property(id.bit()));
+    let mut replay = replay(&trace)?;
     for turn in key_steps(model, condition, &path.actions) {
         let values = turn.values(model, &path.states);
         let values = Vec::from_iter(values.iter().map(ToString::to_string));

@@ -1,5 +1,6 @@
 //! Warnings that several commands share: about a scenario's text, and about an unoptimized build.
 
+use crate::args::RulesArg;
 use crate::model::Target;
 use crate::progress;
 use std::collections::BTreeSet;
@@ -36,6 +37,19 @@ pub fn of_scenarios(targets: impl IntoIterator<Item = Target>) -> Vec<String> {
     let mut seen = BTreeSet::new();
     warnings.retain(|it| seen.insert(it.clone()));
     warnings
+}
+
+/// A warning if `--rules` names rules of Kafka's release, but the scenario's `rules:` line has selected others.
+pub fn of_overridden_rules(selected: RulesArg, target: &Target) -> Option<String> {
+    let (name, used) = (&target.scenario.name, target.rules_name());
+    let is_release = selected != RulesArg::All && selected.variant().is_none();
+    if !is_release || used == target.rules.name() {
+        return None;
+    }
+    Some(format!(
+        "the `rules:` line of {name} selects {used}, so this result says nothing about Kafka's {}",
+        target.rules.name()
+    ))
 }
 
 /// One line for each.

@@ -10,6 +10,22 @@ pub fn after(label: &str, text: &str) -> String {
     fill(text, COLUMNS, label, &" ".repeat(label.len())) + "\n"
 }
 
+/// One row of a table, with each cell wrapped to its width.
+pub fn columns(cells: &[&str], widths: &[usize]) -> String {
+    let wrapped = cells.iter().zip(widths);
+    let wrapped = Vec::from_iter(wrapped.map(|(cell, width)| fill(cell, *width, "", "")));
+    let height = wrapped.iter().map(|cell| cell.lines().count()).max();
+    let mut text = String::new();
+    for at in 0..height.unwrap_or(0) {
+        let mut line = String::new();
+        for (cell, width) in wrapped.iter().zip(widths) {
+            line += &format!("  {:width$}", cell.lines().nth(at).unwrap_or_default());
+        }
+        text += &format!("{}\n", line.trim_end());
+    }
+    text
+}
+
 /// A comment of a properties file, for stdout. It is wrapped only for a terminal.
 pub fn comment(text: &str) -> String {
     if std::io::stdout().is_terminal() {

@@ -171,7 +171,7 @@ impl Walks {
             "the model and the implementation diverge in step {}",
             divergence.steps
         );
-        let steps = conform_divergence::steps(divergence);
+        let steps = conform_divergence::steps(None, divergence);
         Case::new(NAME, Verdict::Differs, &reason).with_details(&steps)
     }
 }
@@ -205,7 +205,7 @@ fn compare_all(
     let print = |(finished, verdict): &(Finished<Compared>, Verdict)| {
         let text = match finished {
             Finished::Lockstep(compared) => {
-                let saved = conform_lockstep::save(args.traces.as_deref(), &compared.run)?;
+                let saved = conform_divergence::save(args.traces.as_deref(), &compared.run)?;
                 match &compared.run.divergence {
                     Some(divergence) if !args.verbose => {
                         conform_divergence::text(&compared.run, divergence, saved.as_deref())

@@ -4,14 +4,11 @@ use super::conform_divergence;
 use super::conform_summary::{Coverage, Row};
 use fencepost_junit::{Case, Verdict};
 use fencepost_lockstep::{Deviation, Run};
-use fencepost_model::exit::Failure;
 use fencepost_model::model::Kind;
 use fencepost_model::output::bold;
-use fencepost_model::traces::{self, Trace};
 use serde::Serialize;
 use std::collections::BTreeSet;
 use std::fmt::Write;
-use std::path::{Path, PathBuf};
 
 /// A run, with the size of the model that its `model_states` are a share of.
 #[derive(Serialize)]
@@ -158,28 +155,6 @@ pub(super) fn share(runs: &[Compared]) -> String {
     }
     let rules = Vec::from_iter(rules).join(", ");
     format!("{share} Where Fencepost deliberately differs from Kafka, the model ran with {rules}.")
-}
-
-/// Saves the trace of a run's divergence and its page, if a directory is given.
-pub(super) fn save(directory: Option<&Path>, run: &Run) -> Result<Option<PathBuf>, Failure> {
-    let (Some(directory), Some(divergence)) = (directory, &run.divergence) else {
-        return Ok(None);
-    };
-    let name = format!("{}_{}.trace", run.scenario.replace('-', "_"), run.rules);
-    let path = directory.join(name);
-    traces::write(&path, &divergence.to_string())?;
-    // The trace file is the result. A last step that only the implementation can take has no page.
-    if let Ok(mut trace) = Trace::parse(&divergence.trace)
-        && traces::replay(&trace).is_ok()
-    {
-        trace.description = format!(
-            "The model and the implementation differ after step {}: {}. This page shows the model.",
-            divergence.steps,
-            divergence.differences.join("; ")
-        );
-        trace.save_page(&path)?;
-    }
-    Ok(Some(path))
 }
 
 /// Every figure of a run.

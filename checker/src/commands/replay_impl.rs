@@ -1,5 +1,6 @@
 //! `fencepost replay --on impl`: replays a trace on the production state machines, in lockstep with the model.
 
+use super::conform_divergence;
 use fencepost_junit::{Case, Outcome, Verdict};
 use fencepost_lockstep::{self as lockstep, Divergence, GroupCase, ReplayError};
 use fencepost_model::exit::{Exit, Failure};
@@ -241,7 +242,9 @@ fn text(file: &Trace, happened: &Ending, ok: bool) -> String {
     );
     let agreed = agreed(file, happened);
     let mut next_step = None;
-    if let Ok(run) = traces::replay(file) {
+    if let Ending::Diverged(divergence) = happened {
+        text += &conform_divergence::steps(None, divergence);
+    } else if let Ok(run) = traces::replay(file) {
         let mut execution = run.execution.without_remarks();
         next_step = execution
             .steps
@@ -275,11 +278,6 @@ fn text(file: &Trace, happened: &Ending, ok: bool) -> String {
                 unapplied.rule, unapplied.reason
             );
         }
-    }
-    if let Ending::Diverged(divergence) = happened {
-        let comments = divergence.to_string();
-        let comments = comments.lines().filter_map(|line| line.strip_prefix("# "));
-        text.extend(comments.map(|line| format!("  {line}\n")));
     }
     if let Some(step) = next_step {
         let step = step.event.headline;

@@ -72,14 +72,14 @@ impl ActorSystem {
         }
     }
 
-    /// The actors' path through a counterexample of the model with reductions, as the index of each action among those of its state.
-    /// `None` if a message that the reductions drop changes the result.
+    /// The actors' path through a trace of the model with reductions, as the index of each action among those of its state.
+    /// `None` if a message that the reductions drop keeps it from violating the `property`.
     #[doc(hidden)]
     pub fn follow(
         &self,
         lines: &[String],
         granularity: Granularity,
-        property: Id,
+        property: Option<Id>,
     ) -> Option<Vec<usize>> {
         let (mut state, mut choices) = (self.init_states().pop()?, Vec::new());
         let mut take = |is_wanted: &dyn Fn(Option<Action>) -> bool| {
@@ -103,7 +103,10 @@ impl ActorSystem {
             })?;
             while take(&|action| is_merged(action, granularity)).is_some() {}
         }
-        self.violates_any(&state, property.bit()).then_some(choices)
+        if property.is_some_and(|id| !self.violates_any(&state, id.bit())) {
+            return None;
+        }
+        Some(choices)
     }
 
     /// Whether a trace at this granularity counts the action as part of the step before it.
@@ -113,7 +116,8 @@ impl ActorSystem {
     }
 
     /// A path of the actors as one of the model, which numbers paused threads across brokers.
-    fn model_actions(&self, path: &[SystemAction]) -> Vec<Action> {
+    #[doc(hidden)]
+    pub fn model_actions(&self, path: &[SystemAction]) -> Vec<Action> {
         let mut actions = Vec::from_iter(path.iter().filter_map(Self::model_action));
         let mut state = self.system().initial();
         for action in &mut actions {

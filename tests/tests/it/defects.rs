@@ -100,7 +100,7 @@ fn assert_linked(explorer: &Explorer, defect: &Defect, trace: &str) {
     assert_eq!(opened, steps, "{defect:?}");
     assert!(explorer.get(page).body.contains(defect.summary().name));
     let shown = explorer
-        .get(&page.replace('?', &format!("run{steps}/cause?")))
+        .get(&page.replace('?', &format!("run{steps}/view?")))
         .body;
     assert!(shown.contains(defect.property.row().name), "{shown}");
     assert!(

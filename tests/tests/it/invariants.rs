@@ -107,7 +107,9 @@ fn both_explorers_open_a_violation_by_the_name_of_its_invariant() {
     let url = ours.opened["url"].as_str().expect("a URL");
     let (page, steps) = url.split_once("#/steps").expect("a run");
     let page = &page[page.match_indices('/').nth(2).expect("a path").0..];
-    let view = ours.get(&format!("{page}run{steps}/view")).body;
+    let view = ours
+        .get(&page.replace('?', &format!("run{steps}/view?")))
+        .body;
     assert!(view.contains("Violated: short log (I2)"), "{view}");
     assert!(view.contains("p0 log end &lt; 2"), "{view}");
     let asked = verdict(&ours, &[("scenario", SCENARIO)]);

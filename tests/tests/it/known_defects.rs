@@ -5,7 +5,7 @@ use crate::support::{code, fencepost, json, stderr};
 use fencepost_model::address;
 use fencepost_model::defects::{CATALOGUE, KNOWN};
 use fencepost_model::model::SCENARIOS;
-use fencepost_model::names::{Example, examples};
+use fencepost_model::names::{Example, examples, is_scenario};
 use fencepost_model::traces::{Cause, known_defect, replay};
 use fencepost_spec::properties::{Id, PROPERTIES};
 use fencepost_spec::scenario::{Profile, RuleSet};
@@ -29,7 +29,7 @@ fn every_result_of_the_catalogue_is_recognized_explained_and_marked() {
     for result in CATALOGUE.iter() {
         let trace = Example::Defect(result).trace().expect("a trace");
         let run = replay(&trace).expect("it replays").execution;
-        let cause = Cause::of(&trace.target, result.property, &run);
+        let cause = Cause::of(&trace, result.property);
         let cause = cause.unwrap_or_else(|| panic!("no cause of {result:?}"));
         let number = cause.defect.map(|defect| defect.number);
         assert_eq!(number, Some(result.number), "{result:?}");
@@ -46,7 +46,7 @@ fn every_result_of_the_catalogue_is_recognized_explained_and_marked() {
         }
     }
     for defect in KNOWN.iter() {
-        let found = examples(defect.argument().trim_matches('\'')).expect(defect.name);
+        let found = examples(&defect.argument()).expect(defect.name);
         assert!(
             matches!(found[0], Example::Defect(it) if it.number == defect.number),
             "{defect}"
@@ -100,6 +100,37 @@ fn a_generated_scenario_names_only_what_its_faults_can_cause() {
 }
 
 #[test]
+fn a_name_that_a_scenario_shares_shows_its_defect_too() {
+    let shared = KNOWN.iter().filter(|it| is_scenario(&it.argument()));
+    let shared = Vec::from_iter(shared);
+    assert!(shared.len() > 3);
+    for defect in shared {
+        let name = defect.argument();
+        let report = json(&fencepost(&["check", &name, "--json"]));
+        assert_eq!(report["runs"][0]["scenario"], name);
+        for command in ["check", "replay"] {
+            let text = run(&[command, &name], 0);
+            let title = format!("{} (defect {}", defect.name, defect.number);
+            assert!(text.contains(&title), "{command} {name}: {text}");
+        }
+    }
+}
+
+#[test]
+fn a_result_names_the_rules_that_the_scenario_selects() {
+    let scenario = "P: send p0;faults: leaderless-partition 1;rules: fencepost-tv1, fencepost";
+    let text = run(&["check", scenario, "--rules", "tv2"], 0);
+    assert!(
+        text.contains("Held under fencepost: no lost commit"),
+        "{text}"
+    );
+    assert!(
+        text.contains("says nothing about Kafka's tv2") && !text.contains("TV2"),
+        "{text}"
+    );
+}
+
+#[test]
 fn a_users_counterexample_reads_like_its_built_in_twin() {
     let own = "P: send p0, 2 transactions;faults: leaderless-partition";
     let own = run(&["check", own, "--rules", "tv2"], 1);
@@ -119,21 +150,28 @@ fn a_users_counterexample_reads_like_its_built_in_twin() {
 }
 
 #[test]
-fn a_changed_rule_is_not_taken_for_a_known_defect_beside_it() {
+fn a_changed_rule_and_a_known_defect_do_not_hide_each_other() {
     let scenario = "P: send p0, 2 transactions;faults: leaderless-partition, timer";
     let rule = "log.timer_bumps_epoch=off";
-    let words = [
-        "check", scenario, "--rules", "tv2", "--rule", rule, "--json",
-    ];
-    let report = json(&fencepost(&words));
-    let violations = report["runs"][0]["violations"].as_array().expect("a list");
-    let defect_of = |id: &str| {
-        let violation = violations.iter().find(|it| it["property"] == id);
-        violation.expect(id)["defect"]["name"].as_str()
-    };
-    assert_eq!(
-        [defect_of("S2"), defect_of("L2")],
-        [Some("Dropped marker"), None]
+    let text = run(&["check", scenario, "--rules", "tv2", "--rule", rule], 1);
+    let (report, failed) = text.split_once("FAILED").expect("a verdict");
+    let (_, failed) = failed.split_once("Violated: ").expect("a finding");
+    let (due_to_rule, _) = failed
+        .split_once(&format!("because of {rule}"))
+        .expect(failed);
+    assert!(
+        due_to_rule.contains("(S2)") && due_to_rule.contains("(L2)"),
+        "{failed}"
+    );
+    let (_, behind) = report
+        .split_once("Dropped marker (KAFKA-20734), which")
+        .expect(report);
+    assert!(
+        behind
+            .split("Held")
+            .next()
+            .is_some_and(|it| it.contains("(S2)")),
+        "{behind}"
     );
 }
 

@@ -156,11 +156,7 @@ fn the_page_opens_on_a_named_counterexample_of_a_scenario_or_a_trace() {
             &["L2"],
             "Violated: prepared transactions complete (L2)",
         ),
-        (
-            "10_two_phase_overflow.trace",
-            &[],
-            "<th>NextProducerId</th>",
-        ),
+        ("10_two_phase_overflow.trace", &[], "NextProducerId"),
     ] {
         let explorer = Explorer::start(&Vec::from_iter(
             subject.split(' ').chain(["--ui", "stateright"]),
@@ -176,8 +172,9 @@ fn the_page_opens_on_a_named_counterexample_of_a_scenario_or_a_trace() {
         let found = properties.iter().filter(|it| it[2].is_string());
         let found = found.filter_map(|it| Some(it[1].as_str()?.split_once(' ')?.0));
         assert_eq!(Vec::from_iter(found), violated, "{status}");
-        // The page would claim that any other property holds, but its script needs one.
-        assert_eq!(properties.len(), violated.len().max(1), "{status}");
+        // One more row stands for the other properties, which hold only once the search is done.
+        assert_eq!(properties.len(), violated.len() + 1, "{status}");
+        assert_eq!(status["done"], false);
 
         let url = explorer.opened["url"].as_str().expect("a URL");
         let (before, last) = url
@@ -191,6 +188,66 @@ fn the_page_opens_on_a_named_counterexample_of_a_scenario_or_a_trace() {
             .expect("a diagram");
         assert!(explanation.contains(shown), "{explanation}");
     }
+}
+
+/// Clicks "Run to completion", and waits for the search.
+fn run_to_completion(explorer: &Explorer) -> Value {
+    let response = explorer.ask(b"POST /.runtocompletion HTTP/1.0\r\nHost: localhost\r\n\r\n");
+    assert_eq!(response.status, 200);
+    loop {
+        let status: Value = serde_json::from_str(&explorer.get("/.status").body).expect("JSON");
+        if status["undecided"] != "Searching" {
+            return status;
+        }
+        std::thread::sleep(std::time::Duration::from_millis(20));
+    }
+}
+
+#[test]
+fn run_to_completion_is_the_search_of_check_and_explains_what_it_discovers() {
+    let arguments = "operator --rules tv2";
+    let (_, run) = check(&format!("{arguments} --engine stateright"));
+    let words = arguments
+        .split(' ')
+        .chain(["--ui", "stateright", "--at", "S3"]);
+    let explorer = Explorer::start(&Vec::from_iter(words));
+    let status = run_to_completion(&explorer);
+    assert_eq!(status["done"], true, "{status}");
+    assert_eq!(status["unique_state_count"], run["distinct"]);
+    let properties = status["properties"].as_array().expect("a list");
+    assert_eq!(properties.len(), violations(&run).len() + 1, "{status}");
+    for property in &properties[..properties.len() - 1] {
+        let [name, path] = [1, 2].map(|at| property[at].as_str().expect("a string"));
+        let pane = |path: &str| {
+            let (before, last) = path.rsplit_once('/').expect("a step");
+            let response = explorer.get(&format!("/.states/{before}"));
+            let successors: Value = serde_json::from_str(&response.body).expect("JSON");
+            let pane = &successors[last.parse::<usize>().expect("an index")]["svg"];
+            pane.as_str().expect("a pane").to_owned()
+        };
+        let at_end = pane(path);
+        for part in [name, "Cause: ", "Harm: ", "class=\"drawing"] {
+            assert!(at_end.contains(part), "{name} lacks {part}: {at_end}");
+        }
+        // The path stops at the step that violates the property.
+        let (before, _) = path.rsplit_once('/').expect("a step");
+        assert!(
+            name.starts_with("S3") || !pane(before).contains(name),
+            "{name}"
+        );
+    }
+}
+
+#[test]
+fn a_directory_named_ui_does_not_replace_the_page() {
+    let directory = tempfile::tempdir().expect("a temporary folder");
+    std::fs::create_dir(directory.path().join("ui")).expect("a new folder");
+    std::fs::write(directory.path().join("ui/app.js"), "// mine").expect("a new file");
+    let mut program = crate::support::command(&[]);
+    program.current_dir(&directory);
+    let explorer = Explorer::start_with(program, &["smoke", "--ui", "stateright"]);
+    let script = explorer.get("/app.js").body;
+    assert!(script.contains("function App()") && !script.contains("// mine"));
 }
 
 #[test]

@@ -1,10 +1,13 @@
 //! The fields of the form, which are also the query parameters of its URL.
 
-use fencepost_model::args::{Limits, RulesArg, UserInputs};
+use clap::{Args, FromArgMatches, ValueEnum};
+use fencepost_model::args::{Check, Limits, RulesArg};
 use fencepost_model::exit::Failure;
 use fencepost_model::model::{self, SCENARIOS, Target};
+use fencepost_model::names;
 use fencepost_spec::condition::{Condition, ParseError};
-use fencepost_spec_models::scenarios::Edit;
+use fencepost_spec::scenario::{Entry, SEPARATOR};
+use fencepost_spec_models::scenarios;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -17,7 +20,7 @@ const MAX_MEMORY: u64 = 4 << 30;
 #[derive(Deserialize, Serialize)]
 #[serde(default)]
 pub(crate) struct Form {
-    /// A name, or the text of a scenario file.
+    /// The name of a scenario, a defect or a ticket, or the text of a scenario file.
     pub scenario: String,
     pub rules: String,
     pub mutant: String,
@@ -45,62 +48,107 @@ impl Default for Form {
 
 impl From<Target> for Form {
     fn from(target: Target) -> Self {
-        let entry = target.scenario.entry();
-        let file = entry.map(|it| it.without_settings().file());
-        Self {
-            scenario: file.unwrap_or_else(|| target.scenario.name.to_owned()),
+        let mut form = Self {
+            scenario: target.scenario.name.clone(),
             rules: target.rules_name().to_owned(),
             mutant: target.mutant_id().unwrap_or_default().to_owned(),
-            changes: target.changed_rules().join("\n"),
             ..Self::default()
+        };
+        if let Some(entry) = target.scenario.entry() {
+            let mut dropped = Vec::new();
+            // The violations that a scenario declares belong to its own rule changes.
+            if !entry.has_line("breaks") {
+                form.changes = target.changed_rules().join("\n");
+                dropped.push("rule");
+            }
+            // Such a line would override the form's own choice.
+            if target.rules_name() != target.rules.name() {
+                dropped.push("rules");
+            }
+            form.scenario = scenario_text(entry, &target, &dropped);
         }
+        form
     }
 }
 
-impl Form {
-    pub(crate) const RULE_SETS: [(&str, RulesArg); 8] = [
-        ("tv1", RulesArg::Tv1),
-        ("tv2", RulesArg::Tv2),
-        ("tv2-fixed", RulesArg::Tv2Fixed),
-        ("trunk", RulesArg::Trunk),
-        ("upgrade", RulesArg::Upgrade),
-        ("fencepost", RulesArg::Fencepost),
-        ("fencepost-tv1", RulesArg::FencepostTv1),
-        ("fencepost-upgrade", RulesArg::FencepostUpgrade),
-    ];
+/// A target's scenario without the lines that have these keys, as a user would edit it.
+fn scenario_text(entry: &Entry, target: &Target, dropped: &[&str]) -> String {
+    let text = entry.text_without(dropped);
+    let runs_under_rules = |text: &String| {
+        let entry = scenarios::named(text);
+        entry.is_ok_and(|it| it.runs.iter().any(|(rules, _)| *rules == target.rules))
+    };
+    let with_rules = format!("{text}{SEPARATOR}rules: {}", target.rules.name());
+    let text = [text, with_rules].into_iter().find(runs_under_rules);
+    let text = text.unwrap_or_else(|| entry.word().to_owned());
+    let Some(name) = text
+        .strip_prefix("like: ")
+        .filter(|it| !it.contains(SEPARATOR))
+    else {
+        return text.replace(SEPARATOR, "\n");
+    };
+    // A generated scenario is known only by its name.
+    let listed = model::built_in(name).and_then(|it| Some(it.entry()?.file()));
+    listed.unwrap_or_else(|| name.to_owned())
+}
 
-    /// The scenario without the mutant and the rule changes of the other fields.
-    pub(super) fn written(&self) -> Result<Target, Failure> {
-        let known = Self::RULE_SETS.map(|(name, _)| name);
-        let (_, rules) = (Self::RULE_SETS.into_iter())
-            .find(|(name, _)| *name == self.rules)
-            .ok_or_else(|| Failure::unknown("rule set", &self.rules, known))?;
-        let mut targets = model::named_targets(&[self.scenario_argument()], &[], rules)?;
-        // On the command line `fencepost` selects every transaction version, and here only TV2.
-        if targets.iter().any(|it| it.rules_name() == self.rules) {
-            targets.retain(|it| it.rules_name() == self.rules);
-        }
-        let [target] = &targets[..] else {
-            let names = Vec::from_iter(targets.iter().map(|it| it.scenario.name.as_str()));
-            return Err(Failure::Usage(format!(
-                "this name selects several scenarios; expected one of {}",
-                names.join(", ")
-            )));
-        };
-        Ok(target.clone())
+impl Form {
+    /// The values of the field `rules`, which are those of `--rules`.
+    pub(crate) fn rule_sets() -> Vec<String> {
+        let values = RulesArg::value_variants().iter();
+        let values = values.filter_map(ValueEnum::to_possible_value);
+        values.map(|it| it.get_name().to_owned()).collect()
     }
 
-    pub(super) fn target(&self) -> Result<Target, Failure> {
-        let target = self.written()?;
+    /// The form as the query of a URL.
+    pub(crate) fn query(&self) -> String {
+        serde_urlencoded::to_string(self).expect("every field is a string")
+    }
+
+    /// The arguments of the `fencepost check` that the form stands for.
+    pub(super) fn arguments(&self) -> Result<Check, Failure> {
+        let defaults = Check::augment_args(clap::Command::new("check")).get_matches_from(["check"]);
+        let mut args = Check::from_arg_matches(&defaults).expect("no argument is required");
+        args.scenarios = vec![self.scenario_argument()];
+        args.rules = RulesArg::from_str(&self.rules, true).map_err(|_| {
+            let known = Self::rule_sets();
+            Failure::unknown("rule set", &self.rules, known.iter().map(String::as_str))
+        })?;
+        let mutant = non_empty(&self.mutant).filter(|it| !it.eq_ignore_ascii_case("none"));
+        args.mutant = mutant.map(str::to_owned);
         let changes = self.changes.lines().filter_map(non_empty);
-        let inputs = UserInputs {
-            changes: changes.map(str::to_owned).collect(),
-            files: Vec::new(),
-        };
-        let mutant = non_empty(&self.mutant).map(model::mutant).transpose()?;
-        target
-            .with_mutant(mutant)?
-            .with_settings(&inputs.settings()?)
+        args.inputs.changes = changes.map(str::to_owned).collect();
+        args.limits = self.limits()?;
+        if args.is_of_all() {
+            let error =
+                "this name selects a whole set of scenarios; expected one, such as `rotation`";
+            return Err(Failure::Usage(error.to_owned()));
+        }
+        Ok(args)
+    }
+
+    /// Whether a target has the chosen rules. On the command line `fencepost` selects every transaction version, and here only TV2.
+    pub(super) fn is_chosen(&self, target: &Target) -> bool {
+        target.rules_name() == self.rules
+    }
+
+    /// The targets in which a condition is sought. A defect stands for its scenario.
+    pub(super) fn targets(&self) -> Result<Vec<Target>, Failure> {
+        let args = self.arguments()?;
+        let mut name = self.scenario_argument();
+        if !names::is_scenario(&name)
+            && let Some(example) = names::defects(&name)?.first()
+        {
+            name = example.target().scenario.key().to_owned();
+        }
+        let mut targets = model::named_targets(&[name], &[], args.rules)?;
+        if targets.iter().any(|it| self.is_chosen(it)) {
+            targets.retain(|it| self.is_chosen(it));
+        }
+        let mutant = args.mutant.as_deref().map(model::mutant).transpose()?;
+        let settings = args.inputs.settings()?;
+        let modify = |target: &Target| target.with_mutant(mutant)?.with_settings(&settings);
+        targets.iter().map(modify).collect()
     }
 
     /// An unedited built-in scenario is selected by name, so that its violations keep their known causes.
@@ -116,7 +164,7 @@ impl Form {
         condition.map_err(|error: ParseError| Failure::Usage(error.to_string()))
     }
 
-    pub(super) fn limits(&self) -> Result<Limits, Failure> {
+    fn limits(&self) -> Result<Limits, Failure> {
         let seconds = limit("seconds", &self.seconds, MAX_SECONDS)?;
         Ok(Limits {
             threads: None,
@@ -145,15 +193,46 @@ mod tests {
     use super::*;
     use fencepost_model::address::{self, segments};
 
+    fn selected(form: &Form) -> Vec<[String; 3]> {
+        let targets = form.targets().expect("a valid form");
+        targets.iter().map(segments).collect()
+    }
+
     #[test]
     fn the_form_of_a_target_selects_that_target() {
         let built_in = SCENARIOS
             .iter()
             .flat_map(|it| Target::all(it, RulesArg::All));
-        let modified = address::target("like: late;rule: log.timer_bumps_epoch=off", "tv1", "M02");
-        for target in built_in.chain([modified.expect("a target")]) {
-            let selected = Form::from(target.clone()).target().expect("a valid form");
-            assert_eq!(segments(&selected), segments(&target));
+        let modified = [
+            ("like: late;rule: log.timer_bumps_epoch=off", "tv1", "M02"),
+            ("like: leaderless;faults: operator-marker 1", "tv2", "none"),
+            (
+                "P: send p0;rule: produce.window=4;breaks: tv2 S1",
+                "tv2",
+                "none",
+            ),
+            ("alone.election", "tv2", "none"),
+            ("zombie-overflow", "tv2", "none"),
+        ];
+        let modified = modified.map(|(a, b, c)| address::target(a, b, c).expect(a));
+        for target in built_in.chain(modified) {
+            assert_eq!(selected(&Form::from(target.clone())), [segments(&target)]);
+        }
+    }
+
+    #[test]
+    fn the_rule_set_of_the_form_replaces_that_of_the_page() {
+        let name = ["P: send p0;faults: leaderless-partition 1".to_owned()];
+        for variant in [RulesArg::Fencepost, RulesArg::Trunk, RulesArg::Tv2Fixed] {
+            for target in model::named_targets(&name, &[], variant).expect("targets") {
+                let mut form = Form::from(target.clone());
+                let [same] = &form.targets().expect("a valid form")[..] else {
+                    panic!("several targets of {}", target.title());
+                };
+                assert_eq!(same.title(), target.title());
+                form.rules = "tv2".to_owned();
+                assert_eq!(selected(&form)[0][..2], [&name[0], "tv2"]);
+            }
         }
     }
 }

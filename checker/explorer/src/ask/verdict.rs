@@ -1,130 +1,104 @@
-//! The result of a search, as an HTML fragment.
+//! The result of `fencepost check` or `fencepost find`, as an HTML fragment.
 
+use super::form::Form;
 use fencepost_model::address;
+use fencepost_model::commands::check::{Finding, Status, Verdict};
+use fencepost_model::commands::find;
 use fencepost_model::exit::{Failure, abbreviated};
+use fencepost_model::export::html;
 use fencepost_model::model::Target;
-use fencepost_model::numbers::count;
-use fencepost_model::plan::properties::Checked;
-use fencepost_model::reachability::{Match, Outcome};
-use fencepost_model::regression::Comparison;
-use fencepost_model::search::Counterexample;
-use fencepost_model::traces::{replay, text};
-use fencepost_model::warnings;
+use fencepost_model::plan::condition::Plan;
+use fencepost_model::reachability::Outcome;
+use fencepost_model::traces::{Replay, Trace, replay, text};
+use itertools::Itertools;
 use maud::{Markup, html};
-use std::collections::BTreeMap;
 
 pub(super) fn error(failure: &Failure) -> Markup {
     html! { pre.error role="alert" { (abbreviated(&failure.to_string())) } }
 }
 
-pub(super) fn of_check(target: &Target, results: &[Checked]) -> Result<Markup, Failure> {
-    let stats = || results.iter().map(|result| &result.searched.stats);
-    let states = count(stats().map(|it| it.distinct).sum());
-    let incomplete = stats().find_map(|it| it.incomplete.as_ref());
-    let (mut warnings, mut found) = (warnings::of_scenarios([target.clone()]), BTreeMap::new());
-    for Checked {
-        searched,
-        comparison,
-        ..
-    } in results
-    {
-        let idle = searched.observed.idle.iter().flatten();
-        warnings.extend(idle.map(|it| it.description.clone()));
-        warnings.extend(comparison.warning().filter(|it| !warnings.contains(it)));
-        for it in &searched.counterexamples {
-            found.entry(it.property).or_insert((it, comparison));
-        }
-    }
-    let skipped =
-        Vec::from_iter(results.iter().flat_map(|result| &result.skipped).copied()).join("; ");
-    let violated = Vec::from_iter(found.keys().map(|id| id.name()));
-    let liveness = match results.iter().any(|result| result.target.fair) {
-        true => "in terminal states and on fair cycles",
-        false => "in terminal states",
-    };
+pub(super) fn of_check(form: &Form, verdict: &Verdict) -> Result<Markup, Failure> {
+    let rules = rules(&verdict.targets);
+    let findings = verdict.findings.iter().sorted_by_key(|it| it.property);
+    let violated = findings.map(|it| it.trace.target.labels([it.property.name()]));
     Ok(html! {
-        @match (violated.is_empty(), incomplete) {
-            (true, None) if !skipped.is_empty() => {
-                h2 { "Inconclusive" }
-                p { "No property is violated in any of its " (states) " states." }
-            }
-            (true, None) => {
-                h2.holds { "Holds within the scenario's bounds" }
-                p { "No property is violated in any of its " (states) " states. Liveness was checked " (liveness) "." }
-            }
-            (true, Some(reason)) => {
-                h2 { "Inconclusive" }
-                p { "No violation in " (states) " states, but the search stopped early: " (reason) "." }
-            }
-            (false, _) => {
-                h2.violated { "Violated: " (target.labels(&violated)) }
-                @match incomplete {
-                    None => p { "All " (states) " states were searched." },
-                    Some(reason) => p { "The other properties are inconclusive, because the search stopped after " (states) " states: " (reason) "." },
-                }
-            }
+        @match verdict.status {
+            Status::Holds => h2.holds { "Holds within the scenario's bounds, under " (rules) },
+            Status::Violated => h2.violated { "Violated: " (violated.dedup().join(", ")) },
+            Status::NotAsDeclared => h2.violated { "Not as the scenario declares, under " (rules) },
+            Status::Inconclusive => h2 { "Inconclusive under " (rules) },
         }
-        @if !skipped.is_empty() { p.warning { b { "Not checked: " } (skipped) "." } }
-        (list(&warnings))
-        @for (it, comparison) in found.values() { (counterexample(it, comparison)?) }
-        (initial_state(target))
+        pre.conclusion { (verdict.conclusion.trim()) }
+        @for finding in &verdict.findings { (counterexample(form, finding)?) }
+        pre.details { (verdict.details.trim()) }
+        (initial_states(form, &verdict.targets))
     })
 }
 
-fn list(warnings: &[String]) -> Markup {
-    html! { @for it in warnings { p.warning { b { "Warning: " } (it) "." } } }
-}
-
-fn counterexample(found: &Counterexample, comparison: &Comparison) -> Result<Markup, Failure> {
-    let (id, target, replay) = (found.property, &found.trace.target, replay(&found.trace)?);
-    let fragment = address::fragment(&replay.choices, None);
+fn counterexample(form: &Form, finding: &Finding) -> Result<Markup, Failure> {
+    let (trace, replay) = (&finding.trace, replay(&finding.trace)?);
     Ok(html! {
-        h3 { (target.labels([id.name()])) }
-        @if let Some(cause) = comparison.cause(found, &replay.execution) { p { "Cause: " (cause) "." } }
-        p { a.open href={ (address::page(target)) "?at=" (id.name()) (fragment) } {
-            "Open the counterexample (" (replay.choices.len()) " steps)"
-        } }
-        pre { (text::brief(&replay.execution, Some(id))) }
-        @if let Some(ending) = text::ending(&found.trace, found.terminal) { p { (ending) } }
-        @if let Some(harm) = replay.execution.harm(id) { p.harm { "Harm: " (harm.text) } }
+        section.finding {
+            (steps(form, "counterexample", trace, &replay))
+            @if let Some(ending) = text::ending(trace, finding.is_terminal) { p { (ending) } }
+            @if finding.is_expected { p.hint { "The scenario is expected to have this violation." } }
+        }
     })
 }
 
-pub(super) fn of_find(target: &Target, outcome: &Outcome) -> Markup {
-    let (report, states) = (&outcome.report, count(outcome.report.distinct));
-    let idle = outcome.idle.iter().map(|(_, it)| it.description.clone());
-    let warnings = list(&Vec::from_iter(
-        outcome.warnings.iter().cloned().chain(idle),
-    ));
+/// What a trace shows, a link to its page, and its key steps.
+fn steps(form: &Form, name: &str, trace: &Trace, replay: &Replay) -> Markup {
+    let property = replay.violation(trace);
+    let at = property.map(|id| format!("at={}&", id.name()));
+    let (page, fragment) = (
+        address::page(&trace.target),
+        address::fragment(&replay.choices, None),
+    );
     html! {
-        @if let Some(found @ Match { trace, replay, .. }) = &outcome.found {
-            h2 { "Found" }
-            p { code { (report.heading) } }
-            (warnings)
-            p { a.open href=(address::end_of(&trace.target, &replay.choices)) {
-                "Open the trace (" (replay.choices.len()) " steps)"
-            } }
-            pre { (text::brief(&replay.execution, None)) }
-            @if let Some(ending) = found.ending() { p { (ending) } }
-        } @else if report.incomplete.is_empty() {
-            h2 { "Never, within the scenario's bounds" }
-            p { code { (report.heading) } " was not found in " (states) " states, searched exhaustively." }
-            (warnings)
-            @if !report.assumptions.is_empty() {
-                p { "This rests on the model's assumptions:" }
-                ul { @for it in &report.assumptions { li { (it) } } }
-            }
-            (initial_state(target))
-        } @else {
-            h2 { "Inconclusive" }
-            p { code { (report.heading) } " was not found in " (states) " states, but the search is incomplete:" }
-            ul { @for it in &report.incomplete { li { (it) } } }
-            (warnings)
-            (initial_state(target))
-        }
+        (html::summary(trace, replay).unwrap_or_default())
+        p { a.open href={ (page) "?" (at.unwrap_or_default()) (searched(form)) (fragment) } {
+            "Open the " (name) " (" (replay.choices.len()) " steps)"
+        } }
+        pre { (text::brief(&replay.execution, property)) }
     }
 }
 
-fn initial_state(target: &Target) -> Markup {
-    html! { p { a href=(address::page(target)) { "Step through this model from its initial state" } } }
+pub(super) fn of_find(form: &Form, targets: &[Target], plan: &Plan, outcome: &Outcome) -> Markup {
+    let (report, mut details) = (&outcome.report, find::caveats(plan, outcome));
+    if outcome.found.is_none() {
+        details.insert_str(0, &find::describe(report, None, false));
+    }
+    html! {
+        @if let Some(found) = &outcome.found {
+            h2 { "Found under " (found.trace.target.rules_label()) }
+            p { code { (report.heading) } }
+            section.finding {
+                (steps(form, "trace", &found.trace, &found.replay))
+                @if let Some(ending) = found.ending() { p { (ending) } }
+            }
+        } @else if report.incomplete.is_empty() {
+            h2 { "Never, within the scenario's bounds, under " (rules(targets)) }
+        } @else {
+            h2 { "Inconclusive under " (rules(targets)) }
+        }
+        @if !details.is_empty() { pre.details { (details.trim()) } }
+        (initial_states(form, targets))
+    }
+}
+
+fn rules(targets: &[Target]) -> String {
+    targets.iter().map(Target::rules_label).unique().join(", ")
+}
+
+/// The query parameter by which a model's page leads back to this form.
+fn searched(form: &Form) -> String {
+    format!("searched={}", address::encode(&form.query()))
+}
+
+fn initial_states(form: &Form, targets: &[Target]) -> Markup {
+    html! { @for target in targets {
+        p { a.initial href={ (address::page(target)) "?" (searched(form)) } {
+            "Step through this model from its initial state, under " (target.rules_label())
+        } }
+    } }
 }

@@ -4,12 +4,11 @@
 use super::form::Form;
 use super::verdict;
 use crate::child::exit_with_parent;
+use fencepost_model::commands::check::Verdict;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::print_verbatim;
 use fencepost_model::plan::condition::{Plan, Scope};
-use fencepost_model::plan::properties::check;
 use fencepost_model::reachability::find;
-use fencepost_model::run;
 use maud::Markup;
 use serde_json::Value;
 use std::io;
@@ -27,13 +26,14 @@ pub(crate) fn run() -> Result<Exit, Failure> {
 }
 
 fn evaluate(form: &Form) -> Result<Markup, Failure> {
-    let (target, limits) = (form.target()?, form.limits()?);
+    let args = form.arguments()?;
     let Some(condition) = form.condition()? else {
-        let options = run::options(&target.title(), &limits, limits.thread_count(), true);
-        return verdict::of_check(&target, &check(&form.written()?, &target, &options)?);
+        return verdict::of_check(form, &Verdict::of(&args, |it| form.is_chosen(it))?);
     };
-    let plan = Plan::new(&condition, std::slice::from_ref(&target), Scope::Named)?;
-    Ok(verdict::of_find(&target, &find(&plan, &limits, true)?))
+    let targets = form.targets()?;
+    let plan = Plan::new(&condition, &targets, Scope::Named)?;
+    let outcome = find(&plan, &args.limits, true)?;
+    Ok(verdict::of_find(form, &targets, &plan, &outcome))
 }
 
 #[cfg(test)]
@@ -90,7 +90,7 @@ mod tests {
         let change = "end_txn.cell=tv2:ongoing:commit:current:INVALID_TXN_STATE";
         let page = verdict("stale-coordinator", change, "");
         assert!(
-            page.contains("Cause: The rule change") && !page.contains("[fault]"),
+            page.contains("Cause: </b>The rule change") && !page.contains("[fault]"),
             "{page}"
         );
     }

@@ -1,10 +1,18 @@
 'use strict';
 
-const [form, cancel, share, progress, verdict, addChange] =
-    ['form', 'cancel', 'share', 'progress', 'verdict', 'add-change'].map((id) => document.getElementById(id));
+const [form, cancel, share, progress, stale, verdict, change, addChange] =
+    ['form', 'cancel', 'share', 'progress', 'stale', 'verdict', 'change', 'add-change'].map((id) => document.getElementById(id));
 
 // The running search. Aborting its request makes the server kill it.
 let running = null;
+// The query of the latest search.
+let searched = null;
+
+const formQuery = () => new URLSearchParams(new FormData(form)).toString();
+
+function markStale() {
+    stale.hidden = searched === null || searched === formQuery();
+}
 
 async function* events(response) {
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
@@ -37,15 +45,16 @@ async function search() {
     running?.abort();
     const current = new AbortController();
     running = current;
-    const query = new URLSearchParams(new FormData(form));
-    share.href = `/ask?${query}&search`;
+    searched = formQuery();
+    markStale();
+    share.href = `/ask?${searched}&search`;
     share.hidden = false;
     window.history.replaceState(null, '', share.href);
     verdict.replaceChildren();
     progress.textContent = 'Starting';
     cancel.disabled = false;
     try {
-        await showEvents(query, current.signal);
+        await showEvents(searched, current.signal);
     } catch (error) {
         if (running === current) {
             progress.textContent = current.signal.aborted
@@ -64,10 +73,12 @@ form.addEventListener('submit', (event) => {
 });
 cancel.addEventListener('click', () => running?.abort());
 window.addEventListener('pagehide', () => running?.abort());
-addChange.addEventListener('change', () => {
+form.addEventListener('input', markStale);
+addChange.addEventListener('click', () => {
     const changes = form.elements.changes;
-    changes.value = `${changes.value.trim()}\n${addChange.value}`.trim();
-    addChange.value = '';
+    changes.value = `${changes.value.trim()}\n${change.value}`.trim();
+    change.value = '';
+    markStale();
 });
 
 if (new URLSearchParams(window.location.search).has('search')) {

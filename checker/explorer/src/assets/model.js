@@ -9,6 +9,8 @@
     const actions = byId('actions');
     /** The run whose view the page has. */
     let loaded = '';
+    /** The run that the page was opened for. */
+    let opened = '';
     /** Identifies the latest address, so that a slow response to an earlier one is dropped. */
     let visit = 0;
 
@@ -34,10 +36,11 @@
         return response;
     }
 
-    /** If exactly one action is enabled at the end of the run, Next takes it. */
+    /** If exactly one action is enabled at the end of a run that the user is building, Next takes it. A trace just ends. */
     function onlyAction() {
         const links = actions.querySelectorAll('a');
-        return links.length === 1 && !main.matches('.waiting') ? links[0] : null;
+        const isTrace = loaded === opened && opened !== '/0';
+        return links.length === 1 && !isTrace && !main.matches('.waiting') ? links[0] : null;
     }
 
     /** @param {number} step */
@@ -64,6 +67,7 @@
         if (loaded === '' && run === '/0') {
             actions.setAttribute('open', '');
         }
+        opened ||= run;
         loaded = run;
         actions.hidden = false;
         for (const format of ['html', 'trace']) {
@@ -74,12 +78,16 @@
 
     /** @param {string} state @param {{action: string, actionIndex: number, state?: string}[]} successors */
     function listActions(state, successors) {
+        const { run, step, last } = address();
         const enabled = successors.filter((successor) => successor.state !== undefined);
         actions.children[0].textContent = enabled.length > 0 ? `Enabled actions (${enabled.length})` : 'No action is enabled: this is a terminal state';
         actions.children[1].replaceChildren(...enabled.map((successor) => {
             const item = document.createElement('li');
             const link = item.appendChild(document.createElement('a'));
-            link.href = `#/steps${state}/${successor.actionIndex}`;
+            const next = `${state}/${successor.actionIndex}`;
+            // The action that the run takes next keeps the rest of the run.
+            const isOnRun = `${run}/`.startsWith(`${next}/`);
+            link.href = isOnRun ? `#/steps${run}?offset=${last - step - 1}` : `#/steps${next}`;
             link.textContent = successor.action;
             return item;
         }));

@@ -8,7 +8,9 @@ function textOf(row) {
 }
 
 function apply() {
-    const words = filter.value.toLowerCase().split(/\s+/).filter(Boolean);
+    // A ticket's pasted address stands for the ticket.
+    const query = filter.value.toLowerCase().replace(/\S+\/(kafka-\d+)\S*/g, '$1');
+    const words = query.split(/\s+/).filter(Boolean);
     let all = 0;
     for (const section of document.querySelectorAll('main > details')) {
         let shown = 0;

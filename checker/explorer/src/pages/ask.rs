@@ -30,6 +30,7 @@ pub(crate) fn ask(form: &Form) -> String {
                 }
                 section {
                     p #progress .hint role="status" { "The result appears here." }
+                    p #stale .warning role="status" hidden { "The form has changed since this result. Search again." }
                     div #verdict aria-live="polite" {}
                 }
             }
@@ -39,20 +40,20 @@ pub(crate) fn ask(form: &Form) -> String {
 }
 
 fn model(form: &Form) -> Markup {
-    let rules = Rule::all();
+    let (rules, rule_sets) = (Rule::all(), Form::rule_sets());
     // The rule set determines these two.
     let rules = rules.filter(|it| !matches!(it.key, "transaction_version" | "upgrade"));
     html! {
         label {
-            "Scenario" small { "The name of a built-in scenario, or the text of a scenario file." }
+            "Scenario" small { "The name of a built-in scenario, a defect or a ticket, or the text of a scenario file." }
             // HTML drops a newline at the start of a text area.
             textarea name="scenario" rows="11" spellcheck="false" required { "\n" (form.scenario) }
         }
         div.row {
             label { "Rule set" select name="rules" {
-                @for (name, _) in Form::RULE_SETS { option selected[name == form.rules] { (name) } }
+                @for name in &rule_sets { option selected[*name == form.rules] { (name) } }
                 // The search reports an unknown rule set. Omitting it here would silently select another.
-                @if Form::RULE_SETS.iter().all(|(name, _)| *name != form.rules) { option selected { (form.rules) } }
+                @if !rule_sets.contains(&form.rules) { option selected { (form.rules) } }
             } }
             label { "Mutant" input name="mutant" list="mutants" value=(form.mutant) placeholder="none"; }
             datalist #mutants { @for it in MUTANTS.iter() { option value=(it.id) { (it.description) } } }
@@ -61,9 +62,12 @@ fn model(form: &Form) -> Markup {
             "Rule changes" small { "One KEY=VALUE per line." }
             textarea name="changes" rows="2" spellcheck="false" { "\n" (form.changes) }
         }
-        select #add-change aria-label="Add a rule change" {
-            option value="" { "Add a rule change…" }
-            @for rule in rules { (values(rule)) }
+        div.row {
+            select #change aria-label="A rule change" {
+                option value="" { "Choose a rule change…" }
+                @for rule in rules { (values(rule)) }
+            }
+            button #add-change type="button" { "Add" }
         }
     }
 }

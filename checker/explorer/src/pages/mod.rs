@@ -7,7 +7,7 @@ mod problem;
 mod start;
 
 pub(crate) use ask::ask;
-pub(crate) use model::{defect, model, stop};
+pub(crate) use model::{Purpose, model};
 pub(crate) use pairs::pairs;
 pub(crate) use problem::Problem;
 pub(crate) use start::start;

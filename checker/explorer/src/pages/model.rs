@@ -1,6 +1,7 @@
 //! A model's page. Its script loads the view of the run that the address names, and the enabled actions from stateright's server.
 
-use super::{page, path_under, property, rules};
+use super::{page, path_under, property};
+use crate::ask::Form;
 use crate::tour::{self, STOPS};
 use fencepost_model::address;
 use fencepost_model::defects::Defect;
@@ -12,41 +13,48 @@ use maud::{Markup, html};
 /// Order matters: the second uses the first.
 const SCRIPTS: [&str; 2] = ["/assets/page.js", "/assets/model.js"];
 
-/// The page, with the property whose counterexample or the trace that it was opened for.
-pub(crate) fn model(
-    model: &Target,
-    property: Option<Id>,
-    trace: Option<(Option<&str>, Trace)>,
-) -> String {
-    let violated = property.or_else(|| trace.as_ref()?.1.violates());
-    page_of(model, violated, &about(model, property, trace))
+/// Why a model's page was opened.
+pub(crate) enum Purpose<'a> {
+    /// To step through the model, or to show the counterexample of a property.
+    Model(Option<Id>),
+    /// To show a trace, which has a name if it is among the saved ones.
+    Trace(Option<&'a str>, &'a Trace),
+    /// To show a defect that is reproduced on Kafka.
+    Defect(&'static Defect),
+    /// To show a stop of the tour, by its number.
+    Stop(usize),
 }
 
-/// The page for a defect that is reproduced on Kafka.
-pub(crate) fn defect(model: &Target, defect: &Defect) -> String {
-    let summary = defect.summary();
-    // The symptom is that of the defect's first result.
-    let is_first = Defect::numbered(defect.number).is_some_and(|first| std::ptr::eq(first, defect));
-    let text = if is_first {
-        summary.symptom
-    } else {
-        model.description()
-    };
-    let about = html! {
-        p.about { b { (summary.name) } " (defect " (summary.number) ", reproduced on Kafka 4.4.0). " (text) }
-    };
-    page_of(model, Some(defect.property), &about)
+impl Purpose<'_> {
+    fn violated(&self) -> Option<Id> {
+        match self {
+            Self::Model(property) => *property,
+            Self::Trace(_, trace) => trace.violates(),
+            Self::Defect(defect) => Some(defect.property),
+            Self::Stop(_) => None,
+        }
+    }
+
+    /// The name of the page. A scenario that has none takes that of what the page shows.
+    fn name(&self, model: &Target) -> String {
+        if !model.is_unnamed() {
+            return model.scenario.name.clone();
+        }
+        let name = match self {
+            Self::Defect(defect) => Some(defect.summary().name),
+            Self::Trace(name, _) => name.and_then(|it| it.rsplit('/').next()),
+            Self::Stop(number) => tour::stop(*number).map(|it| it.title),
+            Self::Model(_) => None,
+        };
+        name.unwrap_or("Your scenario").to_owned()
+    }
 }
 
-/// The page for a stop of the tour.
-pub(crate) fn stop(model: &Target, number: usize) -> String {
-    page_of(model, None, &guide(number))
-}
-
-fn page_of(model: &Target, violated: Option<Id>, about: &Markup) -> String {
+/// The page. `searched` is the search that has led to it, which may have been of a variant of this model.
+pub(crate) fn model(model: &Target, purpose: &Purpose, searched: Option<&Form>) -> String {
     let body = html! {
         body.model {
-            (head(model, violated, about))
+            (head(model, purpose, searched))
             p #problem hidden role="alert" {}
             dl #keys hidden { (help()) }
             main.waiting {
@@ -54,7 +62,8 @@ fn page_of(model: &Target, violated: Option<Id>, about: &Markup) -> String {
             }
         }
     };
-    page(&model.title(), &SCRIPTS, &body)
+    let title = format!("{} {}", purpose.name(model), model.rules_name());
+    page(&title, &SCRIPTS, &body)
 }
 
 /// Help for the keyboard shortcuts and the names used in steps.
@@ -74,17 +83,21 @@ fn help() -> Markup {
     }
 }
 
-fn head(model: &Target, violated: Option<Id>, about: &Markup) -> Markup {
-    let (entry, set) = (&model.scenario, model.rules);
+fn head(model: &Target, purpose: &Purpose, searched: Option<&Form>) -> Markup {
+    // The rule changes of a divergence are mostly those that both sides share.
+    let changes = match purpose {
+        Purpose::Trace(_, trace) if !trace.differences.is_empty() => Vec::new(),
+        _ => model.changed_rules(),
+    };
     html! {
         header {
             a.home href="/" { "Fencepost" }
-            h1 { (entry.name) " " span { (rules(set)) }
+            h1 { (purpose.name(model)) " " span { (model.rules_label()) }
                 @if let Some(mutant) = model.mutant { " " span.broken { (mutant.id) } }
-                @for change in model.changed_rules() { " " span.broken { (change) } } }
-            (tools(model, violated))
+                @for change in changes { " " span.broken { (change) } } }
+            (tools(model, purpose.violated(), searched))
             button #help type="button" title="Shortcuts and legend (?)" aria-label="Shortcuts and legend" { "?" }
-            (about)
+            (about(model, purpose))
             @let known = model.expected_violations();
             @if !known.is_empty() {
                 p.ways { "Known violations:" @for id in known { (property(model, id)) } }
@@ -94,12 +107,16 @@ fn head(model: &Target, violated: Option<Id>, about: &Markup) -> Markup {
 }
 
 /// Links to the run as a file, and to the same model in the search form and in stateright's own Explorer.
-fn tools(model: &Target, violated: Option<Id>) -> Markup {
+fn tools(model: &Target, violated: Option<Id>, searched: Option<&Form>) -> Markup {
     let stateright = path_under("/stateright", model);
+    let form = match searched {
+        Some(form) => format!("/ask?{}", form.query()),
+        None => path_under("/ask", model),
+    };
     html! {
         p.tools {
             span { "Download: " a #download-html download { "HTML page" } " · " a #download-trace download { "trace file" } }
-            a #ask href=(path_under("/ask", model)) title="Edit the scenario, change a rule or state a condition" { "Edit and search" }
+            a #ask href=(form) title="Edit the scenario, change a rule or state a condition" { "Edit and search" }
             span {
                 a #stateright href=(stateright) title="This scenario in stateright's own Explorer" { "stateright" }
                 @if let Some(id) = violated {
@@ -111,19 +128,32 @@ fn tools(model: &Target, violated: Option<Id>) -> Markup {
     }
 }
 
-/// Describes the property or trace that the page was opened for.
-fn about(model: &Target, property: Option<Id>, trace: Option<(Option<&str>, Trace)>) -> Markup {
+fn about(model: &Target, purpose: &Purpose) -> Markup {
+    match purpose {
+        Purpose::Model(property) => html! { p.about {
+            @if let Some(id) = property { b { (model.labels([id.name()])) ". " } }
+            (model.description())
+        } },
+        Purpose::Trace(name, trace) => html! { p.about {
+            (trace.description)
+            @if let Some(name) = name { " " a href={ "/trace/" (address::encode(name)) } { (name) } }
+        } },
+        Purpose::Defect(defect) => about_defect(model, defect),
+        Purpose::Stop(number) => guide(*number),
+    }
+}
+
+fn about_defect(model: &Target, defect: &Defect) -> Markup {
+    let summary = defect.summary();
+    // The symptom is that of the defect's first result.
+    let is_first = Defect::numbered(defect.number).is_some_and(|first| std::ptr::eq(first, defect));
+    let text = if is_first {
+        summary.symptom
+    } else {
+        model.description()
+    };
     html! {
-        p.about {
-            @if let Some((name, trace)) = trace {
-                (trace.description)
-                @if let Some(name) = name { " " a href={ "/trace/" (address::encode(name)) } { (name) } }
-            } @else if let Some(id) = property {
-                b { (model.labels([id.name()])) ". " } (model.description())
-            } @else {
-                (model.description())
-            }
-        }
+        p.about { b { (summary.name) } " (defect " (summary.number) ", reproduced on Kafka 4.4.0). " (text) }
     }
 }
 

@@ -81,7 +81,7 @@ fn defects() -> Markup {
 
 /// The filter also finds a defect by its number, and by the scenario, property and explanation of each result.
 fn defect_row(defect: &Summary) -> Markup {
-    let mut aliases = format!("defect {}", defect.number);
+    let mut aliases = format!("defect {} {}", defect.number, defect.argument());
     for result in DEFECTS
         .iter()
         .filter(|result| result.number == defect.number)

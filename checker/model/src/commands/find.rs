@@ -1,7 +1,6 @@
 //! `fencepost find`: the likeliest run that satisfies a condition.
 
 use crate::args::{Find, RulesArg, UserInputs};
-use crate::defects::Defect;
 use crate::exit::{Exit, Failure};
 use crate::model::{self, Model, SCENARIOS, Target};
 use crate::numbers::{count, several};
@@ -9,7 +8,6 @@ use crate::output::{bold, print_json, print_text};
 use crate::plan::condition::{Plan, Scope};
 use crate::reachability::{Found, Match, Outcome, Report, find};
 use crate::select::{self, Run};
-use crate::traces::Cause;
 use crate::traces::text::{self, NAMES};
 use crate::{idle, program, warnings};
 use fencepost_spec::condition::{Condition, EXAMPLES, ParseError};
@@ -30,45 +28,46 @@ pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
         .parse()
         .map_err(|error: ParseError| Failure::Usage(error.to_string()))?;
     let plan = plan(args, &condition)?;
-    let Outcome {
-        report,
-        found,
-        warnings,
-        idle,
-    } = find(&plan, &args.limits, progress)?;
-    let saved = found
-        .as_ref()
-        .map(|it| it.trace.save(args.traces.as_deref()));
-    let saved = saved.transpose()?.flatten();
+    let outcome = find(&plan, &args.limits, progress)?;
+    let is_found = outcome.found.is_some();
+    let saved = match &outcome.found {
+        Some(found) => found.trace.save(args.traces.as_deref())?,
+        None => None,
+    };
     if json {
-        let output = Output {
-            report,
-            saved,
-            warnings,
-            not_searched: plan.not_searched.iter().map(|it| it.title()).collect(),
-            idle: idle
-                .into_iter()
-                .map(|(target, idle)| IdleInRun {
-                    run: target.title(),
-                    idle,
-                })
-                .collect(),
-        };
-        print_json(found.is_some(), &output)?;
-    } else {
-        let mut out = describe(&report, found.as_ref(), args.verbose);
-        if found.is_none() {
-            out += &scope(&plan.assumed, &plan.not_searched);
-            out += &idle::warnings(idle.iter().map(|(target, it)| (target, it)));
-        }
-        out += &warnings::text(&warnings);
-        out.extend(saved.map(|path| format!("Saved:      {path}\n")));
-        let legend = found.as_ref().map(|_| {
-            format!("{NAMES}In a condition, P0 is P's first transaction, and P1 its second.\n")
+        let idle = outcome.idle.into_iter().map(|(target, idle)| IdleInRun {
+            run: target.title(),
+            idle,
         });
-        print_text(&(out + &legend.unwrap_or_default()))?;
+        let output = Output {
+            report: outcome.report,
+            saved,
+            warnings: outcome.warnings,
+            not_searched: plan.not_searched.iter().map(|it| it.title()).collect(),
+            idle: idle.collect(),
+        };
+        print_json(is_found, &output)?;
+    } else {
+        let mut out = describe(&outcome.report, outcome.found.as_ref(), args.verbose);
+        out += &caveats(&plan, &outcome);
+        out.extend(saved.map(|path| format!("Saved:      {path}, and its HTML page\n")));
+        if is_found {
+            out += NAMES;
+            out += "In a condition, P0 is P's first transaction, and P1 its second.\n";
+        }
+        print_text(&out)?;
     }
-    Ok(Exit::of_report(found.is_some()))
+    Ok(Exit::of_report(is_found))
+}
+
+/// The warnings and, if nothing was found, what the search has not covered.
+pub fn caveats(plan: &Plan, outcome: &Outcome) -> String {
+    let mut out = String::new();
+    if outcome.found.is_none() {
+        out += &scope(&plan.assumed, &plan.not_searched);
+        out += &idle::warnings(outcome.idle.iter().map(|(target, it)| (target, it)));
+    }
+    out + &warnings::text(&outcome.warnings)
 }
 
 #[derive(Serialize)]
@@ -171,7 +170,8 @@ pub fn result_text(report: &Report, found: Option<&Found>, verbose: bool) -> Str
     text
 }
 
-fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
+/// The condition, and its run or why there is none.
+pub fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
     let mut text = format!("{}\n", bold(&report.heading));
     let within = format!(
         "{} and {} states",
@@ -213,21 +213,14 @@ fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
         target.rules_name(),
         target.description()
     );
-    // A defect's own condition need not name a property.
-    let property = run.sought.or(Defect::found_in(trace).map(|it| it.property));
-    if let Some(cause) = property.and_then(|id| Cause::of(target, id, run)) {
-        text += &text::cause(&cause);
-    }
+    text.extend(replay.cause.as_ref().map(text::cause));
+    let property = replay.violation(trace);
     text += &match verbose {
         true => text::full(run, found.loop_start),
-        false => text::brief(run, None),
+        false => text::brief(run, property),
     };
     text.extend(found.ending().map(|it| format!("  {it}\n")));
-    text.extend(
-        run.sought
-            .or(trace.violates())
-            .map(|id| text::harm(run, id)),
-    );
+    text.extend(property.map(|id| text::harm(run, id)));
     if !verbose {
         let (program, arguments) = (program::name(), &found.arguments);
         let _ = writeln!(text, "\nAll steps:  {program} find {arguments} --verbose");

@@ -1,6 +1,6 @@
 //! One module for each command.
 
-mod check;
+pub mod check;
 mod coverage;
 mod export;
 pub mod find;

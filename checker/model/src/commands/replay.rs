@@ -4,7 +4,7 @@ use crate::exit::{Exit, Failure};
 use crate::output::{bold, print_report, property_names};
 use crate::plan::properties::omitted;
 use crate::reports::{self, Destination};
-use crate::traces::{Cause, NotEnabled, Replay, Trace, replay, text};
+use crate::traces::{NotEnabled, Replay, Trace, replay, text};
 use crate::{builtin_traces, names, wrap};
 use fencepost_junit::{Case, Outcome, Verdict};
 use fencepost_spec_models::trace_file::Expect;
@@ -74,10 +74,11 @@ pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
                 error.enabled.join("\n    ")
             ),
             Ok(run) => {
-                text::all_steps(&run.execution, trace.loop_start()) + &conclusion(&trace, run)
+                let steps = text::all_steps(&run.execution, trace.loop_start());
+                steps + &text::differences(&trace) + &conclusion(&trace, run)
             }
         };
-        let (heading, title) = (bold(&wrap::lines(report.story)), trace.target.title());
+        let (heading, title) = (bold(&wrap::lines(report.story)), trace.subject());
         Ok(format!(
             "{heading}\n  {title}, {} steps\n{body}",
             report.steps
@@ -111,9 +112,7 @@ fn conclusion(trace: &Trace, replay: &Replay) -> String {
         text += &wrap::after("  Not checked: ", &format!("{omitted}."));
     }
     if let Some(id) = replay.violation(trace) {
-        if let Some(cause) = Cause::of(&trace.target, id, run) {
-            text += &text::cause(&cause);
-        }
+        text.extend(replay.cause.as_ref().map(text::cause));
         text += &text::harm(run, id);
     }
     text

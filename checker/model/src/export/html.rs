@@ -1,94 +1,86 @@
 //! A trace as HTML: the view that the Explorer shows, and one page with that view which needs neither Fencepost nor a network.
 
-use super::chart::Chart;
 use super::drawing::drawing;
 use super::palette;
-use super::svg::svg;
 use super::timeline::timeline;
 use super::variables::variables;
-use crate::traces::{Cause, Execution, ProducerIds, Replay, Trace, key_steps, text};
-use fencepost_spec::properties::Kind;
+use crate::traces::{Difference, Replay, Trace};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 /// The style and the script that [`view`] needs.
 pub const STYLE: &str = include_str!("page.css");
 pub const SCRIPT: &str = include_str!("page.js");
 
-/// The text about a counterexample.
-struct Explanation {
-    /// The violated property, the cause and the harm.
-    summary: Markup,
-    details: Markup,
-}
-
-fn explanation(trace: &Trace, replay: &Replay) -> Option<Explanation> {
-    let run = &replay.execution;
-    let id = replay.violation(trace)?;
-    let cause = Cause::of(&trace.target, id, run);
-    let summary = html! {
-        h3 { (crate::output::violation_title(&run.invariants, id)) }
-        @if let Some(cause) = &cause {
-            p { b { "Cause: " } (cause.text) "."
-                @for name in &cause.references { " " (reference(name)) }
-                @if let Some(defect) = cause.defect { " " (defect) } }
+/// What a run shows: its divergence, or else the violated property with its cause and harm. `None` if it has neither.
+pub fn summary(trace: &Trace, replay: &Replay) -> Option<Markup> {
+    if !trace.differences.is_empty() {
+        return Some(divergence(trace));
+    }
+    let (run, id) = (&replay.execution, replay.violation(trace)?);
+    Some(html! {
+        h3 { (crate::output::violation_title(&run.invariants, id)) " under " (trace.target.rules_label()) }
+        @if let Some(cause) = &replay.cause {
+            p {
+                b { "Cause: " } span.cause { (cause.text) (references(&cause.references)) "." }
+                @for note in cause.notes() { " " span.about-cause { (note) } }
+            }
         }
         @if let Some(harm) = run.harm(id) {
             p.harm { b { "Harm: " } (harm.text) }
             @if let Some(consequence) = &harm.consequence { p { b { "Then: " } (consequence) } }
         }
-    };
-    let details = html! {
-        @if let Some(mechanism) = cause.as_ref().and_then(|cause| cause.mechanism) { p { b { "Why: " } (mechanism) } }
-        @if let Some(setting) = &run.setting { p { b { "Setting: " } (setting) } }
-        p { b { "Property: " } (crate::output::statement(&run.invariants, id)) }
-    };
-    Some(Explanation { summary, details })
-}
-
-/// The explanation of a counterexample and a chart of its key steps, without a script; `None` if the run is not a counterexample.
-pub fn cause(trace: &Trace, replay: &Replay) -> Option<Markup> {
-    let (run, id) = (&replay.execution, replay.violation(trace)?);
-    let (explanation, shown) = (explanation(trace, replay)?, key_steps(run, Some(id)));
-    Some(html! {
-        (explanation.summary)
-        p.hint {
-            "Key steps: " (shown.len()) " of " (run.steps.len()) ". "
-            @if let Some(ending) = text::ending(trace, id.row().kind == Kind::Liveness) { (ending) " " }
-            (text::NAMES)
-        }
-        div.sequence { (PreEscaped(svg(&Chart::excerpt(run, &shown), "Key steps", "cause"))) }
-        (explanation.details)
     })
 }
 
-/// A table of the transaction log's entries; `None` unless one of them has several producer IDs.
-pub fn producer_ids(run: &Execution) -> Option<Markup> {
-    let history = ProducerIds::history(run);
-    (!history.is_empty()).then(|| html! {
-        table.producer-ids {
-            caption { "Producer IDs in the transaction log" }
-            thead { tr { th { "Step" } @for name in ProducerIds::COLUMNS { th { (name) } } } }
-            tbody { @for (step, entry) in &history {
-                tr data-step=(step) { td { (step) } @for cell in entry.cells() { td { (cell) } } }
+fn divergence(trace: &Trace) -> Markup {
+    html! {
+        table.differences {
+            caption { "Step " (trace.lines.len()) " on both sides. The chart and the drawing show the model." }
+            thead { tr { @for heading in Difference::HEADINGS { th { (heading) } } } }
+            tbody { @for difference in &trace.differences {
+                tr { th scope="row" { (difference.subject) } td { (difference.model) } td { (difference.implementation) } }
             } }
         }
+    }
+}
+
+/// The background of a counterexample's [`summary`].
+fn details(trace: &Trace, replay: &Replay) -> Option<Markup> {
+    let (run, id) = (&replay.execution, replay.violation(trace)?);
+    Some(html! {
+        @if let Some(mechanism) = replay.cause.as_ref().and_then(|cause| cause.mechanism) { p { b { "Why: " } (mechanism) } }
+        @if let Some(setting) = &run.setting { p { b { "Setting: " } (setting) } }
+        p { b { "Property: " } (crate::output::statement(&run.invariants, id)) }
     })
 }
 
-fn reference(name: &str) -> Markup {
-    html! {
-        @if name.starts_with("KAFKA-") {
-            a href={ "https://issues.apache.org/jira/browse/" (name) } { (name) }
-        } @else { "(" (name) ")" }
-    }
+fn references(names: &[&str]) -> Markup {
+    html! { @if !names.is_empty() {
+        " (" @for (at, name) in names.iter().enumerate() {
+            @if at > 0 { ", " }
+            @if name.starts_with("KAFKA-") {
+                a href={ "https://issues.apache.org/jira/browse/" (name) } { (name) }
+            } @else { (name) }
+        } ")"
+    } }
+}
+
+pub fn state(trace: &Trace, replay: &Replay) -> Markup {
+    let model = trace.target.model();
+    html! { @if let Some(world) = palette::system(&model) { (drawing(world, trace, replay)) } }
 }
 
 /// A run's explanation, its chart, and its state at the selected step, which is the last until [`SCRIPT`] selects another.
 pub fn view(trace: &Trace, replay: &Replay) -> Markup {
     let model = trace.target.model();
-    let (world, explanation) = (palette::system(&model), explanation(trace, replay));
+    let (world, steps) = (palette::system(&model), trace.lines.len());
     html! {
-        @if let Some(explanation) = &explanation { section #cause { (explanation.summary) } }
+        @if let Some(summary) = summary(trace, replay) {
+            section #cause {
+                @if steps > 0 { b.later data-from="0" data-to=(steps - 1) hidden { "Later, by step " (steps) ":" } }
+                (summary)
+            }
+        }
         section #steps {
             div.bar {
                 button #first type="button" title="The first state (Home)" aria-label="The first state" { "⇤" }
@@ -102,14 +94,25 @@ pub fn view(trace: &Trace, replay: &Replay) -> Markup {
         }
         section #state {
             @if let Some(world) = world { (drawing(world, trace, replay)) }
-            @if let Some(explanation) = &explanation { div #why { (explanation.details) } }
+            @if let Some(details) = details(trace, replay) { div #why { (details) } }
             details #variables open[world.is_none()] { summary { "All variables" } (variables(&replay.execution)) }
         }
     }
 }
 
+/// A trace's scenario and rules. If the scenario has no name, its defect or its description stands in.
+fn title(trace: &Trace, replay: &Replay) -> String {
+    let target = &trace.target;
+    if !target.is_unnamed() {
+        return trace.subject();
+    }
+    let defect = replay.cause.as_ref().and_then(|cause| cause.defect);
+    let name = defect.map_or(trace.description.as_str(), |it| it.summary().name);
+    format!("{} ({})", name.trim_end_matches('.'), target.rules_name())
+}
+
 pub fn page(trace: &Trace, replay: &Replay) -> String {
-    let title = trace.target.title();
+    let title = title(trace, replay);
     let page = html! {
         (DOCTYPE)
         html lang="en" {

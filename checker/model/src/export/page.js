@@ -4,7 +4,8 @@
 const Viewer = (() => {
     const SVG = 'http://www.w3.org/2000/svg';
     let current = 0;
-    let showsAll = false;
+    // The entry of the browser's history keeps this choice across a reload.
+    let showsAll = window.history.state?.showsAll === true;
     /** What selects a step for the user. The Explorer replaces it, to keep the step in the address. */
     let go = select;
 
@@ -53,6 +54,7 @@ const Viewer = (() => {
             row.classList.toggle('ahead', numberOf(row) > current);
             row.ariaCurrent = numberOf(row) === current ? 'step' : null;
         }
+        window.history.replaceState({ showsAll }, '');
         byId('where').textContent = `Step ${current} of ${last}`;
         /** @type {HTMLInputElement} */ (byId('all')).checked = showsAll;
         for (const [id, end] of Object.entries({ first: 0, back: 0, forth: last, last })) {

@@ -32,6 +32,10 @@ pub(super) fn timeline(world: Option<&System>, trace: &Trace, replay: &Replay) -
     let actors = BTreeSet::from_iter(rows.flat_map(|row| row.sender.iter().chain([&row.actor])));
     let lane = |actor: &Actor| actors.iter().take_while(|other| **other != actor).count();
     let is_terminal = violation.is_some_and(|id| id.row().kind == Kind::Liveness);
+    let mark = match trace.differences.is_empty() {
+        true => "◆ defect",
+        false => "≠ divergence",
+    };
     html! {
         div.lanes { @for actor in &actors { span { (actor.title()) } } }
         ol.rows {
@@ -53,7 +57,7 @@ pub(super) fn timeline(world: Option<&System>, trace: &Trace, replay: &Replay) -
                         }
                     }
                     @for (index, remark) in step.remarks().iter().enumerate() {
-                        p.remark { @if index == 0 && step.shows_defect() { b.tag.defect { "◆ defect" } " " } (remark) }
+                        p.remark { @if index == 0 && step.shows_defect() { b.tag.defect { (mark) } " " } (remark) }
                     }
                     @if !step.violates.is_empty() {
                         p.violated { @for id in &step.violates { span { (violation_title(&run.invariants, *id)) } " " } }

@@ -142,13 +142,6 @@ impl Target {
         })
     }
 
-    /// The same model without the mutant and the rule changes.
-    pub(crate) fn unmodified_model(&self) -> AnyModel {
-        dispatch!(Source, &self.scenario.source, |entry, M| {
-            M::unmodified(entry, self).into_any()
-        })
-    }
-
     /// The same model with each of the rules that repair the known violations.
     pub(crate) fn repaired_models(&self) -> Vec<AnyModel> {
         dispatch!(Source, &self.scenario.source, |_, M| {

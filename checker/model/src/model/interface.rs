@@ -34,17 +34,6 @@ pub trait Catalogued: Model {
 
     fn build(entry: &Self::Entry, target: &Target) -> Self;
 
-    /// The same model without the target's mutant and rule changes.
-    fn unmodified(entry: &Self::Entry, target: &Target) -> Self {
-        Self::build(
-            entry,
-            &Target {
-                mutant: None,
-                ..target.clone()
-            },
-        )
-    }
-
     /// The same model with each of the rules that repair the target's known violations.
     fn repaired(_: &Target) -> Vec<Self> {
         Vec::new()

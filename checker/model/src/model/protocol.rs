@@ -67,16 +67,6 @@ impl Catalogued for System {
         model
     }
 
-    fn unmodified(entry: &Entry, target: &Target) -> Self {
-        Self::build(
-            &entry.without_settings(),
-            &Target {
-                mutant: None,
-                ..target.clone()
-            },
-        )
-    }
-
     fn repaired(target: &Target) -> Vec<Self> {
         let Some((entry, rules)) = target.entry() else {
             return Vec::new();

@@ -122,6 +122,25 @@ impl Target {
         Ok(self.edited(|entry| entry.with_settings(settings)))
     }
 
+    /// The same scenario and rule set with exactly this mutant and these rule changes.
+    pub fn with_changes(&self, mutant: Option<&'static Mutant>, settings: &[Setting]) -> Self {
+        let mut target = self.clone();
+        if settings != self.settings() {
+            target = self.edited(|entry| entry.without_settings().with_settings(settings));
+        }
+        target.mutant = mutant;
+        target
+    }
+
+    /// A target of the protocol model without the causes of its known violations. A user who declares violations states no cause.
+    pub fn remedied(&self) -> Option<Self> {
+        let (entry, rules) = self.entry()?;
+        if entry.has_line("breaks") {
+            return None;
+        }
+        Some(self.with_lines(&known_violations::remedy(entry, rules)?))
+    }
+
     pub fn with_faults(&self, budgets: Budgets) -> Self {
         self.edited(|entry| entry.with_budgets(budgets))
     }
@@ -184,6 +203,23 @@ impl Target {
         entry.map_or(self.rules_word(), |it| it.rules_name(self.rules))
     }
 
+    /// Its rules in a sentence or a heading: `TV1` and `TV2` only for those of Kafka's release, and otherwise [their name](Self::rules_name).
+    pub fn rules_label(&self) -> &'static str {
+        if self.rules_name() != self.rules.name() {
+            return self.rules_name();
+        }
+        match self.rules {
+            RuleSet::Tv1 => "TV1",
+            RuleSet::Tv2 => "TV2",
+            RuleSet::Upgrade => "TV1 to TV2",
+        }
+    }
+
+    /// Whether it is a scenario that its author has not named.
+    pub fn is_unnamed(&self) -> bool {
+        self.scenario.name == "written"
+    }
+
     /// The scenario's own invariants.
     pub fn invariants(&self) -> &[Invariant] {
         self.scenario.entry().map_or(&[], Entry::invariants)
@@ -203,10 +239,21 @@ impl Target {
         self.mutant.map(|mutant| mutant.id)
     }
 
+    /// Its rule changes.
+    pub fn settings(&self) -> &[Setting] {
+        self.scenario.entry().map_or(&[], Entry::settings)
+    }
+
     /// The changed rules, as `KEY=VALUE`.
     pub fn changed_rules(&self) -> Vec<String> {
-        let settings = self.scenario.entry().into_iter().flat_map(Entry::settings);
-        settings.map(ToString::to_string).collect()
+        self.settings().iter().map(ToString::to_string).collect()
+    }
+
+    /// The part of its [modification](Self::modification) that a target without a mutant lacks.
+    pub fn changes_beyond(&self, other: &Self) -> Option<String> {
+        let mut settings = self.settings().to_vec();
+        settings.retain(|setting| !other.settings().contains(setting));
+        self.with_changes(self.mutant, &settings).modification()
     }
 
     /// The mutant's id and the changed rules; `None` under the unmodified rules.

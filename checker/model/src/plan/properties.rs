@@ -22,7 +22,7 @@ pub(crate) struct Search {
 }
 
 /// The result of one search.
-pub struct Checked {
+pub(crate) struct Checked {
     pub target: Target,
     pub searched: Searched,
     pub comparison: Comparison,
@@ -77,19 +77,8 @@ fn on_cycles(target: &Target) -> Option<Target> {
     })
 }
 
-/// Runs all searches of a target, breadth first and in memory.
-pub fn check(
-    written: &Target,
-    target: &Target,
-    options: &Options,
-) -> Result<Vec<Checked>, Failure> {
-    let method = Method::IN_MEMORY;
-    let searches = searches(written, target, &method);
-    searches.iter().map(|it| it.run(&method, options)).collect()
-}
-
-/// The violations that [`check`] finds, without its comparison and coverage. It stops once the `wanted` property is decided. The
-/// statistics are those of the first search.
+/// The counterexamples that `fencepost check` reports. It stops once the `wanted` property is decided. The statistics are those of
+/// the first search.
 pub fn violations(
     target: &Target,
     wanted: Option<Id>,
@@ -99,10 +88,10 @@ pub fn violations(
         stop_when: wanted.map_or(0, |id| id.bit().into()),
         ..options
     };
-    let mut all = search(target, None, &options)?;
+    let mut all = compared(target, wanted, &options)?;
     let is_open = wanted.is_none_or(|id| WITH_LASSOS.contains(&id) && all.trace(id).is_none());
     if let Some(target) = on_cycles(target).filter(|_| is_open && all.stats.incomplete.is_none()) {
-        let mut cycles = search(&target, None, &options)?;
+        let mut cycles = compared(&target, wanted, &options)?;
         cycles
             .counterexamples
             .retain(|lasso| all.trace(lasso.property).is_none());
@@ -114,6 +103,18 @@ pub fn violations(
         all.stats.incomplete.get_or_insert(reason);
     }
     Ok(all)
+}
+
+/// One search, in which a known violation hides none that a user's edit causes.
+fn compared(target: &Target, wanted: Option<Id>, options: &Options) -> Result<Searched, Failure> {
+    let mut searched = search(target, None, options)?;
+    if target.mutant.is_some() || idle::is_possible(target) {
+        let found = &mut searched.counterexamples;
+        found.retain(|it| wanted.is_none_or(|id| it.property == id));
+        let baseline = baseline(&target.with_mutant(None)?);
+        Comparison::of(target, &baseline, &mut searched, Some(options))?;
+    }
+    Ok(searched)
 }
 
 /// The properties that the model leaves unchecked in some states, if the `wanted` one is among them.

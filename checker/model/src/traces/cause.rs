@@ -1,6 +1,9 @@
-//! Why a property is violated, according to the catalogues.
+//! Why a trace violates a property. The trace alone decides that, so every command and page names the same cause.
 
-use super::execution::Execution;
+use super::changes::{NeededChanges, holds_without_changes};
+use super::file::Trace;
+use super::known_defects::{defect_in, has_known_cause, under_kafkas_rules, waiver_of};
+use super::run::Run;
 use crate::defects::Defect;
 use crate::model::{Mutant, Target};
 use fencepost_spec::properties::Id;
@@ -20,32 +23,124 @@ pub struct Cause {
     pub mechanism: Option<&'static str>,
     /// The known defect that it is.
     pub defect: Option<&'static Defect>,
+    pub blame: Blame,
+    /// The mutant and the rule changes without which the same steps violate the property too.
+    pub harmless: Option<String>,
+}
+
+/// Whether a violation is due to a mutant or a rule change.
+#[derive(Clone, Debug)]
+pub enum Blame {
+    /// It needs neither.
+    Unchanged,
+    /// It needs these changes, and no known cause.
+    Change(String),
+    /// Its steps need both a change and a known cause, which may be this defect.
+    Either(Option<&'static Defect>),
+}
+
+/// What the steps of a counterexample are compared with, to find those at which its cause takes effect.
+pub(super) enum Contrast {
+    /// These steps without the known defect, or else without the scenario's known cause.
+    Repair(Box<Run>),
+    /// The target without the changes that the text names.
+    Unchanged(Target, String),
+    Nothing,
 }
 
 impl Cause {
-    /// The known defect that explains the run, or the mutant or rule change if it affected the run, or the scenario's known cause.
-    pub fn of(target: &Target, property: Id, run: &Execution) -> Option<Self> {
-        if let Some(defect) = run.defect(property) {
-            return Some(Self::of_defect(defect, target, property));
-        }
-        let diverges = run.diverges();
-        let known = Self::known(target, property).filter(|_| !diverges);
-        if known.is_some() || !diverges && target.mutant.is_none() {
-            return known;
-        }
-        let mut cause = Self::of_modification(target)?;
-        // One mutant can lead to different harms.
-        if cause.mechanism.is_some()
-            && let Some(mutant) = target.mutant
+    /// `None` if nothing known explains the violation.
+    pub fn of(trace: &Trace, property: Id) -> Option<Self> {
+        Self::with_contrast(&Run::of(trace), property).0
+    }
+
+    pub(super) fn with_contrast(run: &Run, property: Id) -> (Option<Self>, Contrast) {
+        let target = &run.trace.target;
+        if let Some(kafka) = under_kafkas_rules(run, property)
+            && let Some(defect) = defect_in(&kafka, property)
         {
-            let key = format!("{} {}", mutant.id, property.name());
-            cause.mechanism = mechanism(&key).or(cause.mechanism);
+            let mut cause = Self::of_defect(defect, &kafka.trace.target, property);
+            cause.harmless = target.changes_beyond(&kafka.trace.target);
+            return (Some(cause), Contrast::Repair(Box::new(kafka)));
         }
-        Some(cause)
+        let Some(changes) = target.modification() else {
+            return Self::of_unchanged(run, property);
+        };
+        if let Some(same) = run.counterpart(&target.with_changes(None, &[]), property) {
+            let (cause, contrast) = Self::of_unchanged(&same, property);
+            let mut cause = cause.unwrap_or_else(|| Self::new("No known defect explains it", &[]));
+            cause.harmless = Some(changes);
+            return (Some(cause), contrast);
+        }
+        let needed = NeededChanges::of(run, property);
+        let mut cause = Self::of_changes(&needed, property);
+        let suspect = defect_in(run, property);
+        let known = match suspect {
+            Some(defect) => Some(Self::of_defect(defect, target, property)),
+            None if needs_known_cause(run, property) => Self::known(target, property),
+            None => None,
+        };
+        if let Some(known) = known
+            && !holds_without_changes(run, property)
+        {
+            let text = format!("Either {}, or this known one: {}", needed.text, known.text);
+            cause = Self {
+                blame: Blame::Either(suspect),
+                ..Self::new(&text, &known.references)
+            };
+        }
+        (
+            Some(cause),
+            Contrast::Unchanged(needed.without, needed.text),
+        )
+    }
+
+    /// For a run under unchanged rules that shows no defect of the catalogue.
+    fn of_unchanged(run: &Run, property: Id) -> (Option<Self>, Contrast) {
+        let known = Self::known(&run.trace.target, property);
+        if known.is_some() && needs_known_cause(run, property) {
+            return (known, Contrast::Repair(Box::new(run.clone())));
+        }
+        let text = match (waiver_of(run, property), known) {
+            (Some(why), _) => format!("Expected in this scenario: {why}"),
+            (None, Some(_)) => {
+                "Not the scenario's known one, which this trace does not need".into()
+            }
+            (None, None) => return (None, Contrast::Nothing),
+        };
+        (Some(Self::new(&text, &[])), Contrast::Nothing)
+    }
+
+    fn of_changes(needed: &NeededChanges, property: Id) -> Self {
+        let mut cause = match needed.mutant {
+            Some(mutant) if needed.text == mutant.id => {
+                // One mutant can lead to different harms.
+                let for_property = mechanism(&format!("{} {}", mutant.id, property.name()));
+                let mut cause = Self::from(mutant);
+                cause.mechanism = for_property.or(cause.mechanism);
+                cause
+            }
+            Some(_) => Self::new(&format!("The mutant {}", needed.text), &[]),
+            None => Self::new(&format!("The rule change {}", needed.text), &[]),
+        };
+        if let Some(repairs) = &needed.repairs {
+            cause.text += &format!(", once a known cause is removed with {repairs}");
+        }
+        cause.blame = Blame::Change(needed.text.clone());
+        cause
+    }
+
+    /// The sentences that follow the cause: the defect's name, and the changes that are not to blame.
+    pub fn notes(&self) -> Vec<String> {
+        let mut notes = Vec::from_iter(self.defect.map(ToString::to_string));
+        if let Some(changes) = &self.harmless {
+            notes.push(format!("The same steps violate it without {changes}."));
+        }
+        notes
     }
 
     /// A defect in the words of the target's scenario if that is about it, and otherwise in those of the catalogue.
-    pub fn of_defect(defect: &'static Defect, target: &Target, property: Id) -> Self {
+    fn of_defect(defect: &'static Defect, target: &Target, property: Id) -> Self {
         let remedy = target
             .entry()
             .map(|(entry, rules)| known_violations::remedy(entry, rules));
@@ -70,19 +165,6 @@ impl Cause {
         cause.mechanism = cause.mechanism.or_else(|| of_catalogue().mechanism);
         cause.defect = Some(defect);
         cause
-    }
-
-    /// The target's mutant or rule change. With both, either may be the cause.
-    pub fn of_modification(target: &Target) -> Option<Self> {
-        let change = target.modification()?;
-        Some(match target.mutant {
-            Some(mutant) if change == mutant.id => mutant.into(),
-            Some(_) => Self::new(
-                &format!("{change}; check each alone to tell them apart"),
-                &[],
-            ),
-            None => Self::new(&format!("The rule change {change}"), &[]),
-        })
     }
 
     /// Why the unmodified rules violate the property, if they are known to.
@@ -134,8 +216,20 @@ impl Cause {
             references: references.to_vec(),
             mechanism: None,
             defect: None,
+            blame: Blame::Unchanged,
+            harmless: None,
         }
     }
+}
+
+/// Whether the run stops violating the property once its scenario's known cause is removed. True if nothing can remove that.
+fn needs_known_cause(run: &Run, property: Id) -> bool {
+    let target = &run.trace.target;
+    if target.entry().is_none() {
+        return has_known_cause(run);
+    }
+    let remedied = target.remedied();
+    remedied.is_none_or(|remedied| run.counterpart(&remedied, property).is_none())
 }
 
 /// The entry of `mechanisms.txt` for a mutant or a scenario.

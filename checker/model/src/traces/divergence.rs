@@ -1,97 +1,59 @@
-//! What a step would do without a mutant, a rule change or a known defect.
+//! How the model and the implementation differ in a trace's last step.
+//!
+//! A trace file has each difference as a comment, so it remains an ordinary trace of the model.
 
-use super::execution::result_text;
-use crate::model::Model;
-use crate::notation::{Event, Row};
-use fencepost_spec::trace::changes;
+use crate::wrap::{self, COLUMNS};
+use serde::{Deserialize, Serialize};
+use std::fmt;
 
-/// Enough to show both what a step stores and what it sends.
-const MAX_ROWS: usize = 2;
+/// What begins the line of a difference. A JSON object follows.
+const PREFIX: &str = "# differs: ";
 
-/// A remark on a step that `change` affects; `None` if the step would be the same without it.
-pub(super) fn divergence<M: Model>(
-    model: &M,
-    unmodified: &M,
-    change: &str,
-    action: M::Action,
-    [before, after]: [&M::State; 2],
-) -> Option<String> {
-    let next = unmodified.next_state(before, action);
-    if next.as_ref() == Some(after) {
-        return None;
-    }
-    if let Some(result) = unmodified.result(before, &action)
-        && Some(result) != model.result(before, &action)
-    {
-        return Some(format!(
-            "without {change}, the request would be {}",
-            result_text(result)
-        ));
-    }
-    let Some(next) = next else {
-        return Some(format!(
-            "without {change}, this step would not be allowed here"
-        ));
-    };
-    let actual = model.event(&action, [before, after]);
-    let correct = unmodified.event(&action, [before, &next]);
-    Some(
-        match (extra_rows(&correct, &actual), extra_rows(&actual, &correct)) {
-            (Some(rows), None) => format!("without {change}, this would follow: {rows}"),
-            (Some(rows), Some(_)) => format!("without {change}, this would happen instead: {rows}"),
-            (None, Some(rows)) => format!("only because of {change}: {rows}"),
-            (None, None) => hidden_difference::<M>(change, after, &next),
-        },
-    )
+/// The remark on the last step.
+pub(super) const REMARK: &str = "the model and the implementation differ here";
+
+/// A message or a field that differs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Difference {
+    /// The name of the field, or the sender and the recipient of the message.
+    pub subject: String,
+    pub model: String,
+    pub implementation: String,
 }
 
-/// For a step whose rows are the same either way.
-fn hidden_difference<M: Model>(change: &str, actual: &M::State, correct: &M::State) -> String {
-    let [actual, correct] = [actual, correct].map(|state| M::facts(state));
-    let differences = changes(&actual, &correct);
-    let Some(fact) = differences.iter().find(|fact| !fact.is_message()) else {
-        return format!("{change} takes effect here");
-    };
-    let value = fact.after.as_deref().unwrap_or("absent");
-    format!(
-        "without {change}, \"{} {}\" would be {value}",
-        fact.actor, fact.field
-    )
+impl Difference {
+    /// The column headings of a table of differences.
+    pub const HEADINGS: [&str; 3] = ["What differs", "Model", "Implementation"];
+
+    /// The differences in the text of a trace file.
+    pub(super) fn all_in(text: &str) -> Vec<Self> {
+        let rows = text.lines().filter_map(|it| it.strip_prefix(PREFIX));
+        rows.filter_map(|it| serde_json::from_str(it).ok())
+            .collect()
+    }
+
+    pub fn cells(&self) -> [&str; 3] {
+        [&self.subject, &self.model, &self.implementation]
+    }
+
+    /// A table for the terminal. A cell that is too wide continues on the next line.
+    pub fn table(differences: &[Self]) -> String {
+        let mut rows = vec![Self::HEADINGS];
+        rows.extend(differences.iter().map(Self::cells));
+        let widest = |column: usize| rows.iter().map(|row| row[column].len()).max();
+        let mut widths = [0, 1, 2].map(|column| widest(column).unwrap_or(0));
+        // Two spaces precede each column.
+        while widths.iter().sum::<usize>() + 6 > COLUMNS {
+            *widths.iter_mut().max().expect("three columns") -= 1;
+        }
+        rows.iter().map(|row| wrap::columns(row, &widths)).collect()
+    }
 }
 
-/// For a change that only removes steps: the last step of the run after which the unmodified model has one more, and that one.
-pub(super) fn missing_step<M: Model>(
-    model: &M,
-    unmodified: &M,
-    states: &[M::State],
-) -> Option<(usize, Row)> {
-    states[1..]
-        .iter()
-        .enumerate()
-        .rev()
-        .find_map(|(at, state)| {
-            let possible = model.successors(state);
-            let (action, _) = unmodified
-                .successors(state)
-                .into_iter()
-                .find(|(action, _)| possible.iter().all(|(other, _)| other != action))?;
-            Some((at, unmodified.headline(&action)))
-        })
-}
-
-/// Rows of `event` that `other` lacks. Bookkeeping counts only if nothing else differs.
-fn extra_rows(event: &Event, other: &Event) -> Option<String> {
-    let is_extra = |row: &&Row| {
-        other
-            .rows()
-            .all(|known| (&known.actor, &known.text) != (&row.actor, &row.text))
-    };
-    let mut rows = Vec::from_iter(event.rows().filter(is_extra));
-    if rows.is_empty() {
-        return None;
+/// Its line in a trace file.
+impl fmt::Display for Difference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let fields = serde_json::to_string(self).map_err(|_| fmt::Error)?;
+        write!(f, "{PREFIX}{fields}")
     }
-    if rows.iter().any(|row| !row.is_internal()) {
-        rows.retain(|row| !row.is_internal());
-    }
-    Some(Vec::from_iter(rows.iter().take(MAX_ROWS).map(ToString::to_string)).join("; "))
 }

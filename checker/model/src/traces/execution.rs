@@ -1,6 +1,5 @@
 //! A run of any model, described as events, facts and changes. All text and charts are rendered from it.
 
-use crate::defects::Defect;
 use crate::harm::{Harm, History};
 use crate::model::Model;
 use crate::notation::{Event, Meaning, Row};
@@ -30,10 +29,6 @@ pub struct Execution {
     pub blamed: Vec<(Id, String, u8)>,
     /// The harm of each violation, including that of a cycle. Only a replay computes them.
     pub(super) harms: Vec<(Id, Harm)>,
-    /// The known defect that explains each violation, if one does. Only a replay computes them.
-    pub(super) defects: Vec<(Id, &'static Defect)>,
-    /// The violated property that the condition of `find` names.
-    pub sought: Option<Id>,
 }
 
 pub struct Step {
@@ -91,8 +86,6 @@ impl Execution {
             steps,
             actors: states.iter().filter_map(M::actors).cloned().collect(),
             harms: Vec::new(),
-            defects: Vec::new(),
-            sought: None,
             setting: model.setting(),
             invariants: model.invariants().to_vec(),
             blamed: blamed.collect(),
@@ -133,12 +126,6 @@ impl Execution {
     pub fn harm(&self, property: Id) -> Option<&Harm> {
         let (_, harm) = self.harms.iter().find(|(id, _)| *id == property)?;
         Some(harm)
-    }
-
-    /// The known defect that explains the violation of this property.
-    pub fn defect(&self, property: Id) -> Option<&'static Defect> {
-        let (_, defect) = self.defects.iter().find(|(id, _)| *id == property)?;
-        Some(defect)
     }
 
     /// The evidence for the harm of a violated property. `states` are those that the run was built from.

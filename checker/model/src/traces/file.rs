@@ -1,5 +1,6 @@
 //! Reads and writes trace files.
 
+use super::divergence::Difference;
 use crate::exit::Failure;
 use crate::file_kind::{begins_recording, is_scenario, scenario_hint};
 use crate::model::{self, MUTANTS, Model, Target};
@@ -19,6 +20,8 @@ pub struct Trace {
     pub expect: Expect,
     /// The actions, each with its line number.
     pub lines: Vec<(usize, String)>,
+    /// For a divergence: how the implementation differs from the model in the last step.
+    pub differences: Vec<Difference>,
 }
 
 impl Trace {
@@ -29,6 +32,7 @@ impl Trace {
             target: target.clone(),
             expect,
             lines: (1..).zip(lines).collect(),
+            differences: Vec::new(),
         }
     }
 
@@ -39,6 +43,7 @@ impl Trace {
             target,
             expect: Expect::Holds,
             lines: Vec::new(),
+            differences: Vec::new(),
         }
     }
 
@@ -86,7 +91,16 @@ impl Trace {
             target,
             expect: expect?,
             lines,
+            differences: Difference::all_in(text),
         })
+    }
+
+    /// Its scenario and rules. The rule changes of a divergence are mostly those that both sides share, so it omits them.
+    pub fn subject(&self) -> String {
+        match self.differences.is_empty() {
+            true => self.target.title(),
+            false => self.target.with_changes(self.target.mutant, &[]).title(),
+        }
     }
 
     pub fn actions(&self) -> Vec<String> {
@@ -141,9 +155,13 @@ impl fmt::Display for Trace {
         writeln!(f, "rules: {}", self.target.rules_word())?;
         writeln!(f, "mutant: {}", self.target.mutant_id().unwrap_or("none"))?;
         writeln!(f, "expect: {}\n", self.expect)?;
-        self.lines
-            .iter()
-            .try_for_each(|(_, it)| writeln!(f, "{it}"))
+        for (_, line) in &self.lines {
+            writeln!(f, "{line}")?;
+        }
+        for difference in &self.differences {
+            writeln!(f, "{difference}")?;
+        }
+        Ok(())
     }
 }
 

@@ -5,15 +5,14 @@
 
 use super::file::Trace;
 use super::path::Path;
+use super::run::Run;
 use crate::defects::{CATALOGUE, DEFECTS, Defect};
-use crate::model::{AnyModel, Model, Target};
+use crate::model::{Model, Target};
 use crate::notation::Event;
 use fencepost_spec::properties::Id;
 use fencepost_spec::rules::Client;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec_models::scenarios::Edit;
 use fencepost_spec_models::scenarios::waiver;
-use fencepost_spec_models::trace_file::Expect;
 
 impl Defect {
     /// The defect for whose condition `find` has found this trace.
@@ -30,51 +29,60 @@ impl Defect {
 
 /// The known defect that explains why a trace violates a property. It has none if the violation needs a mutant or a changed rule.
 pub fn known_defect(trace: &Trace, property: Id) -> Option<&'static Defect> {
-    let (path, _) = Path::of(&trace.target.model(), trace);
-    let (_, defect) = known_defects(trace, &path, &[property]).pop()?;
-    Some(defect)
+    let run = under_kafkas_rules(&Run::of(trace), property)?;
+    defect_in(&run, property)
 }
 
-/// The violated properties that a known defect explains, each with that defect. `path` is the trace in its own model.
-pub(super) fn known_defects(
-    trace: &Trace,
-    path: &Path,
-    violated: &[Id],
-) -> Vec<(Id, &'static Defect)> {
+/// The same steps without the mutant and the rule changes that Kafka lacks, if they still violate the property.
+pub(super) fn under_kafkas_rules(run: &Run, property: Id) -> Option<Run> {
+    let kafka = kafkas_rules(&run.trace.target);
+    if kafka.modification() == run.trace.target.modification() {
+        return Some(run.clone());
+    }
+    run.counterpart(&kafka, property)
+}
+
+/// The defect that a run needs in order to violate the property, whatever else it needs.
+pub(super) fn defect_in(run: &Run, property: Id) -> Option<&'static Defect> {
     // The catalogue says nothing about a user's invariant, even if a defect's repair would prevent the trace.
-    let violated = &Vec::from_iter(violated.iter().copied().filter(|id| !id.is_invariant()));
-    if violated.is_empty() {
-        return Vec::new();
+    if property.is_invariant() {
+        return None;
     }
-    let Some(kafka) = without_changes(&trace.target) else {
-        let explain = |id: &Id| Some((*id, of_other_model(&trace.target, *id, path)?));
-        return violated.iter().filter_map(explain).collect();
-    };
-    // Kafka's rules may allow the same steps, but with other effects.
-    if Path::along(path, &kafka.model(), trace).states != path.states {
-        return Vec::new();
+    match run.trace.target.entry() {
+        Some(_) => Evidence::new(run).defect(property),
+        None => of_other_model(run, property),
     }
-    Evidence::new(trace, path, &kafka).defects(violated)
 }
 
 /// The other models have fixed scenarios, each with at most one known cause, and say which steps are that cause.
-fn of_other_model(target: &Target, property: Id, path: &Path) -> Option<&'static Defect> {
-    let model = target.model();
-    let is_cause =
-        |at: usize| model.is_known_cause(&path.states[at], &path.actions[at], &path.states[at + 1]);
-    let is_known = target.mutant.is_none()
-        && target.known_violations().contains(&property)
-        && (0..path.actions.len()).any(is_cause);
+fn of_other_model(run: &Run, property: Id) -> Option<&'static Defect> {
+    let target = &run.trace.target;
+    if !target.known_violations().contains(&property) || !has_known_cause(run) {
+        return None;
+    }
     let mut defects = CATALOGUE.iter();
-    defects.find(|defect| is_known && defect.scenario == target.scenario.name)
+    defects.find(|defect| defect.scenario == target.scenario.name)
+}
+
+/// Whether a run of another model than the protocol model has a step that causes its known violations.
+pub(super) fn has_known_cause(Run { model, path, .. }: &Run) -> bool {
+    let Path { actions, states } = path;
+    (0..actions.len()).any(|at| model.is_known_cause(&states[at], &actions[at], &states[at + 1]))
+}
+
+/// Why Kafka does not promise the property after the faults that a run has, such as an operator's marker.
+pub(super) fn waiver_of(run: &Run, property: Id) -> Option<&'static str> {
+    let (entry, rules) = run.trace.target.entry()?;
+    let mut scenario = entry.scenario(rules);
+    scenario.budgets = run.faults()?;
+    waiver(&scenario, property)
 }
 
 /// A counterexample in the protocol model.
 struct Evidence<'a> {
-    trace: &'a Trace,
-    path: &'a Path,
-    target: Target,
-    /// The properties that it violates under the target's rules, as a mask.
+    run: &'a Run,
+    target: &'a Target,
+    /// The properties that it violates, as a mask.
     violated: u32,
     /// The text of each step.
     steps: Vec<String>,
@@ -89,45 +97,39 @@ struct Effect {
 }
 
 impl<'a> Evidence<'a> {
-    fn new(trace: &'a Trace, path: &'a Path, target: &Target) -> Self {
-        let model = target.model();
-        let steps = (0..path.actions.len()).map(|at| text_of(&path.event(&model, at)));
+    fn new(run: &'a Run) -> Self {
+        let Run { model, path, .. } = run;
+        let steps = (0..path.actions.len()).map(|at| text_of(&path.event(model, at)));
         Self {
-            trace,
-            path,
-            target: target.clone(),
-            violated: violations(trace, &model, path),
+            run,
+            target: &run.trace.target,
+            violated: run.violations_along(model, path),
             steps: steps.collect(),
         }
     }
 
     /// A trace can need several defects. The most specific one names it, and among equals the first to strike.
-    fn defects(&self, properties: &[Id]) -> Vec<(Id, &'static Defect)> {
+    fn defect(&self, property: Id) -> Option<&'static Defect> {
+        if waiver_of(self.run, property).is_some() {
+            return None;
+        }
         let text = self.steps.concat();
         let shows = |defect| Some((defect, self.effect_of_repairing(defect, &text)?));
-        let shown = Vec::from_iter(CATALOGUE.iter().filter_map(shows));
-        let explain = |id: Id| {
-            let prevents = |(defect, effect): &&(&Defect, Effect)| {
-                let only = &defect.signs.only_violates;
-                effect.prevented & id.bit() != 0 && (only.is_empty() || only.contains(&id))
-            };
-            let (defect, _) = shown
-                .iter()
-                .filter(prevents)
-                .min_by_key(|(defect, effect)| {
-                    let has_property =
-                        |it: &Defect| it.number == defect.number && it.property == id;
-                    let is_reproduced = defect.summary().is_reproduced();
-                    (
-                        !is_reproduced,
-                        !CATALOGUE.iter().any(has_property),
-                        effect.at,
-                    )
-                })?;
-            Some((id, *defect))
+        let prevents = |(defect, effect): &(&Defect, Effect)| {
+            let only = &defect.signs.only_violates;
+            effect.prevented & property.bit() != 0 && (only.is_empty() || only.contains(&property))
         };
-        let promised = properties.iter().copied().filter(|id| !self.is_waived(*id));
-        promised.filter_map(explain).collect()
+        let rank = |(defect, effect): &(&Defect, Effect)| {
+            let has_property = |it: &Defect| it.number == defect.number && it.property == property;
+            (
+                !defect.summary().is_reproduced(),
+                !CATALOGUE.iter().any(has_property),
+                effect.at,
+            )
+        };
+        let shown = CATALOGUE.iter().filter_map(shows);
+        let (defect, _) = shown.filter(prevents).min_by_key(rank)?;
+        Some(defect)
     }
 
     /// `None` if the trace lacks the defect's signs. `text` is that of all steps.
@@ -160,8 +162,8 @@ impl<'a> Evidence<'a> {
     /// `None` if every violation survives the repair.
     fn effect_of(&self, repair: &str) -> Option<Effect> {
         let model = self.target.with_lines(repair).model();
-        let path = Path::along(self.path, &model, self.trace);
-        let prevented = self.violated & !violations(self.trace, &model, &path);
+        let path = Path::along(&self.run.path, &model, &self.run.trace);
+        let prevented = self.violated & !self.run.violations_along(&model, &path);
         if prevented == 0 {
             return None;
         }
@@ -169,35 +171,12 @@ impl<'a> Evidence<'a> {
         let at = (0..path.actions.len()).take_while(is_same).count();
         Some(Effect { at, prevented })
     }
-
-    /// Whether Kafka does not promise the property after the faults that this trace has, such as an operator's marker.
-    fn is_waived(&self, property: Id) -> bool {
-        let last = self.path.states.last().and_then(AnyModel::actors);
-        let Some(((entry, rules), last)) = self.target.entry().zip(last) else {
-            return false;
-        };
-        let mut scenario = entry.scenario(rules);
-        scenario.budgets = scenario.budgets.spent(*last.budgets);
-        waiver(&scenario, property).is_some()
-    }
 }
 
-/// The properties that a model violates with the trace, as a mask; none if it has not taken every step.
-fn violations(trace: &Trace, model: &AnyModel, Path { actions, states }: &Path) -> u32 {
-    if actions.len() < trace.lines.len() {
-        return 0;
-    }
-    let at_end = model.final_violations(&states[actions.len()]);
-    match trace.expect {
-        Expect::Lasso(id, _) if model.confirms(&trace.expect, actions, states) => at_end | id.bit(),
-        _ => at_end,
-    }
-}
-
-/// A target of the protocol model without its mutant, and with only the rule changes that leave it a model of Kafka.
-pub(super) fn without_changes(target: &Target) -> Option<Target> {
-    let (entry, rules) = target.entry()?;
-    let mut settings = entry.settings().to_vec();
+/// A target without its mutant, and with only the rule changes that leave it a model of Kafka.
+fn kafkas_rules(target: &Target) -> Target {
+    let rules = target.rules;
+    let mut settings = target.settings().to_vec();
     settings.retain(|setting| {
         let setting = setting.to_string();
         // These lift or add an assumption, or are a broker's setting. Under TV2, the Java producer's sender thread really does not
@@ -207,11 +186,7 @@ pub(super) fn without_changes(target: &Target) -> Option<Target> {
             || setting.starts_with("verification=")
             || setting == "client.end_waits_for_registration=off" && rules == RuleSet::Tv2
     });
-    let entry = entry.without_settings().with_settings(&settings);
-    Some(Target {
-        fair: target.fair,
-        ..(entry, rules).into()
-    })
+    target.with_changes(None, &settings)
 }
 
 /// Every row of a step, one per line.
@@ -261,10 +236,9 @@ mod tests {
         let mut named = BTreeSet::new();
         for (name, trace, property) in planted_bugs() {
             if trace.target.entry().is_some() {
-                let (path, _) = Path::of(&trace.target.model(), &trace);
-                let defects = Evidence::new(&trace, &path, &trace.target).defects(&[property]);
+                let defect = defect_in(&Run::of(&trace), property);
                 let mutant = trace.target.mutant_id().expect(name);
-                named.extend(defects.iter().map(|(_, it)| (mutant, it.summary().name)));
+                named.extend(defect.map(|it| (mutant, it.summary().name)));
             }
         }
         // This mutant only removes the client's protection against that very defect, so the name is right.

@@ -2,6 +2,7 @@
 
 mod causality;
 mod cause;
+mod changes;
 mod consequence;
 mod divergence;
 mod execution;
@@ -10,15 +11,18 @@ mod key_steps;
 mod known_defects;
 mod path;
 mod producer_ids;
+mod remarks;
 mod replay;
+mod run;
 #[cfg(test)]
 mod tests;
 pub mod text;
 
-pub use cause::Cause;
+pub use cause::{Blame, Cause};
+pub use divergence::Difference;
 pub use execution::{Execution, Step};
 pub use file::{Trace, write};
 pub use key_steps::key_steps;
 pub use known_defects::known_defect;
 pub use producer_ids::ProducerIds;
-pub use replay::{NotEnabled, Replay, from_choices, replay};
+pub use replay::{NotEnabled, Replay, from_choices, replay, replay_states};

@@ -3,10 +3,14 @@
 use super::file::Trace;
 use crate::model::{AnyAction, AnyModel, AnyState, Model};
 use crate::notation::Event;
-use fencepost_spec::trace::position_of_line;
+use fencepost_spec::trace::{Line, position_of_line};
 use stateright::Model as _;
 use std::iter;
 
+/// The fields that say what a step does. A rule that changes only the others has not changed the step.
+const DECISIVE: [&str; 6] = ["from", "broker", "partition", "state", "result", "error"];
+
+#[derive(Clone)]
 pub(super) struct Path {
     pub actions: Vec<AnyAction>,
     /// The initial state, then the state after each action.
@@ -42,6 +46,21 @@ impl Path {
         path
     }
 
+    /// Takes the steps of `other` for as long as the model has them, even if a rule has changed a detail of their messages.
+    pub(super) fn like(other: &Self, model: &AnyModel) -> Self {
+        let mut path = Self::start(model);
+        for wanted in &other.actions {
+            let mut successors = model.successors(&path.states[path.actions.len()]);
+            let exact = successors.iter().position(|(action, _)| action == wanted);
+            let Some(at) = exact.or_else(|| most_similar(wanted, &successors)) else {
+                break;
+            };
+            let (action, state) = successors.swap_remove(at);
+            path.push(action, state);
+        }
+        path
+    }
+
     fn start(model: &AnyModel) -> Self {
         Self {
             actions: Vec::new(),
@@ -68,6 +87,27 @@ impl Path {
     pub(super) fn event(&self, model: &AnyModel, at: usize) -> Event {
         model.event(&self.actions[at], [&self.states[at], &self.states[at + 1]])
     }
+}
+
+/// The position of the action that differs from `wanted` in the fewest fields, and in no decisive one.
+fn most_similar(wanted: &AnyAction, successors: &[(AnyAction, AnyState)]) -> Option<usize> {
+    let wanted = AnyModel::line(wanted);
+    let is_same_step = |line: &Line| {
+        (&line.actor, &line.verb) == (&wanted.actor, &wanted.verb)
+            && DECISIVE
+                .iter()
+                .all(|key| line.field(key) == wanted.field(key))
+    };
+    let lines = successors.iter().map(|(action, _)| AnyModel::line(action));
+    let candidates = lines.enumerate().filter(|(_, line)| is_same_step(line));
+    let differences = |line: &Line| {
+        let fields = line.fields.iter().chain(&wanted.fields);
+        fields
+            .filter(|(key, _)| line.field(key) != wanted.field(key))
+            .count()
+    };
+    let (at, _) = candidates.min_by_key(|(_, line)| differences(line))?;
+    Some(at)
 }
 
 pub(super) fn lines(successors: &[(AnyAction, AnyState)]) -> Vec<String> {

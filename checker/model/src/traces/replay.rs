@@ -1,16 +1,17 @@
 //! Runs a trace on its model.
 
 use super::causality::mark_overtaken;
+use super::cause::{Cause, Contrast};
 use super::consequence::consequence;
-use super::divergence::{divergence, missing_step};
+use super::divergence;
 use super::execution::Execution;
 use super::file::Trace;
-use super::known_defects::{has_phrases, known_defects, text_of, without_changes};
 use super::path::{Path, lines};
-use crate::defects::Defect;
+use super::remarks::{mark_changes, mark_defect};
+use super::run::Run;
 use crate::exit::Failure;
 use crate::harm::Harm;
-use crate::model::{AnyModel, AnyState, Model, Target};
+use crate::model::{AnyAction, AnyModel, AnyState, Model, Target};
 use fencepost_spec::properties::{Id, WITH_LASSOS};
 use fencepost_spec_models::trace_file::Expect;
 use serde::Serialize;
@@ -25,6 +26,8 @@ pub struct Replay {
     pub choices: Vec<usize>,
     /// Whether the run shows what the trace's header claims.
     pub as_expected: bool,
+    /// The cause of its [violation](Self::violation), if one is known.
+    pub cause: Option<Cause>,
 }
 
 impl Replay {
@@ -52,19 +55,60 @@ impl From<NotEnabled> for Failure {
 }
 
 pub fn replay(trace: &Trace) -> Result<Replay, NotEnabled> {
-    let model = &trace.target.model();
-    let (path, choices) = Path::of(model, trace);
-    let Path { actions, states } = &path;
-    if let Some((line, text)) = trace.lines.get(actions.len()) {
+    let model = trace.target.model();
+    let (path, choices) = Path::of(&model, trace);
+    let taken = path.actions.len();
+    if let Some((line, text)) = trace.lines.get(taken) {
         return Err(NotEnabled {
             line: *line,
-            step: actions.len() + 1,
+            step: taken + 1,
             action: text.clone(),
-            enabled: lines(&model.successors(&states[actions.len()])),
+            enabled: lines(&model.successors(&path.states[taken])),
         });
     }
+    let run = Run {
+        trace: trace.clone(),
+        model,
+        path,
+    };
+    let (mut replay, contrast) = explained(&run);
+    replay.choices = choices;
+    let Path { actions, states } = &run.path;
+    mark_overtaken(&run.model, actions, states, &mut replay.execution);
+    let defect = replay.cause.as_ref().and_then(|cause| cause.defect);
+    let execution = &mut replay.execution;
+    match contrast {
+        // Both sides share the rule changes and the defects, so those would only distract.
+        _ if !trace.differences.is_empty() => {
+            if let Some(last) = execution.steps.last_mut() {
+                last.defect = Some(divergence::REMARK.to_owned());
+            }
+        }
+        Contrast::Repair(unchanged) => mark_defect(&unchanged, defect, execution),
+        Contrast::Unchanged(target, changes) => mark_changes(&run, &target, &changes, execution),
+        Contrast::Nothing => {}
+    }
+    Ok(replay)
+}
+
+/// The trace of states that are already computed, and as much of its replay as the last state's drawing and explanation need.
+pub fn replay_states(
+    target: &Target,
+    actions: Vec<AnyAction>,
+    states: Vec<AnyState>,
+) -> (Trace, Replay) {
+    let (model, path) = (target.model(), Path { actions, states });
+    let trace = Trace::new::<AnyModel>(target, claim(target, &model, &path, None), &path.actions);
+    let run = Run { trace, model, path };
+    let (replay, _) = explained(&run);
+    (run.trace, replay)
+}
+
+/// A run's steps, harms and cause, without its choices and without remarks on the steps.
+fn explained(run: &Run) -> (Replay, Contrast) {
+    let Run { trace, model, path } = run;
+    let Path { actions, states } = path;
     let mut execution = Execution::of(model, actions, states);
-    mark_overtaken(model, actions, states, &mut execution);
     let as_expected = match &trace.expect {
         Expect::Holds => execution.violated.is_empty(),
         Expect::Violates(ids) => ids.iter().all(|id| execution.violated.contains(id)),
@@ -75,98 +119,25 @@ pub fn replay(trace: &Trace) -> Result<Replay, NotEnabled> {
         .violates()
         .filter(|id| as_expected && !execution.violated.contains(id));
     let violated = Vec::from_iter(execution.violated.iter().copied().chain(on_cycle));
-    execution.defects = known_defects(trace, &path, &violated);
-    execution.harms = harms(model, trace, &path, &execution, &violated);
+    execution.harms = harms(model, trace, path, &execution, &violated);
     let mut replay = Replay {
         execution,
         states: states.clone(),
-        choices,
+        choices: Vec::new(),
         as_expected,
+        cause: None,
     };
-    let violation = replay.violation(trace);
-    let run = &mut replay.execution;
-    let defect = violation.and_then(|id| run.defect(id));
-    if defect.is_none() && trace.target.modification().is_some() {
-        mark_modification(model, &trace.target, &path, run);
-    } else if defect.is_some()
-        || !run.violated.is_empty() && !violation.is_some_and(Id::is_invariant)
-    {
-        mark_defect(model, &trace.target, defect, &path, run);
-    }
-    Ok(replay)
-}
-
-/// Remarks on the steps that a mutant or rule change affects.
-fn mark_modification(
-    model: &AnyModel,
-    target: &Target,
-    Path { actions, states }: &Path,
-    run: &mut Execution,
-) {
-    let mut modification = target.modification().unwrap_or_default();
-    // A list of rules would drown the remark.
-    if target.mutant.is_none() && target.changed_rules().len() > 2 {
-        modification = "the rule changes".to_owned();
-    }
-    let unmodified = target.unmodified_model();
-    for (at, step) in run.steps.iter_mut().enumerate() {
-        step.divergence = divergence(
-            model,
-            &unmodified,
-            &modification,
-            actions[at],
-            [&states[at], &states[at + 1]],
-        );
-    }
-    if !run.diverges()
-        && let Some((at, row)) = missing_step(model, &unmodified, states)
-    {
-        run.steps[at].defect = Some(format!("without {modification}, this could follow: {row}"));
-    }
-}
-
-/// Remarks on the first and the last step at which the defect strikes, or else the known cause of the scenario.
-fn mark_defect(
-    model: &AnyModel,
-    target: &Target,
-    defect: Option<&Defect>,
-    Path { actions, states }: &Path,
-    run: &mut Execution,
-) {
-    // Some repairs change only the step that shows the symptom.
-    if let Some((phrases, remark)) = defect.and_then(|defect| defect.signs.mark)
-        && let Some(step) =
-            (run.steps.iter_mut()).rfind(|step| has_phrases(&text_of(&step.event), phrases))
-    {
-        step.defect = Some(remark.to_owned());
-        return;
-    }
-    let mut mark = |remark: &dyn Fn(usize) -> Option<String>| {
-        let mut remarks = (0..actions.len()).filter_map(|at| Some((at, remark(at)?)));
-        for (at, remark) in [remarks.next(), remarks.next_back()].into_iter().flatten() {
-            run.steps[at].defect = Some(remark);
+    let target = &trace.target;
+    let (cause, contrast) = match (replay.violation(trace), target.modification()) {
+        (Some(property), _) => Cause::with_contrast(run, property),
+        (None, Some(changes)) => {
+            let unchanged = target.with_changes(None, &[]);
+            (None, Contrast::Unchanged(unchanged, changes))
         }
+        (None, None) => (None, Contrast::Nothing),
     };
-    mark(&|at| {
-        let is_cause = model.is_known_cause(&states[at], &actions[at], &states[at + 1]);
-        is_cause.then(|| "the defect takes effect here".to_owned())
-    });
-    let repair = defect.and_then(|defect| defect.signs.repairs.first());
-    let repaired = match repair.zip(without_changes(target)) {
-        Some((repair, kafka)) => vec![kafka.with_lines(repair).model()],
-        None => target.repaired_models(),
-    };
-    for repaired in repaired {
-        mark(&|at| {
-            divergence(
-                model,
-                &repaired,
-                "the defect",
-                actions[at],
-                [&states[at], &states[at + 1]],
-            )
-        });
-    }
+    replay.cause = cause;
+    (replay, contrast)
 }
 
 fn harms(
@@ -196,7 +167,15 @@ pub fn from_choices(target: &Target, choices: &[usize], preferred: Option<Id>) -
         actions.push(action);
         states.push(state);
     }
-    let last = states.last()?;
+    let path = Path { actions, states };
+    let expect = claim(target, &model, &path, preferred);
+    Some(Trace::new::<AnyModel>(target, expect, &path.actions))
+}
+
+/// What a path violates, `preferred` first.
+fn claim(target: &Target, model: &AnyModel, path: &Path, preferred: Option<Id>) -> Expect {
+    let Path { actions, states } = path;
+    let last = &states[actions.len()];
     let ranked = |mut ids: Vec<Id>| {
         let expected = target.expected_violations();
         ids.sort_by_key(|id| (Some(*id) != preferred, !expected.contains(id)));
@@ -206,10 +185,9 @@ pub fn from_choices(target: &Target, choices: &[usize], preferred: Option<Id>) -
     let lasso = ranked(WITH_LASSOS.to_vec())
         .into_iter()
         .flat_map(|id| starts.clone().map(move |at| Expect::Lasso(id, at)))
-        .find(|claim| model.confirms(claim, &actions, &states));
-    let expect = lasso.unwrap_or_else(|| match model.final_violations(last) {
+        .find(|claim| model.confirms(claim, actions, states));
+    lasso.unwrap_or_else(|| match model.final_violations(last) {
         0 => Expect::Holds,
         mask => Expect::Violates(ranked(Id::in_mask(mask).collect())),
-    });
-    Some(Trace::new::<AnyModel>(target, expect, &actions))
+    })
 }

@@ -1,6 +1,7 @@
 //! A run as numbered steps, for the terminal.
 
 use super::cause::Cause;
+use super::divergence::Difference;
 use super::execution::{Execution, Step};
 use super::file::Trace;
 use super::key_steps::key_steps;
@@ -71,7 +72,7 @@ fn producer_ids(run: &Execution) -> String {
 
 /// The key steps.
 pub fn brief(run: &Execution, property: Option<Id>) -> String {
-    let shown = key_steps(run, property.or(run.sought)).into_iter();
+    let shown = key_steps(run, property).into_iter();
     setting(run) + &String::from_iter(shown.map(|at| numbered(at, &run.steps[at])))
 }
 
@@ -89,8 +90,16 @@ pub fn cause(cause: &Cause) -> String {
             .mechanism
             .map(|mechanism| wrap::after("  Why: ", mechanism)),
     );
-    text.extend(cause.defect.map(|it| wrap::after("  ", &it.to_string())));
+    text.extend(cause.notes().iter().map(|note| wrap::after("  ", note)));
     text
+}
+
+/// The table of a divergence, which follows its last step. Empty for any other trace.
+pub fn differences(trace: &Trace) -> String {
+    if trace.differences.is_empty() {
+        return String::new();
+    }
+    format!("\n{}\n", Difference::table(&trace.differences))
 }
 
 /// The closing paragraph of a counterexample.

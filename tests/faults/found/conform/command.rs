@@ -1,4 +1,4 @@
-//! `faulty-conform FAULT`: `fencepost conform` without arguments, on an implementation with one fault enabled.
+//! `faulty-conform FAULT [ARGUMENT...]`: `fencepost conform`, on an implementation with one fault enabled.
 
 use std::env;
 use std::process::ExitCode;
@@ -18,5 +18,6 @@ fn main() -> ExitCode {
     let fault = faults.find(|it| format!("{it:?}") == name);
     let fault = *fault.expect("a listed fault");
     fault::INITIAL.set(fault).expect("set only here");
-    execute(&Arguments::parse_from(["fencepost", "conform"])).expect("a verdict")
+    let command = ["fencepost", "conform"].map(str::to_owned).into_iter();
+    execute(&Arguments::parse_from(command.chain(env::args().skip(2)))).expect("a verdict")
 }

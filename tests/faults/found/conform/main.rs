@@ -49,3 +49,21 @@ fn it_exits_with_1_if_only_the_implementation_lets_a_batch_overtake() {
     assert_eq!(output.status.code(), Some(1), "{report}");
     assert!(report.contains("connections-overtake"), "{report}");
 }
+
+#[test]
+fn the_page_of_a_bug_marks_one_step_and_has_a_row_for_each_difference() {
+    for (fault, scenario, row) in [
+        ("RetriedCommitRefused", "retry-once", "coordinator -&gt; P"),
+        ("MarkerLeavesOpen", "smoke", "p0 last stable offset"),
+    ] {
+        let directory = format!("{}/{fault}", env!("CARGO_TARGET_TMPDIR"));
+        let arguments = [scenario, "--rules", "tv1", "--traces", &directory];
+        let output = conform(fault).args(arguments).output().expect("it starts");
+        let report = String::from_utf8_lossy(&output.stdout);
+        assert_eq!(report.matches(" ^ ").count(), 1, "{report}");
+        let name = format!("{directory}/{}_tv1.html", scenario.replace('-', "_"));
+        let page = std::fs::read_to_string(name).expect("a page");
+        assert_eq!(page.matches("class=\"tag defect\"").count(), 1, "{report}");
+        assert!(page.contains(&format!(">{row}</th>")), "{report}");
+    }
+}

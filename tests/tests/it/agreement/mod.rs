@@ -3,6 +3,7 @@
 //!
 //! The ignored test starts from `FENCEPOST_SEED`, searches larger scenarios, and runs a round for every five of `FENCEPOST_SCALE` (100).
 
+mod causes;
 mod conditions;
 mod properties;
 mod subject;
@@ -36,6 +37,11 @@ fn generated_questions_have_one_verdict() {
 }
 
 #[test]
+fn generated_rule_changes_have_one_cause() {
+    causes::round(1, 8);
+}
+
+#[test]
 fn questions_about_connections_have_one_verdict() {
     let _cores = cpu::reserve(1);
     let (explorer, mut random) = (Explorer::start(&[]), Rng::with_seed(1));
@@ -49,7 +55,10 @@ fn questions_about_connections_have_one_verdict() {
 fn many_generated_questions_have_one_verdict() {
     let number = |name, default| std::env::var(name).map_or(default, |it| it.parse().expect(name));
     let (first, scale): (u64, u64) = (number("FENCEPOST_SEED", 2), number("FENCEPOST_SCALE", 100));
-    (first..first + scale.div_ceil(5)).for_each(|seed| round(seed, 10_000));
+    for seed in first..first + scale.div_ceil(5) {
+        round(seed, 10_000);
+        causes::round(seed, 4);
+    }
 }
 
 /// These are too rare for a quick round to draw: two livelocks, a late callback, and records that a crash loses.

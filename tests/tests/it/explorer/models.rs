@@ -45,19 +45,19 @@ fn each_known_tv2_violation_shows_its_cause() {
         ("operator", "S1", "abort marker"),
         ("two-phase", "S7", "Produce fails with INVALID_TXN_STATE"),
         ("bump-retry", "S7", "EndTxn fails with PRODUCER_FENCED"),
-        ("stale-coordinator", "S7", "is elected [fault]"),
+        ("stale-coordinator", "S7", "is elected"),
         ("fsync-never-power-cut", "S1", "loses power"),
         ("group-deleted-topic-by-name", "S6", "deletes topic"),
-        ("compaction-replica", "S2", "is compacted [fault]"),
+        ("compaction-replica", "S2", "is compacted"),
         ("replicas-unclean", "L1", "from outside the ISR"),
         ("replicas-compaction", "S2", "compacts its log"),
     ] {
         let cause = view(
             &explorer,
             &format!("/at/{scenario}/tv2/none/{property}"),
-            "cause",
+            "view",
         );
-        for expected in ["Cause: ", "Harm: ", "fault-band", evidence] {
+        for expected in ["Cause: ", "Harm: ", "⚡ fault", evidence] {
             assert!(
                 cause.contains(expected),
                 "{scenario} lacks {expected}: {cause}"
@@ -71,7 +71,7 @@ fn a_mutant_of_the_shards_shows_the_election_that_loses_its_decision() {
     let cause = view(
         &Explorer::start(&[]),
         "/at/shards-elections/tv2/H01/S3",
-        "cause",
+        "view",
     );
     assert!(cause.contains("elects a leader"), "{cause}");
 }
@@ -137,14 +137,66 @@ fn an_exported_page_escapes_the_description_and_is_accepted_as_a_trace() {
     assert_eq!(succeeds(&["export", path, "--format", "html"]), page);
 }
 
+/// The file that `conform` saves is a divergence for every command that opens it.
 #[test]
-fn a_divergence_is_saved_with_a_page_that_names_the_difference() {
+fn a_saved_divergence_has_one_marked_step_and_both_responses() {
     let directory = tempfile::tempdir().expect("a temporary folder");
     let folder = directory.path().to_str().expect("a UTF-8 path");
     let scenario = "like: rotation;resend: end_txn;rule: overflow.retry_by_prev_producer_id=off";
     let output = fencepost(&["conform", scenario, "--rules", "tv2", "--traces", folder]);
     assert_eq!(code(&output), 1);
     let trace = crate::support::saved_traces(&directory).remove(0);
-    let page = std::fs::read_to_string(trace.with_extension("html")).expect("a page");
-    assert!(page.contains("only the model sends"), "{page}");
+    let path = trace.to_str().expect("a UTF-8 path");
+    let on_impl = fencepost(&["replay", path, "--on", "impl"]);
+    let stdout = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+    for text in [
+        stdout(&output.stdout),
+        succeeds(&["replay", path]),
+        stdout(&on_impl.stdout),
+    ] {
+        assert_eq!(text.matches(" ^ ").count(), 1, "{text}");
+        let row = "coordinator -> P  INVALID_PRODUCER_ID_MAPPING  OK, use 73/0";
+        assert!(text.contains(row), "{text}");
+    }
+    let explorer = Explorer::start(&["--traces", folder]);
+    for page in [
+        std::fs::read_to_string(trace.with_extension("html")).expect("a page"),
+        succeeds(&["export", path, "--format", "html"]),
+        view(&explorer, "/trace/rotation_tv2.trace", "view"),
+    ] {
+        assert_eq!(page.matches("class=\"tag defect\"").count(), 1, "{page}");
+        let row = "<td>INVALID_PRODUCER_ID_MAPPING</td><td>OK, use 73/0</td>";
+        assert!(page.contains(row), "{page}");
+    }
+}
+
+#[test]
+fn a_stored_divergence_keeps_its_table() {
+    let text = succeeds(&["replay", "tests/divergences/rotation_fencepost.trace"]);
+    let row = "coordinator -> P  INVALID_PRODUCER_ID_MAPPING  OK, use 73/0";
+    assert!(text.contains(row), "{text}");
+}
+
+#[test]
+fn a_trace_of_an_unnamed_scenario_gives_its_page_a_title() {
+    let page = succeeds(&["export", "overflow_retry.trace", "--format", "html"]);
+    assert!(!page.contains("<title>written") && !page.contains("<h1>written"));
+    let explorer = Explorer::start(&[]);
+    let link = explorer.get("/defect/9");
+    let page = explorer
+        .get(link.location().split('#').next().expect("a page"))
+        .body;
+    assert!(page.contains("<h1>Expired ID <span>TV1"), "{page}");
+}
+
+#[test]
+fn the_hint_to_a_saved_counterexample_is_quoted_and_names_its_page() {
+    let directory = tempfile::tempdir().expect("a temporary folder");
+    let folder = format!("{}/my traces", directory.path().display());
+    let text = succeeds(&["check", "leaderless", "--rules", "tv2", "--traces", &folder]);
+    assert!(
+        text.contains(&format!("explore '{folder}/S1_leaderless_tv2.trace'")),
+        "{text}"
+    );
+    assert!(text.contains("as a trace and an HTML page"), "{text}");
 }

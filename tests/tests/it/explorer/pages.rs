@@ -78,11 +78,11 @@ fn a_mutant_opens_at_the_last_step_of_its_counterexample_in_every_process() {
     let steps = explorer.opened["steps"].as_u64().expect("a number");
     let opened = url(&explorer);
     let (page, places) = opened.split_once("#/steps").expect("it names the steps");
-    assert_eq!(page, "http://HOST/explore/late/tv1/M08/");
+    assert_eq!(page, "http://HOST/explore/late/tv1/M08/?at=S1");
     assert_eq!(places.split('/').count() as u64, steps + 2);
 
     let (before, last) = places.rsplit_once('/').expect("more than one step index");
-    let folder = page.trim_start_matches("http://HOST");
+    let folder = "/explore/late/tv1/M08/";
     let choices = explorer.get(&format!("{folder}.states{before}"));
     let choices: Value = serde_json::from_str(&choices.body).expect("it is JSON");
     let choices = choices.as_array().expect("a list");

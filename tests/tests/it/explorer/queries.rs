@@ -70,7 +70,8 @@ fn a_rule_change_turns_a_scenario_that_holds_into_a_counterexample() {
     assert!(violated.contains("Violated: "), "{violated}");
     let (page, steps) = link(&violated);
     let (folder, property) = page.split_once("?at=").expect("a property");
-    let cause = Explorer::start(&[]).get(&format!("{folder}run{steps}/cause?at={property}"));
+    let (property, _) = property.split_once('&').expect("the search");
+    let cause = Explorer::start(&[]).get(&format!("{folder}run{steps}/view?at={property}"));
     assert!(
         cause.body.contains(&format!(
             "Violated: {}",
@@ -87,6 +88,7 @@ fn a_condition_is_found_or_unreachable() {
     let condition = ("condition", "timer happened and id 0 CompleteAbort");
     let found = verdict(&explorer, &[SMALL, condition]);
     let (page, steps) = link(&found);
+    let (page, _) = page.split_once('?').expect("the search");
     let trace = explorer.get(&format!("{page}run{steps}/trace")).body;
     assert!(
         found.contains("Found") && trace.contains("state=CompleteAbort"),
@@ -94,6 +96,35 @@ fn a_condition_is_found_or_unreachable() {
     );
     let never = verdict(&explorer, &[SMALL, ("condition", "id 0 epoch > 9")]);
     assert!(never.contains("Never, within"), "{never}");
+}
+
+#[test]
+fn the_form_takes_its_placeholder_a_defect_and_a_ticket_but_no_file() {
+    let explorer = Explorer::start(&[]);
+    for name in ["dropped-marker", "KAFKA-20734"] {
+        let page = verdict(&explorer, &[("scenario", name), ("mutant", "none")]);
+        assert!(page.contains("Dropped marker (defect 1"), "{page}");
+        let page = verdict(&explorer, &[("scenario", name), ("condition", "P Done")]);
+        assert!(page.starts_with("<h2>Found under TV2"), "{page}");
+    }
+    let file = crate::support::root().join("tests/traces/kafka/S1_leaderless_tv2.trace");
+    let page = verdict(
+        &explorer,
+        &[("scenario", file.to_str().expect("a UTF-8 path"))],
+    );
+    assert!(page.contains("no scenario"), "{page}");
+}
+
+#[test]
+fn a_declared_violation_that_does_not_occur_is_no_pass() {
+    let page = verdict(
+        &Explorer::start(&[]),
+        &[("scenario", "P: send p0;breaks: tv2 S1")],
+    );
+    assert!(
+        page.contains("Not as the scenario declares") && page.contains("FAILED"),
+        "{page}"
+    );
 }
 
 #[test]
@@ -160,6 +191,7 @@ fn markup_in_any_field_stays_text() {
         &[("scenario", &scenario), ("condition", "id 0 Ongoing")],
     );
     let (page, steps) = link(&found);
+    let (page, _) = page.split_once('?').expect("the search");
     let form = page.trim_end_matches('/').replacen("/explore", "/ask", 1);
     for path in [page, &form, &format!("{page}run{steps}/html")] {
         assert!(is_escaped(&explorer.get(path).body), "{path}");

@@ -73,15 +73,11 @@ impl<'a> Column<'a> {
     }
 
     fn name(&self) -> String {
-        let version = |rules| match rules {
-            RuleSet::Tv1 => "TV1",
-            RuleSet::Tv2 => "TV2",
-            RuleSet::Upgrade => "TV1 to TV2",
-        };
+        let rules = self.runs[0].target.rules_label();
         match self.heading {
             Heading::Fencepost => "Fencepost".to_owned(),
-            Heading::Kafka(rules) => format!("Kafka {}", version(rules)),
-            Heading::Rules(rules) => version(rules).to_owned(),
+            Heading::Kafka(_) => format!("Kafka {rules}"),
+            Heading::Rules(_) => rules.to_owned(),
         }
     }
 
@@ -226,13 +222,16 @@ pub(super) fn table(args: &Check, report: &Report) -> String {
 pub(super) fn held(report: &Report) -> String {
     let mut out = String::new();
     let mut has_others = false;
-    for column in Column::by_rule_set(&Vec::from_iter(&report.runs), Heading::Rules) {
+    for runs in report.by_rules() {
+        let (rules, label) = (runs[0].target.rules, runs[0].target.rules_label());
+        let heading = Heading::Rules(rules);
+        let column = Column { heading, runs };
         let statuses = column.statuses();
         let rows = PROPERTIES.iter().zip(&statuses);
         let held = rows.filter(|(_, status)| **status == Status::Holds);
         let names = property_names(held.map(|(row, _)| row.id.name()));
         if !names.is_empty() {
-            out += &wrap::lines(&format!("Held under {}: {names}.\n", column.name()));
+            out += &wrap::lines(&format!("Held under {label}: {names}.\n"));
         }
         has_others |= statuses.contains(&Status::NotExercised);
     }

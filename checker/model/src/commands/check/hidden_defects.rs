@@ -17,8 +17,13 @@ const MAX_STATES: u64 = 300_000;
 /// The violations of known defects that the report does not show.
 pub(super) fn text(args: &Check, report: &Report) -> Result<String, Failure> {
     let mut hidden: BTreeMap<_, (&Summary, BTreeSet<Id>)> = BTreeMap::new();
-    for run in report.runs.iter().filter(|run| may_hide_defects(run)) {
-        for (defect, property) in behind_reported(args, run)? {
+    for run in &report.runs {
+        let displaced = run.comparison.displaced.iter();
+        let mut found = Vec::from_iter(displaced.map(|(defect, id)| (defect.summary(), *id)));
+        if may_hide_defects(run) {
+            found.extend(behind_reported(args, run)?);
+        }
+        for (defect, property) in found {
             let is_it = |violation: &Violation| {
                 violation.found.property == property
                     && violation

@@ -20,35 +20,57 @@ mod subject;
 mod summary;
 mod text;
 mod thread_allocation;
+mod verdict;
 
 use crate::args::{Check, Engine, Mode};
 use crate::exit::{Exit, Failure};
+use crate::model::Target;
 use crate::model::scenario_files::take_files;
 use crate::modes::Method;
 use crate::output::print_text;
 use crate::parallel::in_order;
 use crate::plan::properties::searches;
 use crate::reports::{self, Destination};
-use crate::{interrupt, run};
+use crate::{interrupt, names, run};
 use report::{Report, RunReport};
 use selection::Selection;
 use serde_json::{Value, json};
 use std::time::Instant;
 use thread_allocation::ThreadAllocation;
 
+pub use verdict::{Finding, Status, Verdict};
+
 pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Failure> {
-    let started = Instant::now();
     let mut args = args.clone();
     take_files(&mut args.scenarios, &mut args.inputs);
     let args = &args;
-    let selection = Selection::of(args)?;
-    let mut selected = selection.targets(args)?;
+    let selection = Selection::of(args, names::examples)?;
+    let report = search(args, &selection, selection.targets(args)?, json, progress)?;
+    let junit = args.junit.as_deref();
+    let outcome = outcome::of(&report)?;
+    reports::publish(&outcome, Destination { json, junit }, &report, || {
+        let lists_uncovered = args.verbose && args.is_of_all() && args.shard.is_none();
+        let never = report.never.as_ref().filter(|_| lists_uncovered);
+        let summary = summary::of(args, &report, &outcome)?;
+        Ok(never.map_or_else(String::new, text::uncovered) + &summary)
+    })
+}
+
+/// Searches the selected targets, each given as written and as changed.
+fn search(
+    args: &Check,
+    selection: &Selection,
+    mut selected: Vec<(Target, Target)>,
+    json: bool,
+    progress: bool,
+) -> Result<Report, Failure> {
+    let started = Instant::now();
     if let Some(shard) = args.shard {
         selected = shard.select(selected)?;
     }
     let targets = Vec::from_iter(selected.iter().map(|(_, target)| target.clone()));
-    let names = Vec::from_iter(targets.iter().map(|it| it.title()));
-    let method = Method::of(args, &names)?;
+    let titles = Vec::from_iter(targets.iter().map(|it| it.title()));
+    let method = Method::of(args, &titles)?;
     let allocation = ThreadAllocation::of(args, &targets);
     let planned = |(written, target)| searches(&written, &target, &method);
     let searches = Vec::from_iter(selected.into_iter().flat_map(planned));
@@ -66,7 +88,7 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
         let options = run::options(&target.title(), &args.limits, threads, progress);
         let mut checked = searches[at].run(&method, &options)?;
         selection.show_defects(&mut checked)?;
-        let report = repair::apply(args, RunReport::of(args, &method, &selection, checked)?);
+        let report = repair::apply(args, RunReport::of(args, &method, selection, checked)?);
         interrupt::finished_with(outcome::cases(&report)?, |fields| add_run(fields, &report));
         Ok(report)
     };
@@ -76,15 +98,7 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
     };
     let mut runs = in_order(allocation.at_once, searches.len(), check, print)?;
     cross_check::apply(args, &mut runs)?;
-    let report = Report::of(args, runs, started.elapsed());
-    let junit = args.junit.as_deref();
-    let outcome = outcome::of(&report)?;
-    reports::publish(&outcome, Destination { json, junit }, &report, || {
-        let lists_uncovered = args.verbose && args.is_of_all() && args.shard.is_none();
-        let never = report.never.as_ref().filter(|_| lists_uncovered);
-        let summary = summary::of(args, &report, &outcome)?;
-        Ok(never.map_or_else(String::new, text::uncovered) + &summary)
-    })
+    Ok(Report::of(args, runs, started.elapsed()))
 }
 
 /// Adds a finished run to the fields of [`Report`] that Ctrl-C prints.

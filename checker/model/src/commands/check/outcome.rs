@@ -3,6 +3,7 @@
 use super::report::{Report, RunReport, Violation};
 use super::text;
 use crate::exit::Failure;
+use crate::traces::{Blame, Cause};
 use crate::warnings;
 use fencepost_junit::{Case, Outcome, Verdict};
 use std::collections::BTreeMap;
@@ -41,7 +42,7 @@ pub(super) fn cases(run: &RunReport) -> Result<Vec<Case>, Failure> {
         case = case.with_details(&format!("Warning: {}.\n", idle.description));
     }
     for violation in unexpected {
-        case = case.with_details(&text::counterexample(violation, &run.comparison, true)?);
+        case = case.with_details(&text::counterexample(violation, true)?);
     }
     let mut cases = vec![case];
     cases.extend(run.invariants.iter().filter_map(|it| it.case(&name)));
@@ -69,13 +70,20 @@ fn account(run: &RunReport, violation: &Violation) -> String {
     if let Some(defect) = violation.defect {
         return format!("by the known defect {defect}");
     }
-    let is_unchanged = run.comparison.unchanged.contains(&violation.found.property);
-    match run.target.modification() {
-        Some(change) if is_unchanged => format!("also without {change}"),
+    let blame = match run.target.modification() {
+        Some(changes) => {
+            let cause = Cause::of(&violation.found.trace, violation.found.property);
+            Some((changes, cause.map_or(Blame::Unchanged, |it| it.blame)))
+        }
+        None => None,
+    };
+    match blame {
+        Some((changes, Blame::Unchanged)) => format!("also without {changes}"),
         Some(_) if violation.kills_mutant() && run.target.changed_rules().is_empty() => {
             "as expected of this mutant".to_owned()
         }
-        Some(change) => format!("because of {change}"),
+        Some((_, Blame::Change(needed))) => format!("because of {needed}"),
+        Some((changes, Blame::Either(_))) => format!("by {changes} or a known cause"),
         None if violation.found.property.is_invariant() => "which the scenario states".to_owned(),
         None if violation.is_waived() => {
             "as expected in this scenario: Kafka does not promise it with these faults and scripts"

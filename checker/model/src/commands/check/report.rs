@@ -23,7 +23,7 @@ use fencepost_spec_models::scenarios::TRUNK_NOTE;
 use fencepost_spec_models::scenarios::pairs::FaultCombination;
 use fencepost_spec_models::scenarios::{limits, waiver};
 use serde::{Serialize, Serializer};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 #[derive(Serialize)]
@@ -166,6 +166,8 @@ impl Report {
             let warning = run.comparison.warning();
             let warning = warning.map(|it| format!("in {} ({}), {it}", run.scenario, run.rules));
             warnings.extend(warning.filter(|it| !warnings.contains(it)));
+            let overridden = warnings::of_overridden_rules(args.rules, &run.target);
+            warnings.extend(overridden.filter(|it| !warnings.contains(it)));
         }
         let mut ignored = BTreeSet::new();
         for run in &runs {
@@ -188,6 +190,16 @@ impl Report {
             never: (!is_unknown).then(|| Uncovered::of(&seen)),
             runs,
         }
+    }
+
+    /// The runs, grouped by the name of their rules.
+    pub(super) fn by_rules(&self) -> Vec<Vec<&RunReport>> {
+        let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for run in &self.runs {
+            let key = (run.target.rules as u8, run.rules);
+            groups.entry(key).or_default().push(run);
+        }
+        groups.into_values().collect()
     }
 
     /// What any run skipped, each once.
@@ -255,14 +267,13 @@ impl RunReport {
                 .max_states
                 .map(|it| format!(" --max-states {it}")),
         );
-        let violations = searched.counterexamples.into_iter().map(|it| {
-            match comparison.regressions.contains(&it.property) {
-                true => Violation::of_regression(args, it),
-                false => Violation::of(args, &target, &check, it),
-            }
-        });
+        let violations = searched.counterexamples.into_iter();
+        let violations = violations.map(|it| Violation::of(args, &target, &check, it));
         let mut violations = violations.collect::<Result<Vec<_>, _>>()?;
         for violation in &mut violations {
+            if comparison.regressions.contains(&violation.found.property) {
+                (violation.known, violation.limit) = (false, None);
+            }
             violation.requested = selection.position(&target, violation.found.property);
             // A third fault can let a known defect violate a property that it violates with no pair.
             let is_estimated = has_estimated_result(&target) && target.modification().is_none();
@@ -373,7 +384,7 @@ impl Violation {
             Some((run, faults)) => (
                 fault_sampling::is_known(&run, faults, id),
                 format!("{check} --traces DIR, then {program} explore the trace in it"),
-                address::end_of(&trace.target, &replay(trace)?.choices),
+                address::end_of(trace, &replay(trace)?.choices),
             ),
             None if args.engine == Engine::Stateright => (
                 target.known_violations().contains(&id),
@@ -382,7 +393,7 @@ impl Violation {
                     scenario_files::arguments(&args.inputs, target),
                     id.name()
                 ),
-                address::end_of(&trace.target, &replay(trace)?.choices),
+                address::end_of(trace, &replay(trace)?.choices),
             ),
             None => (
                 target.known_violations().contains(&id),
@@ -410,26 +421,16 @@ impl Violation {
             faults: faults.map(Fault::name).collect(),
             path: Path::of(&found),
             loop_start: trace.loop_start(),
-            explore: saved
-                .as_ref()
-                .map_or(explore, |path| format!("{program} explore {path}")),
+            explore: match saved.as_deref().map(shlex::try_quote) {
+                Some(Ok(path)) => format!("{program} explore {path}"),
+                Some(Err(_)) | None => explore,
+            },
             saved,
             url: address::url(&page),
             ways: variants.map(Path::of).collect(),
             known,
             check: check.to_owned(),
             found,
-        })
-    }
-
-    /// Its scenario has only the faults that it needs, so that the hints do not lead to the known violation.
-    fn of_regression(args: &Check, found: Counterexample) -> Result<Self, Failure> {
-        let target = found.trace.target.clone();
-        let check = format!("{} check {}", program::name(), target.arguments());
-        Ok(Self {
-            known: false,
-            limit: None,
-            ..Self::of(args, &target, &check, found)?
         })
     }
 
@@ -445,7 +446,7 @@ impl Violation {
             self.explore = format!("{program} explore {name}");
         }
         if let Ok(replay) = replay(&self.found.trace) {
-            self.url = address::url(&address::end_of(self.target(), &replay.choices));
+            self.url = address::url(&address::end_of(&self.found.trace, &replay.choices));
         }
     }
 

@@ -23,11 +23,15 @@ pub(super) struct Selection {
 }
 
 impl Selection {
-    pub(super) fn of(args: &Check) -> Result<Self, Failure> {
+    /// `resolve` gives the examples that a name stands for. A name that is also a scenario's selects both.
+    pub(super) fn of(
+        args: &Check,
+        resolve: fn(&str) -> Result<Vec<Example>, Failure>,
+    ) -> Result<Self, Failure> {
         let (mut scenarios, mut examples) = (Vec::new(), Vec::new());
         for name in &args.scenarios {
-            let found = names::examples(name)?;
-            if found.is_empty() {
+            let found = resolve(name)?;
+            if found.is_empty() || names::is_scenario(name) {
                 scenarios.push(name.clone());
             }
             examples.extend(found);
@@ -55,7 +59,7 @@ impl Selection {
         rules: RulesArg,
     ) -> Result<Vec<(Target, Target)>, Failure> {
         let mut named = model::named_targets(&self.scenarios, &args.inputs.entries()?, rules)?;
-        named.extend(self.targets_of_examples(rules)?);
+        self.add_examples(rules, &mut named)?;
         let settings = args.inputs.settings()?;
         let mutant = args.mutant.as_deref().map(model::mutant).transpose()?;
         let modify = |target: &Target| -> Result<_, Failure> {
@@ -82,8 +86,7 @@ impl Selection {
     }
 
     /// An example has its own rules, unless `--rules` names others.
-    fn targets_of_examples(&self, rules: RulesArg) -> Result<Vec<Target>, Failure> {
-        let mut targets: Vec<Target> = Vec::new();
+    fn add_examples(&self, rules: RulesArg, targets: &mut Vec<Target>) -> Result<(), Failure> {
         for example in &self.examples {
             let own = Target {
                 fair: false,
@@ -100,16 +103,14 @@ impl Selection {
                 }
             }
         }
-        match self.examples.first().filter(|_| targets.is_empty()) {
-            Some(example) => {
-                let scenario = example.target().scenario;
-                Err(select::not_under_these(
-                    &scenario.name,
-                    scenario.rule_sets(),
-                ))
-            }
-            None => Ok(targets),
+        if targets.is_empty()
+            && let Some(example) = self.examples.first()
+        {
+            let scenario = example.target().scenario;
+            let sets = scenario.rule_sets();
+            return Err(select::not_under_these(&scenario.name, sets));
         }
+        Ok(())
     }
 
     /// Whether a defect's name has selected this scenario. It then need not declare the violations that known defects explain.

@@ -10,7 +10,7 @@ use super::{
 use crate::args::{Check, Mode, RulesArg};
 use crate::defects::{Defect, Summary};
 use crate::exit::Failure;
-use crate::model::{Model, Mutant};
+use crate::model::{Model, Mutant, Target};
 use crate::numbers::{count, seconds, several};
 use crate::output::bold;
 use crate::regression::baseline;
@@ -25,8 +25,23 @@ use std::collections::BTreeSet;
 const LISTED: usize = 6;
 
 pub(super) fn of(args: &Check, report: &Report, outcome: &Outcome) -> Result<String, Failure> {
-    let mutant = report.runs.first().and_then(|run| run.target.mutant);
-    let mutant = mutant.filter(|it| report.runs.iter().all(|run| run.mutant == Some(it.id)));
+    let mut out = opening(args, report);
+    if let Some((first, others)) = shown(args, report).split_first() {
+        let counterexample = text::counterexample(first, false)?;
+        out += &format!("\n{counterexample}{}", list(others, first.defect));
+    }
+    Ok(out + &details(args, report, outcome)? + &conclusion(args, report, outcome))
+}
+
+/// The mutant that every run has.
+fn mutant_of(report: &Report) -> Option<&'static Mutant> {
+    let mutant = report.runs.first()?.target.mutant;
+    mutant.filter(|it| report.runs.iter().all(|run| run.mutant == Some(it.id)))
+}
+
+/// What was searched, and how many runs had each result.
+pub(super) fn opening(args: &Check, report: &Report) -> String {
+    let mutant = mutant_of(report);
     let mut out = format!("{}\n\n", bold(&title(args, mutant, report)));
     if args.is_of_all() {
         out += &guarantees::table(args, report);
@@ -38,8 +53,7 @@ pub(super) fn of(args: &Check, report: &Report, outcome: &Outcome) -> Result<Str
         }
         out += &other_runs(args, report);
     } else {
-        let rule_sets = RuleSet::ALL.into_iter();
-        out.extend(rule_sets.filter_map(|rules| tally(report, rules)));
+        out.extend(report.by_rules().iter().map(|runs| tally(runs)));
     }
     out.extend(engine_note(report));
     out.extend(cross_check::summary(&report.runs));
@@ -51,11 +65,17 @@ pub(super) fn of(args: &Check, report: &Report, outcome: &Outcome) -> Result<Str
             .iter()
             .map(|run| fault_sampling::summary(&run.together)),
     );
-    let mut shown: Vec<_> = report
-        .violations()
-        .filter(|it| !it.known || !args.is_of_all())
-        .collect();
-    shown.sort_by_key(|it| {
+    out
+}
+
+/// The violations to show, the most important first.
+pub(super) fn shown<'a>(args: &Check, report: &'a Report) -> Vec<&'a Violation> {
+    let mut shown = Vec::new();
+    for run in &report.runs {
+        shown.extend(run.violations.iter().map(|it| (run, it)));
+    }
+    shown.retain(|(_, it)| !it.known || !args.is_of_all());
+    shown.sort_by_key(|(_, it)| {
         (
             it.known,
             !it.is_new(),
@@ -72,24 +92,44 @@ pub(super) fn of(args: &Check, report: &Report, outcome: &Outcome) -> Result<Str
         )
     });
     let mut seen = BTreeSet::new();
-    shown.retain(|it| seen.insert((it.property, it.target().title())));
-    if let Some((first, others)) = shown.split_first() {
-        let has_it = |run: &&RunReport| run.violations.iter().any(|it| std::ptr::eq(it, *first));
-        let run = report
-            .runs
-            .iter()
-            .find(has_it)
-            .expect("the run of a violation");
-        let counterexample = text::counterexample(first, &run.comparison, false)?;
-        out += &format!("\n{counterexample}{}", list(others, first.defect));
-    }
+    shown.retain(|(run, it)| seen.insert((it.property, run.target.title())));
+    shown.into_iter().map(|(_, violation)| violation).collect()
+}
+
+/// What follows the counterexamples: further defects, what has held, the repairs and the warnings.
+pub(super) fn details(args: &Check, report: &Report, outcome: &Outcome) -> Result<String, Failure> {
+    let mut out = String::new();
     if !args.is_of_all() {
         out += &hidden_defects::text(args, report)?;
         let held = guarantees::held(report);
         out.extend((!held.is_empty()).then(|| format!("\n{held}")));
         out += &invariants::summary(report);
     }
-    Ok(out + &conclusion(args, mutant, report, outcome))
+    repair::summary(&mut out, &report.runs);
+    if !args.is_of_all() {
+        out += &idle_warnings(report);
+        if !report.warnings.is_empty() {
+            out += &format!("\n{}", warnings::text(&report.warnings));
+        }
+    }
+    out += &warnings::text(&report.ignored_flags);
+    if !report.skipped().is_empty() {
+        let skipped = Vec::from_iter(report.skipped()).join("; ");
+        out += &format!("\nNot checked: {skipped}.\n");
+    }
+    let is_modified = |run: &RunReport| run.target.modification().is_some();
+    if outcome.is_ok() && !args.is_of_all() && report.runs.iter().any(is_modified) {
+        out += &assumptions(report);
+    }
+    if let Some(directory) = &args.traces
+        && report.violations().next().is_some()
+    {
+        let directory = directory.display();
+        out += &format!(
+            "\nEach counterexample is saved in {directory}, as a trace and an HTML page.\n"
+        );
+    }
+    Ok(out)
 }
 
 /// A line on the runs of a profile that say nothing about the selected rules.
@@ -116,44 +156,21 @@ fn runs_of<'a>(
     report.runs.iter().filter(is_of_it)
 }
 
-/// The repairs, the warnings and the verdict.
-fn conclusion(args: &Check, mutant: Option<&Mutant>, report: &Report, outcome: &Outcome) -> String {
-    let mut out = String::new();
-    repair::summary(&mut out, &report.runs);
-    if !args.is_of_all() {
-        out += &idle_warnings(report);
-        if !report.warnings.is_empty() {
-            out += &format!("\n{}", warnings::text(&report.warnings));
-        }
-    }
-    out += &warnings::text(&report.ignored_flags);
-    if !report.skipped().is_empty() {
-        let skipped = Vec::from_iter(report.skipped()).join("; ");
-        out += &format!("\nNot checked: {skipped}.\n");
-    }
+/// Whether the result is the expected one, and what it establishes.
+pub(super) fn conclusion(args: &Check, report: &Report, outcome: &Outcome) -> String {
     let (states, time) = (count(report.distinct), seconds(report.seconds));
     if !outcome.is_ok() {
-        return format!(
-            "{out}\nSearched {states} states in {time}.\n{}",
-            outcome.text()
-        );
+        return format!("\nSearched {states} states in {time}.\n{}", outcome.text());
     }
-    let modification = mutant
+    let modification = mutant_of(report)
         .map(|it| it.id.to_owned())
         .into_iter()
         .chain(args.inputs.title())
         .reduce(|mutant, changes| format!("{mutant} with {changes}"))
         .map(|change| change + &further_changes(args, report));
-    let is_modified = |run: &RunReport| run.target.modification().is_some();
-    if !args.is_of_all() && report.runs.iter().any(is_modified) {
-        out += &assumptions(report);
-    }
     let verdict = established(args, modification, report);
-    out += &format!(
-        "\n{}\n",
-        bold(&format!("{verdict}. {states} states in {time}"))
-    );
-    out
+    let line = format!("{verdict}. {states} states in {time}");
+    format!("\n{}\n", bold(&line))
 }
 
 fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
@@ -271,8 +288,10 @@ fn engine_note(report: &Report) -> Option<String> {
     Some(note)
 }
 
-fn tally(report: &Report, rules: RuleSet) -> Option<String> {
-    let runs = report.runs.iter().filter(|run| run.target.rules == rules);
+/// A line for runs that have the same rules.
+fn tally(runs: &[&RunReport]) -> String {
+    let name = long_name(&runs[0].target);
+    let runs = runs.iter().copied();
     let part = |label: &str, test: fn(&&RunReport) -> bool| match runs.clone().filter(test).count()
     {
         0 => String::new(),
@@ -291,11 +310,15 @@ fn tally(report: &Report, rules: RuleSet) -> Option<String> {
         })
         + &part("with new violations", has_new_violation)
         + &part("incomplete", |run| run.stats.incomplete.is_some());
-    (!parts.is_empty()).then(|| format!("  {:<21}{parts}\n", long_name(rules)))
+    if parts.is_empty() {
+        return parts;
+    }
+    format!("  {name:<21}{parts}\n")
 }
 
-fn long_name(rules: RuleSet) -> &'static str {
-    match rules {
+fn long_name(target: &Target) -> &'static str {
+    match target.rules {
+        rules if target.rules_name() != rules.name() => target.rules_name(),
         RuleSet::Tv1 => "transaction.version 1",
         RuleSet::Tv2 => "transaction.version 2",
         RuleSet::Upgrade => "upgrade from 1 to 2",
@@ -315,7 +338,7 @@ fn names(report: &Report, ids: impl IntoIterator<Item = Id>) -> String {
 fn list(others: &[&Violation], shown: Option<&Summary>) -> String {
     let mut out = match others.first().map(|it| it.saved.is_some()) {
         None => String::new(),
-        Some(true) => "\nAlso violated (each has a saved trace):\n".to_owned(),
+        Some(true) => "\nAlso violated:\n".to_owned(),
         Some(false) => "\nAlso violated (to see one, change the Explorer's --at):\n".to_owned(),
     };
     for it in others.iter().take(LISTED) {

@@ -6,11 +6,9 @@ use crate::defects::Defect;
 use crate::exit::Failure;
 use crate::modes::{Symmetry, Uncovered};
 use crate::output::bold;
-use crate::regression::Comparison;
 use crate::traces::{Trace, replay, text};
 use crate::{program, wrap};
 use fencepost_spec::system::System;
-use fencepost_spec_models::scenarios::waiver;
 use fencepost_spec_models::trace_file::Expect;
 
 /// One run, for `--verbose`. A known violation takes one line unless its scenario was `named`.
@@ -24,7 +22,7 @@ pub(super) fn of_run(run: &RunReport, named: bool) -> Result<String, Failure> {
     violations.sort_by_key(|it| it.path.steps);
     for it in violations {
         out += &match named || !it.known {
-            true => counterexample(it, &run.comparison, true)?,
+            true => counterexample(it, true)?,
             false => format!(
                 "  {}: known violation in {} steps. Open it: {}\n",
                 run.target.labels([it.property]),
@@ -105,26 +103,15 @@ fn symmetry(symmetry: &Symmetry) -> String {
 }
 
 /// A counterexample with every step, or with its key steps.
-pub(super) fn counterexample(
-    violation: &Violation,
-    comparison: &Comparison,
-    full: bool,
-) -> Result<String, Failure> {
+pub(super) fn counterexample(violation: &Violation, full: bool) -> Result<String, Failure> {
     let (trace, id) = (&violation.found.trace, violation.found.property);
-    let (run, row, steps) = (replay(trace)?.execution, id.row(), violation.path.steps);
-    let title = bold(&crate::output::violation_title(&run.invariants, id));
+    let replay = replay(trace)?;
+    let (run, row, steps) = (replay.execution, id.row(), violation.path.steps);
+    let title = crate::output::violation_title(&run.invariants, id);
+    let title = bold(&format!("{title} under {}", trace.target.rules_label()));
     let statement = crate::output::statement(&run.invariants, id);
     let mut out = format!("{title}\n{}", wrap::after("  Property: ", &statement));
-    let waiver = trace
-        .target
-        .entry()
-        .and_then(|(entry, rules)| waiver(&entry.scenario(rules), id));
-    let cause = comparison
-        .cause(&violation.found, &run)
-        .map(|it| text::cause(&it));
-    out.extend(
-        cause.or(waiver.map(|it| wrap::after("  ", &format!("Expected in this scenario: {it}.")))),
-    );
+    out.extend(replay.cause.as_ref().map(text::cause));
     let result = Defect::shown_by(&trace.target, id).filter(|_| violation.defect.is_some());
     if full && let Some(name) = result.and_then(|result| result.assumption) {
         out += &format!("  The proof excludes it by the assumption `{name}`.\n");

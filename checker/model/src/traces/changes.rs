@@ -1,0 +1,101 @@
+//! Finds the mutant and the rule changes that a counterexample needs, among all that its target has.
+
+use super::run::Run;
+use crate::defects::CATALOGUE;
+use crate::model::{AnyModel, Mutant, Target};
+use fencepost_runs::protocol;
+use fencepost_search::Options;
+use fencepost_spec::properties::Id;
+use fencepost_spec::rules::Setting;
+use fencepost_spec_models::scenarios::known_violations;
+use itertools::Itertools;
+
+/// Keeps a replay quick.
+const MAX_STATES: u64 = 100_000;
+
+pub(super) struct NeededChanges {
+    pub mutant: Option<&'static Mutant>,
+    /// The mutant's ID and the rules.
+    pub text: String,
+    /// The target without them.
+    pub without: Target,
+    /// Rules that the steps need too, but that only remove a known cause. A search adds them to look behind that cause.
+    pub repairs: Option<String>,
+}
+
+impl NeededChanges {
+    /// The run must not violate the property under the unchanged rules.
+    pub(super) fn of(run: &Run, property: Id) -> Self {
+        let target = &run.trace.target;
+        let suffices = |mutant, settings: &[Setting]| {
+            let reduced = target.with_changes(mutant, settings);
+            reduced.modification().is_some() && run.counterpart(&reduced, property).is_some()
+        };
+        let (mut mutant, mut needed) = (target.mutant, target.settings().to_vec());
+        for at in (0..needed.len()).rev() {
+            let mut others = needed.clone();
+            others.remove(at);
+            if suffices(mutant, &others) {
+                needed = others;
+            }
+        }
+        if mutant.is_some() && suffices(None, &needed) {
+            mutant = None;
+        }
+        let (mut repairs, mut blamed): (Vec<_>, Vec<_>) =
+            needed.into_iter().partition(|it| is_repair(target, it));
+        if mutant.is_none() && blamed.is_empty() {
+            blamed = std::mem::take(&mut repairs);
+        }
+        let mut others = target.settings().to_vec();
+        others.retain(|setting| !blamed.contains(setting));
+        let other_mutant = if mutant.is_some() {
+            None
+        } else {
+            target.mutant
+        };
+        let text = target.with_changes(mutant, &blamed).modification();
+        Self {
+            mutant,
+            text: text.unwrap_or_default(),
+            without: target.with_changes(other_mutant, &others),
+            repairs: (!repairs.is_empty()).then(|| repairs.iter().join(" ")),
+        }
+    }
+}
+
+/// Whether the unchanged rules keep the property when they get only the faults that this run has. A known cause that the run seems
+/// to need cannot explain it then. False if a small search does not decide that.
+pub(super) fn holds_without_changes(run: &Run, property: Id) -> bool {
+    let Some(faults) = run.faults() else {
+        return false;
+    };
+    let target = run.trace.target.with_changes(None, &[]).with_faults(faults);
+    let AnyModel::Protocol(system) = target.model() else {
+        return false;
+    };
+    let options = Options {
+        threads: 1,
+        max_states: Some(MAX_STATES),
+        ..Options::default()
+    };
+    if target.fair {
+        let outcome = protocol::cycles(&system, &options);
+        let mut lassos = outcome.violations.iter();
+        return outcome.incomplete.is_none() && lassos.all(|it| it.property != property.name());
+    }
+    let outcome = protocol::search(&system, &options);
+    let mut hits = outcome.violations.iter();
+    outcome.incomplete.is_none() && hits.all(|it| it.name != property.name())
+}
+
+/// Whether the setting repairs a known defect, or removes the scenario's known cause.
+fn is_repair(target: &Target, setting: &Setting) -> bool {
+    let line = format!("rule: {setting}");
+    let remedy = target
+        .entry()
+        .and_then(|(entry, rules)| known_violations::remedy(entry, rules));
+    let of_defects = CATALOGUE.iter().filter_map(|it| it.signs.repairs.first());
+    let mut repairs = remedy.iter().map(String::as_str).chain(of_defects.copied());
+    repairs.any(|lines| lines.split(';').any(|it| it == line))
+}
