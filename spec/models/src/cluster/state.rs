@@ -54,7 +54,7 @@ pub struct State {
     /// The size of the rejected proposal, which starts at the first unapplied record.
     pub(super) rejected: u8,
     /// Records that the leader takes for committed but that are not in Raft's log. Only a mutant has any.
-    pub(super) holes: List<(PartitionIndex, Offset), 2>,
+    pub holes: List<(PartitionIndex, Offset), 2>,
     /// Partition 0 on the replica that fell behind.
     pub(super) absent: Option<Vec<Record>>,
 }

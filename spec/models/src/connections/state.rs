@@ -3,6 +3,7 @@
 use super::catalogue::{Faults, Scenario};
 use super::log::Log;
 use super::request::{Api, Class, Fingerprint, MAX_BATCHES, PARTITIONS, Records, Request, record};
+use fencepost_spec::actors::producer::Outcome;
 use fencepost_spec::properties::Id;
 use fencepost_spec::trace::Fact;
 use itertools::iproduct;
@@ -155,6 +156,35 @@ impl State {
         self.producer.epoch
     }
 
+    /// The number of the producer's current transaction; one past the last once it has finished.
+    pub fn transaction(&self) -> u8 {
+        self.producer.transaction
+    }
+
+    /// Whether the producer has received a fatal error.
+    pub fn is_rejected(&self) -> bool {
+        self.producer.is_rejected
+    }
+
+    /// What the application knows of a transaction.
+    pub fn outcome(&self, transaction: u8) -> Outcome {
+        let has = |mask: u8| mask & 1 << transaction != 0;
+        if has(self.producer.acknowledged) {
+            Outcome::CommitAcknowledged
+        } else if has(self.producer.requested) {
+            Outcome::CommitRequested
+        } else if transaction < self.producer.transaction {
+            Outcome::AbortAcknowledged
+        } else {
+            Outcome::Open
+        }
+    }
+
+    /// The records of acknowledged commits that are not committed.
+    pub fn lost_records(&self) -> Records {
+        self.producer.acknowledged_records & !self.log.committed_records
+    }
+
     /// The lowest sequence number that a node has noted for this batch's epoch and partition.
     pub fn lowest_sequence(&self, node: Node, request: Request) -> Option<u8> {
         let key = (node, request.epoch, request.batch.partition);
@@ -203,7 +233,7 @@ impl State {
         let allowed_retries = producer.ghost_allowed_retries + u8::from(may_be_retired);
         let all = [
             (
-                producer.acknowledged_records & !log.committed_records != 0,
+                self.lost_records() != 0,
                 Id::S1,
                 "A commit succeeds, but consumers never receive one of its records.",
             ),
@@ -320,7 +350,8 @@ impl Connection {
         !self.is_abandoned() && !self.in_flight.is_empty()
     }
 
-    fn describe(&self) -> String {
+    /// Its broker, and the requests for which it is retired.
+    pub fn describe(&self) -> String {
         let mut text = format!("to {}", self.node);
         for class in Class::ALL {
             if self.predates_term || self.retired[class as usize] {

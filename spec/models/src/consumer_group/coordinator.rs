@@ -50,19 +50,25 @@ pub struct Assignment {
     pub partitions: Partitions,
 }
 
+/// A member, according to the coordinator.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Member {
+pub struct Member {
+    /// Its member epoch.
     pub epoch: u8,
     previous_epoch: u8,
+    /// The partitions that it may consume, each with the member epoch of its assignment.
     pub assigned: Held,
+    /// The partitions that it must give up, each with the member epoch of its assignment.
     pub revoking: Held,
 }
 
 /// One group at its coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Coordinator {
-    pub(super) epoch: u8,
-    pub(super) members: [Option<Member>; MEMBERS],
+    /// The group epoch.
+    pub epoch: u8,
+    /// The members, by member ID.
+    pub members: [Option<Member>; MEMBERS],
 }
 
 impl Coordinator {

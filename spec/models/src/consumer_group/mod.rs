@@ -15,7 +15,7 @@ mod step;
 
 pub use action::{Action, Event};
 pub use catalogue::{CATALOGUE, Entry, Scenario};
-pub use coordinator::{Assignment, Coordinator, GroupError, Partitions};
+pub use coordinator::{Assignment, Coordinator, GroupError, Member, Partitions};
 pub use mutants::{MUTANTS, Mutant};
 pub use state::{Client, State, Transaction};
 

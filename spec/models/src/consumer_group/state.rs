@@ -51,7 +51,7 @@ pub struct State {
     pub(super) expiries: u8,
     pub(super) lost_heartbeats: u8,
     /// For each partition, how many of its first records committed transactions have processed.
-    pub(super) ghost_processed: [u8; PARTITIONS],
+    pub ghost_processed: [u8; PARTITIONS],
     /// The properties that a step has violated, as a bit mask.
     pub(super) ghost_violated: u32,
 }

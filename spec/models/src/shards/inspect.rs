@@ -1,7 +1,8 @@
 //! What conditions and the replay on real brokers need to know about a state.
 
-use super::placement::Position;
+use super::placement::{COORDINATOR, Position};
 use super::{Shards, State};
+use fencepost_spec::actors::coordinator::TransactionLog;
 use fencepost_spec::actors::partition::{Partition, Record};
 use fencepost_spec::message::Message;
 use fencepost_spec::types::PartitionIndex;
@@ -56,6 +57,15 @@ impl State {
     pub fn commits_at_once(&self, shard: usize) -> bool {
         self.shards[shard].committed.is_none()
     }
+
+    /// The transaction log, as far as its shard has committed it.
+    pub fn committed_transactions(&self) -> &TransactionLog {
+        let committed = self.shards[COORDINATOR].committed.as_ref();
+        match committed.and_then(|it| it.transactions.as_ref()) {
+            Some((log, _)) => log,
+            None => &self.world.log,
+        }
+    }
 }
 
 #[doc(hidden)]
@@ -75,17 +85,24 @@ impl Shards {
         &self,
         state: &'a State,
     ) -> impl Iterator<Item = &'a Partition> {
-        let placement = self.scenario.placement;
         let data = (0..self.scenario.actors.partitions).map(PartitionIndex);
-        let existing = data.filter_map(move |index| placement.at(state.controller, index));
-        existing.map(move |assignment| {
-            let committed = state.shards[assignment.shard].committed.iter();
-            let mut all = placement
-                .of(assignment.shard)
-                .zip(committed.flat_map(|it| &it.partitions));
-            let own = all.find(|(other, _)| *other == assignment);
-            own.map_or_else(|| state.partition(assignment), |(_, partition)| partition)
-        })
+        data.filter_map(move |index| self.committed_partition(state, index))
+    }
+
+    /// A partition as far as its shard has committed it; `None` if its topic is deleted.
+    pub fn committed_partition<'a>(
+        &self,
+        state: &'a State,
+        index: PartitionIndex,
+    ) -> Option<&'a Partition> {
+        let placement = self.scenario.placement;
+        let assignment = placement.at(state.controller, index)?;
+        let committed = state.shards[assignment.shard].committed.iter();
+        let mut all = placement
+            .of(assignment.shard)
+            .zip(committed.flat_map(|it| &it.partitions));
+        let own = all.find(|(other, _)| *other == assignment);
+        Some(own.map_or_else(|| state.partition(assignment), |(_, partition)| partition))
     }
 
     /// The data partitions that a shard serves according to its own metadata, which may still have a deleted one.
