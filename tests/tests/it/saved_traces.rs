@@ -200,6 +200,36 @@ fn an_itf_export_has_a_loop_only_for_a_lasso() {
 }
 
 #[test]
+fn the_diagrams_mark_a_cycle_only_for_a_lasso() {
+    let export = |trace: &str, format| {
+        let path = format!("tests/traces/counterexample/{trace}.trace");
+        let output = fencepost(&["export", &path, "--format", format]);
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    };
+    let lasso = "L4_m08_timer_tv2_lasso";
+    let itf: serde_json::Value = serde_json::from_str(&export(lasso, "itf")).expect("JSON");
+    let start = itf["loop"].as_u64().expect("a loop");
+    let last = itf["states"].as_array().expect("states").len() - 1;
+    let sentence = format!("Steps {} to {last} repeat forever.", start + 1);
+    for (format, mark) in [
+        ("mermaid", "loop forever\n".to_owned()),
+        ("svg", "class=\"cycle\"".to_owned()),
+        ("dot", format!("s{last} -> s{start} ")),
+    ] {
+        let text = export(lasso, format);
+        assert!(text.contains(&mark) && text.contains(&sentence), "{text}");
+        assert!(!export("L1_m02_late_tv1", format).contains("forever"));
+    }
+    let chart = export(lasso, "mermaid");
+    let (before, cycle) = chart.split_once("loop forever\n").expect("a loop");
+    assert!(before.contains(&format!(": {start}. ")), "{chart}");
+    assert!(
+        cycle.contains(&format!(": {}. ", start + 1)) && cycle.ends_with("end\n"),
+        "{chart}"
+    );
+}
+
+#[test]
 fn a_story_cannot_set_mermaids_options() {
     let story = r#"story: text %%%{init: {"theme": "dark"}}%%"#;
     let text =

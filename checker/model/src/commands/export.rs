@@ -18,11 +18,12 @@ pub(super) fn run(args: &Export) -> Result<Exit, Failure> {
         }
     };
     let (run, title) = (&replay.execution, &trace.description);
+    let chart = || Chart::of(run).with_cycle(trace.loop_start());
     let text = match args.format {
         Format::Html => html::page(&trace, &replay),
-        Format::Mermaid => mermaid(&Chart::of(run), title),
-        Format::Svg => svg(&Chart::of(run), title, "chart"),
-        Format::Dot => dot(run, title),
+        Format::Mermaid => mermaid(&chart(), title),
+        Format::Svg => svg(&chart(), title, "chart"),
+        Format::Dot => dot(run, title, trace.loop_start()),
         Format::Itf => pretty(&itf(&trace, run))?,
         Format::Json => pretty(&json(&trace, run))?,
     };

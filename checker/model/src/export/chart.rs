@@ -2,7 +2,7 @@
 
 use crate::notation::{Actor, Meaning, Row};
 use crate::output::violation_title;
-use crate::traces::{self, Execution};
+use crate::traces::{self, Execution, text};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use std::collections::BTreeSet;
@@ -13,6 +13,8 @@ pub struct Chart {
     /// The final offsets of each lane that is a partition.
     pub at_end: Vec<Vec<String>>,
     pub steps: Vec<Step>,
+    /// The index of the first of the steps that repeat forever, if any do.
+    pub cycle: Option<usize>,
 }
 
 pub struct Step {
@@ -50,6 +52,26 @@ impl Chart {
         Self::excerpt(run, &Vec::from_iter(0..run.steps.len()))
     }
 
+    /// Marks the cycle of a lasso, which begins after step `start`, in a chart of every step.
+    pub fn with_cycle(mut self, start: Option<usize>) -> Self {
+        let (count, Some(start)) = (self.steps.len(), start) else {
+            return self;
+        };
+        if let Some(last) = self.steps.last_mut() {
+            last.items.push(Item {
+                sender: None,
+                lane: last.items[0].lane,
+                text: text::cycle(start, count),
+                style: Style::Violation,
+            });
+        }
+        // A run that stays in its last state repeats no step.
+        if start < count {
+            self.cycle = Some(start);
+        }
+        self
+    }
+
     /// The steps with these indexes.
     pub fn excerpt(run: &Execution, shown: &[usize]) -> Self {
         let rows = shown.iter().flat_map(|at| run.steps[*at].rows());
@@ -62,6 +84,7 @@ impl Chart {
         });
         Self {
             steps: steps.collect(),
+            cycle: None,
             at_end: actors.iter().map(|actor| offsets(run, actor)).collect(),
             lanes: actors.iter().map(|actor| actor.title()).collect(),
         }

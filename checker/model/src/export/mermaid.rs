@@ -16,7 +16,10 @@ pub fn mermaid(chart: &Chart, description: &str) -> String {
     for (lane, name) in chart.lanes.iter().enumerate() {
         let _ = writeln!(text, "    participant {} as {name}", id(lane));
     }
-    for step in &chart.steps {
+    for (at, step) in chart.steps.iter().enumerate() {
+        if chart.cycle == Some(at) {
+            text.push_str("    loop forever\n");
+        }
         let mut number = format!("{}. ", step.number);
         for item in &step.items {
             let mut label = std::mem::take(&mut number);
@@ -37,6 +40,9 @@ pub fn mermaid(chart: &Chart, description: &str) -> String {
                 None => writeln!(text, "    Note over {}: {label}", id(item.lane)),
             };
         }
+    }
+    if chart.cycle.is_some() {
+        text.push_str("    end\n");
     }
     text
 }

@@ -53,6 +53,9 @@ pub fn svg(chart: &Chart, description: &str, id: &str) -> String {
     for row in &rows {
         draw_arrows(&mut text, row);
     }
+    if let Some(first) = chart.cycle {
+        draw_cycle(&mut text, &rows[first..]);
+    }
     text.push_str("</g>\n");
     for (step, row) in chart.steps.iter().zip(&rows) {
         draw_step(&mut text, step, row);
@@ -111,6 +114,15 @@ fn draw_arrows(text: &mut String, row: &Row) {
              stroke=\"{colour}\" stroke-dasharray=\"{dashes}\"/>"
         );
     }
+}
+
+/// An arrow from the last of the repeating steps back to the first, between the step numbers and the lanes.
+fn draw_cycle(text: &mut String, rows: &[Row]) {
+    let (top, bottom, x) = (rows[0].top, rows[rows.len() - 1].bottom, lane_x(0));
+    let _ = writeln!(
+        text,
+        "<path class=\"cycle\" d=\"M{x},{bottom} h-22 V{top} H{x}\" fill=\"none\" stroke=\"{RED}\" stroke-width=\"1.5\"/>"
+    );
 }
 
 fn draw_step(text: &mut String, step: &Step, row: &Row) {

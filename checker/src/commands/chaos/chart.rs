@@ -88,6 +88,7 @@ pub(super) fn svg(run: &Run, id: &str) -> String {
     let chart = Chart {
         lanes: lanes.collect(),
         at_end: vec![Vec::new(); broker + 1],
+        cycle: None,
         steps,
     };
     export::svg(&chart, run.description, id)
