@@ -1,9 +1,9 @@
 //! The difference between two states of the protocol model, as rows.
 
-use super::consumers;
 use super::names::{Actor, Names};
 use super::row::Meaning::{self, Internal, Landmark, Routine};
 use super::row::Row;
+use super::{consumers, duplicates};
 use fencepost_spec::actors::coordinator::{Coordinator, Role, Stage, TransactionLog};
 use fencepost_spec::actors::group::Group;
 use fencepost_spec::actors::partition::{Partition, ProducerEntry, Record, RecordKind, decided};
@@ -34,6 +34,9 @@ pub(super) fn effects(
     if let (Some(old), Some(new)) = (&before.group, &after.group) {
         effects.group(old, new);
     }
+    effects
+        .rows
+        .extend(duplicates::effects(world, action, [before, after], &sent));
     effects.rows.extend(sent);
     for (old, new) in before.producers.iter().zip(&after.producers) {
         effects.application(old, new);

@@ -6,12 +6,14 @@
 
 mod actions;
 mod consumers;
+mod duplicates;
 mod effects;
 mod messages;
 mod names;
 mod row;
 
 pub(crate) use actions::{delay, delivery, event, headline};
+pub(crate) use duplicates::has_same_sequence;
 pub use names::Actor;
 pub(crate) use names::{Names, nth_transaction};
 pub use row::{Event, Meaning, Response, Row};

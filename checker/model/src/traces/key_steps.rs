@@ -2,7 +2,7 @@
 //! thing that goes wrong.
 
 use super::execution::{Execution, Step};
-use crate::notation::{Meaning, Row};
+use crate::notation::{Meaning, Row, has_same_sequence};
 use fencepost_spec::actors::coordinator::TransactionMetadata;
 use fencepost_spec::actors::partition::RecordKind;
 use fencepost_spec::error_code::ErrorCode;
@@ -182,6 +182,15 @@ impl Selection<'_> {
             Meaning::Request(Message::WriteTxnMarkers(marker)) => steps.iter().rposition(|step| {
                 step.event.meanings().any(|meaning| match meaning {
                     Meaning::Logged(entry) => decides(entry, marker.ghost, marker.result),
+                    _ => false,
+                })
+            }),
+            // The leader may take the batch for a retry of that record.
+            Meaning::Request(Message::Produce(batch)) => steps.iter().rposition(|step| {
+                step.event.meanings().any(|meaning| match meaning {
+                    Meaning::Appended(partition, record) => {
+                        *partition == batch.partition && has_same_sequence(record, batch)
+                    }
                     _ => false,
                 })
             }),
