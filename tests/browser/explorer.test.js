@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import {
-    areInView, box, cells, count, drawn, expectErrors, fitsLaptops, isAt, log, modelFitsLaptops, open, page, picture, restart,
+    areInView, box, count, drawn, expectErrors, fitsLaptops, isAt, modelFitsLaptops, open, page, picture, restart,
     server, step, style, text, texts,
 } from './session.js';
 
@@ -61,46 +61,6 @@ test('the tour leads from stop to stop to the last one', async () => {
     assert.equal(await count('.guide a[rel=next]'), 0);
 });
 
-test('a producer ID is seen to move from NextProducerId to PrevProducerId', async () => {
-    await open('/tour/10');
-    const entries = log('transactions');
-    assert.match((await cells('transactions')).at(-1), /Prepare Commit 85\/0 42\/32767 73$/);
-    await page.keyboard.press('End');
-    await isAt('Step 13 of 13');
-    assert.match((await cells('transactions')).at(-1), /Complete Commit 85\/0 73$/);
-    // 73 moves to the bottom, and 85 to the middle. Each keeps its shape.
-    assert.equal(await count(`${entries} .move`), 2);
-    const [next, previous] = ['73/32766', '73'].map((id) => `${entries} [data-id]:text-is("${id}")`);
-    assert.ok((await box(next)).y < (await box(previous)).y);
-    assert.equal(await style(next, 'borderRadius'), await style(previous, 'borderRadius'));
-    assert.notEqual(await style(next, 'borderRadius'), await style(`${entries} [data-id]:text-is("42")`, 'borderRadius'));
-    await modelFitsLaptops('overflow');
-    await page.click(`${entries} .cell.commit`);
-    await isAt('Step 9 of 13');
-});
-
-test('a split transaction has a commit marker in one row and an abort marker in the other', async () => {
-    await open('/at/uncommitted-load/tv2/none/S3');
-    assert.deepEqual(await cells('p0'), ['0 T1 record 1/0 ✓ delivered', '1 T1 ✓ commit 1/1']);
-    assert.deepEqual(await cells('p1'), ['0 T1 record 1/0 ✗ skipped', '1 T1 ✗ abort 1/1']);
-    assert.match((await cells('transactions')).slice(-2).join(), /Prepare Commit ∅ lost,.*Prepare Abort$/);
-    assert.notEqual(await style('.marker.commit:visible', 'backgroundColor'), await style('.marker.abort:visible', 'backgroundColor'));
-    assert.match(await text('.transaction.wrong:visible'), /only part of the transaction/);
-    await page.click('#back');
-    await page.waitForSelector('#last:enabled');
-    assert.deepEqual(await cells('p1'), ['0 T1 record 1/0 … open']);
-    assert.equal(await count('.wrong:visible'), 0);
-});
-
-test('a hanging transaction lies between the last stable offset and the high watermark', async () => {
-    await open('/trace/kafka/L1_leaderless_tv2.trace');
-    const x = async (part) => (await box(`${log('p0')} ${part}`)).x;
-    assert.ok(await x('.stable') < await x('.cell.hanging') && await x('.cell.hanging') < await x('.watermark'));
-    assert.match(await text(log('p0')), /last stable offset 2[^]*high watermark 3\s+no marker\s+∞ consumers are blocked at offset 2/);
-    const [first, second] = [0, 1].map((colour) => `${log('p0')} .record[data-colour="${colour}"]`);
-    assert.notEqual(await style(first, 'borderColor'), await style(second, 'borderColor'));
-});
-
 test('a lost commit shows what the application was told, and the delayed request from its sending', async () => {
     await open('/at/retry/tv1/none/S1');
     assert.match(await text('.transaction.wrong:visible'), /T2[^]*✓ committed\s+≠\s+p0 offset 2\s+✗ skipped/);
@@ -124,12 +84,6 @@ test('the decisive steps and the whole drawing of each saved Kafka trace are in 
         await areInView('.step:is(.fault, .defect, .violation, [data-sent], [aria-current])', '#chart');
         await areInView('.drawing, #variables[open] summary', '#state');
     }
-});
-
-test('the followers of a partition are rows below their leader', async () => {
-    await open('/trace/kafka/S2_replicas_compaction_tv2.trace?step=34');
-    assert.match(await text('.follower:visible'), /^replica 1\s+outside the ISR\s+0\s+T1\s+record\s+1\/0$/);
-    assert.match((await cells('p0'))[1], /abort 1\/1 ∅ gone$/);
 });
 
 test('a bug is found by its KAFKA number, and every badge has a target', async () => {
@@ -427,4 +381,12 @@ test('the page of a divergence marks one step, and has both responses in view', 
     assert.deepEqual(await texts('.step.defect .number'), ['26']);
     assert.deepEqual(await texts('.differences tbody :is(th, td)'), ['coordinator -> P', 'INVALID_PRODUCER_ID_MAPPING', 'OK, use 73/0']);
     await areInView('.differences, .step.defect', 'main');
+});
+
+test('the chart gives a commit no label of a transaction that requested none', async () => {
+    await open('/defect/6');
+    await page.check('#all');
+    await drawn();
+    const commits = (await texts('#chart p')).filter((row) => /logs PrepareCommit|commit marker|WriteTxnMarkers commit/.test(row));
+    assert.ok(commits.length > 0 && commits.every((row) => !row.includes('T1')), `${commits}`);
 });

@@ -62,9 +62,6 @@ export const isAt = (place) => page.waitForFunction((wanted) => document.getElem
 export const box = (selector) => page.locator(selector).first().boundingBox();
 export const style = (selector, property) => page.locator(selector).first().evaluate(
     (element, name) => getComputedStyle(element)[name], property);
-/** A row of the drawing, at the selected step. */
-export const log = (name) => `.log[data-log="${name}"]:visible`;
-export const cells = async (name) => (await texts(`${log(name)} .slot`)).map((cell) => cell.replace(/\s+/g, ' ').trim());
 
 /** The matches of a selector are wholly inside their pane, and on the screen. */
 export async function areInView(selector, pane) {

@@ -36,6 +36,25 @@ pub(crate) fn set_up() -> Result<PathBuf, Missing> {
 
 #[test]
 fn the_explorer_works_in_a_browser() {
+    run("explorer.test.js");
+}
+
+#[test]
+fn the_drawing_works_in_a_browser() {
+    run("drawing.test.js");
+}
+
+#[test]
+fn the_search_form_works_in_a_browser() {
+    run("ask.test.js");
+}
+
+#[test]
+fn the_explorer_of_stateright_works_in_a_browser() {
+    run("stateright.test.js");
+}
+
+fn run(file: &str) {
     let _cores = cpu::reserve(1);
     let chromium = match set_up() {
         Ok(chromium) => chromium,
@@ -43,7 +62,7 @@ fn the_explorer_works_in_a_browser() {
     };
     let output = Command::new("node")
         // The default reporter depends on the Node.js version.
-        .args(["--test", "--test-reporter=tap", "explorer.test.js"])
+        .args(["--test", "--test-reporter=tap", file])
         .env("FENCEPOST", program())
         .env("CHROMIUM", chromium)
         .current_dir(root().join("tests/browser"))
@@ -53,5 +72,5 @@ fn the_explorer_works_in_a_browser() {
     assert!(output.status.success(), "{said}");
     let passed = said.lines().find_map(|line| line.strip_prefix("# pass "));
     let passed: usize = passed.and_then(|n| n.parse().ok()).unwrap_or(0);
-    assert!(passed >= 10, "only {passed} tests ran: {said}");
+    assert!(passed >= 5, "only {passed} tests ran: {said}");
 }

@@ -51,10 +51,6 @@ function adaptPage(opened) {
 
     const followSelection = () => requestAnimationFrame(() => {
         document.querySelector('.path-list .is-selected-state')?.scrollIntoView({ block: 'nearest' });
-        // A long transaction log shows its latest entries.
-        for (const cells of document.querySelectorAll('.entries .cells')) {
-            cells.scrollLeft = cells.scrollWidth;
-        }
     });
     app.selectedStep.subscribe(followSelection);
     // A new row among the properties makes the list shorter.

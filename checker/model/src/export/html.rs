@@ -1,10 +1,10 @@
 //! A trace as HTML: the view that the Explorer shows, and one page with that view which needs neither Fencepost nor a network.
 
-use super::drawing::drawing;
+use super::drawing;
 use super::palette;
 use super::timeline::timeline;
 use super::variables::variables;
-use crate::traces::{Difference, Replay, Trace};
+use crate::traces::{Difference, Execution, ProducerIds, Replay, Trace};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 /// The style and the script that [`view`] needs.
@@ -54,6 +54,20 @@ fn details(trace: &Trace, replay: &Replay) -> Option<Markup> {
     })
 }
 
+/// A table of the transaction log's entries; `None` unless one of them has several producer IDs.
+fn producer_ids(run: &Execution) -> Option<Markup> {
+    let history = ProducerIds::history(run);
+    (!history.is_empty()).then(|| html! {
+        table.producer-ids {
+            caption { "Producer IDs in the transaction log" }
+            thead { tr { th { "Step" } @for name in ProducerIds::COLUMNS { th { (name) } } } }
+            tbody { @for (step, entry) in &history {
+                tr data-step=(step) { td { (step) } @for cell in entry.cells() { td { (cell) } } }
+            } }
+        }
+    })
+}
+
 fn references(names: &[&str]) -> Markup {
     html! { @if !names.is_empty() {
         " (" @for (at, name) in names.iter().enumerate() {
@@ -63,11 +77,6 @@ fn references(names: &[&str]) -> Markup {
             } @else { (name) }
         } ")"
     } }
-}
-
-pub fn state(trace: &Trace, replay: &Replay) -> Markup {
-    let model = trace.target.model();
-    html! { @if let Some(world) = palette::system(&model) { (drawing(world, trace, replay)) } }
 }
 
 /// A run's explanation, its chart, and its state at the selected step, which is the last until [`SCRIPT`] selects another.
@@ -93,11 +102,26 @@ pub fn view(trace: &Trace, replay: &Replay) -> Markup {
             div #chart { (timeline(world, trace, replay)) }
         }
         section #state {
-            @if let Some(world) = world { (drawing(world, trace, replay)) }
+            (drawing::of_run(&model, trace, replay))
+            @if let Some(table) = producer_ids(&replay.execution) { (table) }
             @if let Some(details) = details(trace, replay) { div #why { (details) } }
-            details #variables open[world.is_none()] { summary { "All variables" } (variables(&replay.execution)) }
+            details #legend { summary { "Legend" } (legend()) }
+            details #variables { summary { "All variables" } (variables(&replay.execution)) }
         }
     }
+}
+
+/// The drawing of a run's last state, which needs [`STYLE`] and no script.
+pub fn state(trace: &Trace, replay: &Replay) -> Markup {
+    html! {
+        (drawing::of_last_state(&trace.target.model(), trace, replay))
+        @if let Some(table) = producer_ids(&replay.execution) { (table) }
+    }
+}
+
+/// What the drawing's symbols mean. It needs [`STYLE`].
+pub fn legend() -> Markup {
+    drawing::legend()
 }
 
 /// A trace's scenario and rules. If the scenario has no name, its defect or its description stands in.

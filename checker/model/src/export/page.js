@@ -68,10 +68,6 @@ const Viewer = (() => {
         chart.querySelector('.delays')?.remove();
         fold();
         drawDelays();
-        // A long transaction log shows its latest entries.
-        for (const cells of all('.entries .cells')) {
-            cells.scrollLeft = cells.scrollWidth;
-        }
         const top = row.offsetTop + all('.rows')[0].offsetTop;
         const lowest = top - all('.lanes')[0].offsetHeight;
         const highest = row === rows().pop() ? chart.scrollHeight : top + row.offsetHeight - chart.clientHeight;

@@ -4,7 +4,9 @@ use crate::model::AnyModel;
 use crate::notation::Names;
 use fencepost_spec::system::System;
 use fencepost_spec::types::Ghost;
+use fencepost_spec::view::{Kind, Object};
 use maud::{Markup, html};
+use std::fmt;
 
 /// The number of transaction colours in `page.css`.
 const COLOURS: usize = 6;
@@ -21,30 +23,42 @@ pub(super) fn system(model: &AnyModel) -> Option<&System> {
     }
 }
 
-/// A transaction's position among all those of the scenario.
-fn position(world: &System, transaction: Ghost) -> Option<usize> {
-    let (producer, number) = transaction.ghost_reveal(world.scenario.ghost_key)?;
-    let earlier = world.scenario.workloads.iter().take(producer.0.into());
-    let earlier = earlier.filter(|workload| workload.transactional_id.is_some());
-    let count: usize = earlier.map(|it| usize::from(it.transactions)).sum();
-    Some(count + usize::from(number))
-}
+/// A transaction's position among all those of the scenario. It is displayed as its short name, such as `T1`.
+#[derive(Clone, Copy)]
+pub(super) struct Label(pub usize);
 
-/// The value of `data-colour`.
-pub(super) fn colour(world: &System, transaction: Ghost) -> Option<usize> {
-    Some(position(world, transaction)? % COLOURS)
-}
-
-/// The short name of a transaction in a drawing, such as `T1`.
-pub(super) fn label(world: &System, transaction: Ghost) -> Option<String> {
-    Some(format!("T{}", position(world, transaction)? + 1))
-}
-
-/// The label on its colour.
-pub(super) fn badge(world: &System, transaction: Ghost) -> Markup {
-    html! {
-        @if let Some(label) = label(world, transaction) {
-            b.badge data-colour=[colour(world, transaction)] title=(world.transaction(transaction)) { (label) }
-        }
+impl Label {
+    fn of(world: &System, transaction: Ghost) -> Option<Self> {
+        let (producer, number) = transaction.ghost_reveal(world.scenario.ghost_key)?;
+        let all = world.scenario.named(Kind::Transaction)?;
+        all.iter()
+            .position(|it| *it == Object::Transaction(producer, number))
+            .map(Self)
     }
+
+    /// The value of `data-colour`.
+    pub(super) fn colour(self) -> usize {
+        self.0 % COLOURS
+    }
+
+    /// The short name on its colour.
+    pub(super) fn badge(self, title: &str) -> Markup {
+        html! { b.badge data-colour=(self.colour()) title=(title) { (self) } }
+    }
+}
+
+impl fmt::Display for Label {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "T{}", self.0 + 1)
+    }
+}
+
+/// The value of a transaction's `data-colour`.
+pub(super) fn colour(world: &System, transaction: Ghost) -> Option<usize> {
+    Label::of(world, transaction).map(Label::colour)
+}
+
+/// A transaction's short name on its colour.
+pub(super) fn badge(world: &System, transaction: Ghost) -> Markup {
+    html! { @if let Some(label) = Label::of(world, transaction) { (label.badge(&world.transaction(transaction))) } }
 }

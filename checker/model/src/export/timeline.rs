@@ -7,9 +7,10 @@ use crate::output::violation_title;
 use crate::traces::{Execution, Replay, Trace, key_steps, text};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Message, RequestKind};
-use fencepost_spec::properties::Kind;
-use fencepost_spec::system::System;
-use fencepost_spec::types::Ghost;
+use fencepost_spec::properties::{Kind, commit_requested};
+use fencepost_spec::system::{Actors, System};
+use fencepost_spec::types::TransactionResult::Commit;
+use fencepost_spec::types::{Ghost, RecordKind};
 use maud::{Markup, html};
 use std::collections::BTreeSet;
 
@@ -46,7 +47,7 @@ pub(super) fn timeline(world: Option<&System>, trace: &Trace, replay: &Replay) -
                     data-step=(at + 1) data-sent=[sent[at].map(|sent| sent + 1)] {
                     span.number { (at + 1) }
                     @for (index, row) in step.rows().into_iter().enumerate() {
-                        @let transaction = world.zip(transaction(row));
+                        @let transaction = world.and_then(|world| Some((world, label(world, run.actors.get(at + 1)?, row)?)));
                         p class=(class(row)) data-sender=[row.sender.as_ref().map(lane)] data-lane=(lane(&row.actor))
                             data-colour=[transaction.and_then(|(world, it)| palette::colour(world, it))] title=(row) {
                             span {
@@ -107,6 +108,23 @@ fn class(row: &Row) -> &'static str {
         (_, true) => "message",
         (_, false) => "note",
     }
+}
+
+/// The transaction with which to label a row. A commit names the transaction that the coordinator had open. If that one's
+/// application has requested no commit, the commit is another transaction's, and the state does not say whose.
+fn label(world: &System, state: &Actors, row: &Row) -> Option<Ghost> {
+    let ghost = transaction(row)?;
+    let is_commit = match row.meaning {
+        Meaning::Request(Message::WriteTxnMarkers(marker)) => marker.result == Commit,
+        Meaning::Appended(_, record) => record.kind == RecordKind::Marker(Commit),
+        Meaning::Logged(entry) | Meaning::Proposed(entry) => entry.state.prepared() == Some(Commit),
+        _ => false,
+    };
+    let (producer, number) = ghost.ghost_reveal(world.scenario.ghost_key)?;
+    if is_commit && !commit_requested(world, state, producer, number) {
+        return None;
+    }
+    Some(ghost)
 }
 
 /// The transaction that a row is about.

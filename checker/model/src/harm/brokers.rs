@@ -1,12 +1,13 @@
 //! Violations inside a broker, and how they would reach an application.
 
 use super::history::{Evidence, Harm};
-use crate::notation::{Meaning, Names};
+use crate::notation::{Actor, Meaning, Names};
 use fencepost_spec::actors::coordinator::{TransactionMetadata, TransactionState};
 use fencepost_spec::actors::partition::Partition;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::system::World;
-use fencepost_spec::types::IsolationLevel;
+use fencepost_spec::types::{IsolationLevel, TransactionalId};
+use fencepost_spec::view::Object;
 use std::collections::BTreeSet;
 
 /// S9.
@@ -17,10 +18,16 @@ pub(super) fn memory_differs(run: &Evidence<'_>) -> Option<Harm> {
             && !new.recovering
             && let Some(difference) = producer_state_difference(new, &replayed)
         {
-            return Some(Harm::new(format!(
-                "After its recovery, {} {difference}",
-                run.world.partition(new.index)
-            )));
+            return Some(
+                Harm::new(format!(
+                    "After its recovery, {} {difference}",
+                    run.world.partition(new.index)
+                ))
+                .mark(
+                    new.index,
+                    "≠ its recovered producer state differs from its log",
+                ),
+            );
         }
     }
     let leader = run.last.leader()?;
@@ -44,7 +51,7 @@ pub(super) fn memory_differs(run: &Evidence<'_>) -> Option<Harm> {
         "The coordinator has {} in memory, but {} in its log. It acts on the first, and a successor would act on the second. A producer can therefore get different responses before and after a failover.",
         describe(slot.metadata),
         describe(*logged)
-    )))
+    )).mark(leader.broker, format!("≠ the log has {}", describe(*logged))))
 }
 
 /// What a recovered partition has wrong, compared with a replay of its whole log.
@@ -93,7 +100,7 @@ pub(super) fn retracted_records(run: &Evidence<'_>) -> Option<Harm> {
                 return Some(Harm::new(format!(
                     "A consumer has read {name} up to offset {}, but the partition has now lost that record or its outcome. What the consumer delivered or dropped may now be wrong, and it can miss new records at those offsets.",
                     consumer.position.0 - 1
-                )));
+                )).mark(new.index, format!("↩ a consumer has already read offset {}", consumer.position.0 - 1)));
             }
         }
         let ends = |partition: &Partition| {
@@ -111,7 +118,7 @@ pub(super) fn retracted_records(run: &Evidence<'_>) -> Option<Harm> {
             return Some(Harm::new(format!(
                 "The last stable offset of {name} goes back from {} to {}. What read_committed consumers could already read is now missing or undecided, so two consumers can see different histories.",
                 was.0, is.0
-            )));
+            )).mark(new.index, format!("↩ the last stable offset went back from {} to {}", was.0, is.0)));
         }
     }
     None
@@ -137,7 +144,7 @@ pub(super) fn premature_stable_offset(run: &Evidence<'_>) -> Option<Harm> {
                 "The last stable offset has passed the {}, {reason}. A read_committed consumer no longer waits for its outcome, and may deliver or drop it wrongly.",
                 write.name()
             ),
-        ));
+        ).mark(&write, "below the last stable offset without a replicated outcome"));
     }
     let partition = run.after.partitions.iter().find(|partition| {
         let consumers = run
@@ -154,23 +161,26 @@ pub(super) fn premature_stable_offset(run: &Evidence<'_>) -> Option<Harm> {
         "A consumer can read offset {} of {}, which is not yet replicated. A new leader may not have it.",
         partition.high_watermark.0,
         run.world.partition(partition.index)
-    )))
+    )).mark(partition.index, "consumers can read past the high watermark"))
 }
 
 /// S12.
 pub(super) fn changed_decision(run: &Evidence<'_>) -> Option<Harm> {
-    let mut entries = run
+    let entries = run
         .before
         .log
         .committed
         .iter()
         .zip(&run.after.log.committed);
-    let (old, new) = entries.find(|(old, new)| old != new)?;
+    let (id, (old, new)) = (0..)
+        .map(TransactionalId)
+        .zip(entries)
+        .find(|(_, (old, new))| old != new)?;
     let Some(previous) = old else {
         return Some(Harm::new(format!(
             "A transactional ID that had expired comes back as {}. The coordinator will end that old transaction again, and its markers can decide records that do not belong to it.",
             run.world.entry(new.as_ref())
-        )));
+        )).mark(id, "↩ the expired transactional ID has come back"));
     };
     let result = match (previous.state, new) {
         (_, None) => {
@@ -186,18 +196,29 @@ pub(super) fn changed_decision(run: &Evidence<'_>) -> Option<Harm> {
             "A transaction that was already decided is decided again. Its new markers can end the producer's next transaction, or give this one another outcome."
         }
     };
-    Some(Harm::new(format!(
-        "The transaction log goes from {} to {}. {result}",
-        run.world.entry(old.as_ref()),
-        run.world.entry(new.as_ref())
-    )))
+    Some(
+        Harm::new(format!(
+            "The transaction log goes from {} to {}. {result}",
+            run.world.entry(old.as_ref()),
+            run.world.entry(new.as_ref())
+        ))
+        .mark(
+            id,
+            format!(
+                "✗ {} must not follow {}",
+                run.world.entry(new.as_ref()),
+                run.world.entry(old.as_ref())
+            ),
+        ),
+    )
 }
 
 /// S13.
-pub(super) fn two_phase_timeout() -> Harm {
+pub(super) fn two_phase_timeout(run: &Evidence<'_>) -> Harm {
+    let two_phase = run.entries().find(|(_, entry)| entry.two_phase);
     Harm::new(
         "The coordinator aborts a two-phase transaction on its own. If the application's database commits, it will have a change whose records no read_committed consumer receives.",
-    )
+    ).mark(two_phase.map_or(Object::State, |(id, _)| id.into()), "✗ a two-phase transaction has timed out")
 }
 
 /// S15.
@@ -211,7 +232,15 @@ pub(super) fn exception(run: &Evidence<'_>) -> Option<Harm> {
     } else {
         "Its work stays unfinished, so a producer or consumer that depends on it may wait until another coordinator takes over."
     };
-    Some(Harm::new(format!(
-        "The coordinator throws an exception in step {step}. {result}"
-    )))
+    // The step that throws may be named after another actor, such as the transaction log.
+    let broker = match run.events.last()?.headline.actor {
+        Actor::Coordinator(Some(broker)) => broker,
+        _ => run.after.log.leader,
+    };
+    Some(
+        Harm::new(format!(
+            "The coordinator throws an exception in step {step}. {result}"
+        ))
+        .mark(broker, format!("✗ has thrown an exception in step {step}")),
+    )
 }

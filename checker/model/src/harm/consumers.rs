@@ -1,121 +1,16 @@
-//! Harm that a consumer sees: lost, aborted, split and duplicated transactions.
+//! Harm that a consumer sees: aborted, split and duplicated transactions.
 
 use super::history::{Evidence, Harm, Write};
 use crate::notation::{Meaning, Names};
 use fencepost_spec::actors::consumer::read_committed_view;
 use fencepost_spec::actors::partition::{Partition, Record};
-use fencepost_spec::actors::producer::{Item, Outcome, Producer};
+use fencepost_spec::actors::producer::Outcome;
 use fencepost_spec::properties::commit_requested;
-use fencepost_spec::scenario::Seed;
 use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use fencepost_spec::types::{Ghost, IsolationLevel, Offset};
 
-/// S1.
-pub(super) fn lost_commit(run: &Evidence<'_>) -> Option<Harm> {
-    for producer in &run.last.producers {
-        let workload = run.workload(producer.index);
-        if workload.transactional_id.is_none() {
-            if let Some(harm) = lost_send(run, producer) {
-                return Some(harm);
-            }
-            continue;
-        }
-        // Latest first, because compaction may remove a record that a later transaction has overwritten.
-        for number in (0..workload.transactions).rev() {
-            let ghost = run.ghost(producer.index, number);
-            if run.outcome(ghost) == Some(Outcome::CommitAcknowledged)
-                && let Some(loss) = loss(run, ghost)
-            {
-                return Some(acknowledged(run, ghost, &loss));
-            }
-        }
-    }
-    hidden_record(run).or_else(|| missing_marker(run))
-}
-
-fn acknowledged(run: &Evidence<'_>, ghost: Ghost, loss: &str) -> Harm {
-    let transaction = run.world.transaction(ghost);
-    Harm::to(
-        &[ghost],
-        format!("The commit of {transaction} was acknowledged, but {loss}"),
-    )
-}
-
-/// What an acknowledged transaction has lost for good.
-fn loss(run: &Evidence<'_>, ghost: Ghost) -> Option<String> {
-    let own = || {
-        run.writes()
-            .filter(move |write| write.record.ghost == ghost)
-    };
-    if let Some(write) = own().find(|write| is_aborted(run, write)) {
-        let result = if write.is_consumer_offset() {
-            after_lost_offset(run, Some(write.record.payload.0))
-        } else if is_visible(run, &write) {
-            "Here a read_committed consumer receives it all the same.".to_owned()
-        } else if has_committed_copy(run, &write) {
-            "Here a consumer happens to receive a copy of it. Otherwise it would be lost."
-                .to_owned()
-        } else {
-            "No read_committed consumer will receive it.".to_owned()
-        };
-        return Some(format!("its {} is aborted. {result}", write.name()));
-    }
-    let (producer, _) = run.owner(ghost)?;
-    // The transaction of the initial state has one record, whatever the script.
-    if producer.0 == 0
-        && matches!(run.world.scenario.seed, Seed::TakenOver { .. })
-        && own().count() > 0
-    {
-        return None;
-    }
-    let workload = run.workload(producer);
-    for partition in run
-        .last
-        .partitions
-        .iter()
-        .filter(|partition| !partition.deleted)
-    {
-        let written = own().filter(|write| write.partition.index == partition.index);
-        let mut values = Vec::from_iter(written.map(|write| write.record.payload));
-        if !workload.processes_input() {
-            values.sort_unstable();
-            values.dedup();
-        }
-        if values.len() < workload.sends_to(partition.index) {
-            let name = run.world.partition(partition.index);
-            return Some(format!(
-                "a record that it sent to {name} is not in the log. No consumer will receive it."
-            ));
-        }
-    }
-    let group = run.last.group.as_ref()?;
-    let is_on_its_way = own().any(|write| {
-        write.is_consumer_offset()
-            && (write.result.is_none() || write.partition.recovering || !group.unapplied.is_empty())
-    });
-    if workload.items.contains(&Item::CommitOffset)
-        && !is_on_its_way
-        && !group.ghost_published.contains(&ghost)
-    {
-        let is_pending = group.staged.iter().any(|pending| pending.ghost == ghost);
-        let result = if is_pending {
-            "It stays pending, so the next owner of the input cannot start.".to_owned()
-        } else {
-            let offset = own().filter(Write::is_consumer_offset).last();
-            let output =
-                own().find(|write| !write.is_consumer_offset() && is_output(run, write.record));
-            let sent = offset.map(|write| write.record.payload.0);
-            after_lost_offset(run, sent.or(output.map(|write| write.record.payload.0 + 1)))
-        };
-        return Some(format!(
-            "the group has not committed its consumer offset. {result}"
-        ));
-    }
-    None
-}
-
 /// Where the next owner of the input starts, once the group has applied the markers in its log.
-fn resume_offset(run: &Evidence<'_>) -> u8 {
+pub(super) fn resume_offset(run: &Evidence<'_>) -> u8 {
     let Some(group) = &run.last.group else {
         return 0;
     };
@@ -130,20 +25,8 @@ fn resume_offset(run: &Evidence<'_>) -> u8 {
     }
 }
 
-/// What follows if the group lacks this offset of a transaction. Another request may have committed the same value.
-fn after_lost_offset(run: &Evidence<'_>, offset: Option<u8>) -> String {
-    match (resume_offset(run), offset) {
-        (resume, Some(offset)) if resume >= offset => format!(
-            "Here another request happens to commit offset {resume}. Otherwise the next owner of \
-             the input would process it again."
-        ),
-        (0, _) | (_, Some(_)) => "The next owner of the input will process it again.".to_owned(),
-        (resume, None) => format!("The next owner of the input will start at offset {resume}."),
-    }
-}
-
 /// Whether the same partition has committed this record's value too: as a retry, or as the output for the same input.
-fn has_committed_copy(run: &Evidence<'_>, write: &Write<'_>) -> bool {
+pub(super) fn has_committed_copy(run: &Evidence<'_>, write: &Write<'_>) -> bool {
     run.writes().any(|other| {
         let is_same_work = other.record.ghost == write.record.ghost
             || is_output(run, write.record) && is_output(run, other.record);
@@ -167,7 +50,7 @@ fn skips_input(run: &Evidence<'_>, offset: &Write<'_>) -> bool {
 }
 
 /// Aborting a late copy of a committed record loses nothing.
-fn is_aborted(run: &Evidence<'_>, write: &Write<'_>) -> bool {
+pub(super) fn is_aborted(run: &Evidence<'_>, write: &Write<'_>) -> bool {
     let is_original = |other: Write<'_>| {
         other.actor == write.actor
             && other.is_committed()
@@ -181,56 +64,8 @@ fn is_aborted(run: &Evidence<'_>, write: &Write<'_>) -> bool {
     write.result == Some(Abort) && !run.writes().any(is_original)
 }
 
-fn lost_send(run: &Evidence<'_>, producer: &Producer) -> Option<Harm> {
-    let id = producer.identity?.producer_id;
-    for (at, item) in (0..).zip(&run.workload(producer.index).items) {
-        let Item::Send(partition) = *item else {
-            continue;
-        };
-        let number = at + 1;
-        let is_written = run.writes().any(|write| {
-            write.record.identity.producer_id == id && write.record.payload.0 == number
-        });
-        if producer.acked & (1 << at) != 0 && !is_written {
-            return Some(Harm::new(format!(
-                "{}'s record {number} was acknowledged, but it is not in the log of {}. No \
-                 consumer will receive it.",
-                producer.index,
-                run.world.partition(partition)
-            )));
-        }
-    }
-    None
-}
-
-fn hidden_record(run: &Evidence<'_>) -> Option<Harm> {
-    let write = run.writes().find(|write| {
-        write.is_committed()
-            && write.record.offset < readable_end(run, write.partition)
-            && !is_visible(run, write)
-    })?;
-    let text = format!(
-        "The {} is committed, but a read_committed consumer would drop it as aborted.",
-        write.name()
-    );
-    Some(Harm::to(&[write.record.ghost], text))
-}
-
-fn missing_marker(run: &Evidence<'_>) -> Option<Harm> {
-    let write = run.writes().find(|write| {
-        write.result.is_none()
-            && run.outcome(write.record.ghost) == Some(Outcome::CommitAcknowledged)
-    })?;
-    let loss = format!(
-        "no marker follows its {}. A read_committed consumer receives neither that record nor any \
-         later one.",
-        write.name()
-    );
-    Some(acknowledged(run, write.record.ghost, &loss))
-}
-
 /// Where a read_committed fetch would stop.
-fn readable_end(run: &Evidence<'_>, partition: &Partition) -> Offset {
+pub(super) fn readable_end(run: &Evidence<'_>, partition: &Partition) -> Offset {
     match partition.upper_bound(&run.world.rules.fetch, IsolationLevel::ReadCommitted) {
         Some(bound) if partition.recovering => bound.upper,
         None if partition.recovering => Offset(0),
@@ -239,7 +74,7 @@ fn readable_end(run: &Evidence<'_>, partition: &Partition) -> Offset {
     }
 }
 
-fn is_visible(run: &Evidence<'_>, write: &Write<'_>) -> bool {
+pub(super) fn is_visible(run: &Evidence<'_>, write: &Write<'_>) -> bool {
     let end = readable_end(run, write.partition);
     let fetched = write
         .partition
@@ -310,7 +145,12 @@ pub(super) fn aborted_read(run: &Evidence<'_>) -> Option<Harm> {
         } else {
             format!("A read_committed consumer would now receive the {name}, {reason}.")
         };
-        Some(Harm::to(&[ghost], text))
+        let mark = if write.is_committed() || is_published {
+            "committed, although no commit was requested"
+        } else {
+            "reaches a consumer, although it is not committed"
+        };
+        Some(Harm::to(&[ghost], text).mark(&write, mark))
     })
 }
 
@@ -340,15 +180,19 @@ pub(super) fn split_transaction(run: &Evidence<'_>) -> Option<Harm> {
                 "Here the group happens not to keep that offset. Otherwise the input would count \
                  as processed, although no consumer receives its output."
             };
-            Some(Harm::to(
-                &[ghost],
-                format!(
-                    "{} is split: its {} is committed, and its {} is aborted. {result}",
-                    run.world.transaction(ghost),
-                    committed.name(),
-                    aborted.name()
-                ),
-            ))
+            Some(
+                Harm::to(
+                    &[ghost],
+                    format!(
+                        "{} is split: its {} is committed, and its {} is aborted. {result}",
+                        run.world.transaction(ghost),
+                        committed.name(),
+                        aborted.name()
+                    ),
+                )
+                .mark(&committed, "only this part of the transaction is committed")
+                .mark(&aborted, "this part is aborted"),
+            )
         })
 }
 
@@ -370,24 +214,31 @@ pub(super) fn foreign_marker(run: &Evidence<'_>) -> Option<Harm> {
                 (marker.ghost, Commit)
             }
         };
+        let meant = format!(
+            "ended by a marker meant for {}",
+            run.world.transaction(other)
+        );
         let consequence = match result {
             Commit => "Consumers get it even if its own transaction aborts.",
             Abort => "Consumers miss it even if its own transaction commits.",
         };
-        Some(Harm::to(
-            &[own, other],
-            format!(
-                "The {} belongs to {}, but a marker meant for {} {result}s it. {consequence}",
-                write.name(),
-                run.world.transaction(own),
-                run.world.transaction(other)
-            ),
-        ))
+        Some(
+            Harm::to(
+                &[own, other],
+                format!(
+                    "The {} belongs to {}, but a marker meant for {} {result}s it. {consequence}",
+                    write.name(),
+                    run.world.transaction(own),
+                    run.world.transaction(other)
+                ),
+            )
+            .mark(&write, meant),
+        )
     })
 }
 
 /// Whether a record's value stands for the input record from which it was made.
-fn is_output(run: &Evidence<'_>, record: &Record) -> bool {
+pub(super) fn is_output(run: &Evidence<'_>, record: &Record) -> bool {
     run.owner(record.ghost)
         .is_some_and(|(producer, _)| run.workload(producer).processes_input())
 }
@@ -429,7 +280,12 @@ pub(super) fn duplicate(run: &Evidence<'_>) -> Option<Harm> {
                     first.payload.0
                 )
             };
-            return Some(Harm::to(&[first.ghost, second.ghost], text));
+            let relation = match first.payload > second.payload {
+                true => "sent before",
+                false => "a duplicate of",
+            };
+            let mark = format!("{relation} offset {}", first.offset.0);
+            return Some(Harm::to(&[first.ghost, second.ghost], text).mark(later, mark));
         }
     }
     None

@@ -5,6 +5,7 @@ use crate::notation::{Meaning, Names};
 use fencepost_spec::actors::partition::Record;
 use fencepost_spec::properties;
 use fencepost_spec::types::{Offset, PartitionIndex};
+use fencepost_spec::view::Object;
 use std::ops::Range;
 
 /// The violating step, if it is a Fetch response.
@@ -41,7 +42,10 @@ pub(super) fn skipped_record(run: &Evidence<'_>) -> Option<Harm> {
         "The {} is committed, but the consumer has passed it without delivering it.",
         write.name()
     );
-    Some(Harm::to(&[write.record.ghost], text))
+    Some(
+        Harm::to(&[write.record.ghost], text)
+            .mark(&write, "committed, but a consumer has dropped it"),
+    )
 }
 
 /// S6.
@@ -55,7 +59,10 @@ pub(super) fn unwanted_record(run: &Evidence<'_>) -> Option<Harm> {
         run.world.partition(fetched.partition),
         fetched.passed.start.0
     );
-    Some(Harm::to(&[record.ghost], text))
+    Some(Harm::to(&[record.ghost], text).mark(
+        Object::Record(fetched.partition, record.offset),
+        "delivered again",
+    ))
 }
 
 /// L5.
@@ -66,5 +73,5 @@ pub(super) fn stalled_consumer(run: &Evidence<'_>) -> Option<Harm> {
         "The consumer never gets past offset {} of {}, although the partition has more for it. It will receive no later record.",
         consumer.position.0,
         run.world.partition(consumer.partition)
-    )))
+    )).mark(Object::Consumer(number), "∞ never gets further"))
 }

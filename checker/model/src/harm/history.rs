@@ -1,11 +1,13 @@
 //! The input and the result of an explanation.
 
 use crate::notation::{Actor, Event, Meaning, Names};
+use fencepost_spec::actors::coordinator::TransactionMetadata;
 use fencepost_spec::actors::partition::{Partition, Record, RecordKind, decided};
 use fencepost_spec::actors::producer::{Outcome, Workload};
 use fencepost_spec::properties::known_outcome;
 use fencepost_spec::system::{Actors, System};
-use fencepost_spec::types::{Ghost, ProducerIndex, TransactionResult};
+use fencepost_spec::types::{Ghost, ProducerIndex, TransactionResult, TransactionalId};
+use fencepost_spec::view::Object;
 
 pub struct Harm {
     /// Whole sentences.
@@ -14,6 +16,8 @@ pub struct Harm {
     pub consequence: Option<String>,
     /// The damaged transactions, which the chart follows. If there are none, it follows all.
     pub(crate) transactions: Vec<Ghost>,
+    /// The parts of the last state that show it, each with the few words that the drawing puts beside it.
+    pub(crate) marks: Vec<(Object, String)>,
 }
 
 impl Harm {
@@ -28,7 +32,13 @@ impl Harm {
             text,
             consequence: None,
             transactions,
+            marks: Vec::new(),
         }
+    }
+
+    pub(crate) fn mark(mut self, object: impl Into<Object>, text: impl Into<String>) -> Self {
+        self.marks.push((object.into(), text.into()));
+        self
     }
 }
 
@@ -87,6 +97,12 @@ pub(crate) struct Write<'a> {
     pub record: &'a Record,
     pub actor: Actor,
     pub result: Option<TransactionResult>,
+}
+
+impl From<&Write<'_>> for Object {
+    fn from(write: &Write<'_>) -> Self {
+        Self::Record(write.partition.index, write.record.offset)
+    }
 }
 
 impl Write<'_> {
@@ -155,6 +171,20 @@ impl<'a> Evidence<'a> {
 
     pub(super) fn owner(&self, transaction: Ghost) -> Option<(ProducerIndex, u8)> {
         transaction.ghost_reveal(self.world.scenario.ghost_key)
+    }
+
+    /// A transaction as an object of the view, or the whole state if it is no application's.
+    pub(crate) fn transaction(&self, ghost: Ghost) -> Object {
+        match self.owner(ghost) {
+            Some((producer, number)) => Object::Transaction(producer, number),
+            None => Object::State,
+        }
+    }
+
+    /// The transaction log's last replicated entries.
+    pub(super) fn entries(&self) -> impl Iterator<Item = (TransactionalId, &TransactionMetadata)> {
+        let entries = (0..).map(TransactionalId).zip(&self.last.log.committed);
+        entries.filter_map(|(id, entry)| Some((id, entry.as_ref()?)))
     }
 
     /// What the applications know of a transaction.

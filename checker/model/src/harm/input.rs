@@ -4,6 +4,7 @@ use super::history::{Evidence, Harm, Write};
 use crate::notation::Names;
 use fencepost_spec::properties::{input_of, lost_input};
 use fencepost_spec::system::{World, stable_offset};
+use fencepost_spec::view::Object;
 use itertools::Itertools;
 
 /// S6, for an input whose results are in different partitions.
@@ -24,7 +25,10 @@ pub(super) fn processed_twice(run: &Evidence<'_>) -> Option<Harm> {
         first.name(),
         second.name()
     );
-    Some(Harm::to(&[first.record.ghost, second.record.ghost], text))
+    Some(
+        Harm::to(&[first.record.ghost, second.record.ghost], text)
+            .mark(second, format!("the same input as the {}", first.name())),
+    )
 }
 
 /// S6, for input that is never processed.
@@ -34,7 +38,7 @@ pub(super) fn skipped(run: &Evidence<'_>) -> Option<Harm> {
     Some(Harm::new(format!(
         "The group has committed offset {committed}, but the output for input record {input} is \
          aborted or missing. No member will process that record again, so it is lost."
-    )))
+    )).mark(Object::Group, format!("skips input {input}, which has no committed output")))
 }
 
 /// S17.
@@ -47,7 +51,10 @@ pub(super) fn unstable_offset(run: &Evidence<'_>) -> Option<Harm> {
             "OffsetFetch succeeds although {} is pending. If that is committed, the member will have started too early, and will process input again.",
             pending.name()
         );
-        return Some(Harm::to(&[pending.record.ghost], text));
+        return Some(
+            Harm::to(&[pending.record.ghost], text)
+                .mark(&pending, "OffsetFetch has not waited for it"),
+        );
     };
     let latest = run
         .writes()
@@ -57,5 +64,8 @@ pub(super) fn unstable_offset(run: &Evidence<'_>) -> Option<Harm> {
         stable.0
     );
     let transactions = Vec::from_iter(latest.last().map(|write| write.record.ghost));
-    Some(Harm::to(&transactions, text))
+    Some(Harm::to(&transactions, text).mark(
+        Object::Group,
+        format!("OffsetFetch returns another offset than {}", stable.0),
+    ))
 }

@@ -1,13 +1,14 @@
 //! What an application would observe after a violation.
 //!
 //! The spec decides whether a property is violated. These functions only find the records and responses that show it, so each tests
-//! what its sentence claims.
+//! what its sentence claims. Each also marks those parts of the state for the drawing.
 
 mod brokers;
 mod consumers;
 mod fetches;
 mod history;
 mod input;
+mod lost_commits;
 mod producers;
 mod progress;
 
@@ -21,7 +22,7 @@ use fencepost_spec::system::{State, System};
 /// The harm in the protocol model, or in one that wraps it.
 pub(crate) fn of_protocol(property: Id, run: &Evidence<'_>) -> Option<Harm> {
     match property {
-        Id::S1 => fetches::skipped_record(run).or_else(|| consumers::lost_commit(run)),
+        Id::S1 => fetches::skipped_record(run).or_else(|| lost_commits::lost_commit(run)),
         Id::S2 => consumers::aborted_read(run),
         Id::S3 => consumers::split_transaction(run),
         Id::S4 => consumers::foreign_marker(run),
@@ -36,7 +37,7 @@ pub(crate) fn of_protocol(property: Id, run: &Evidence<'_>) -> Option<Harm> {
         Id::S10 => brokers::retracted_records(run),
         Id::S11 => brokers::premature_stable_offset(run),
         Id::S12 => brokers::changed_decision(run),
-        Id::S13 => Some(brokers::two_phase_timeout()),
+        Id::S13 => Some(brokers::two_phase_timeout(run)),
         Id::S14 => producers::reserved_epoch(run),
         Id::S15 => brokers::exception(run),
         Id::S16 => producers::contradicts_database(run),

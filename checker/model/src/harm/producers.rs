@@ -10,6 +10,7 @@ use fencepost_spec::properties::is_excused;
 use fencepost_spec::system::Fault;
 use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use fencepost_spec::types::{Identity, ProducerEpoch, ProducerIndex, TransactionResult};
+use fencepost_spec::view::Object;
 use itertools::Itertools;
 
 /// S5.
@@ -28,10 +29,16 @@ pub(super) fn zombie_write(run: &Evidence<'_>) -> Option<Harm> {
         })?;
     let (zombie, _) = run.owner(ghost)?;
     let successor = run.before.ghost_newest[usize::from(run.workload(zombie).transactional_id?.0)]?;
-    Some(Harm::new(format!(
-        "{successor} has replaced {zombie}, and its initTransactions() has returned. Yet the \
+    Some(
+        Harm::new(format!(
+            "{successor} has replaced {zombie}, and its initTransactions() has returned. Yet the \
          zombie {zombie}'s {deed} is accepted, so two instances of the application are writing."
-    )))
+        ))
+        .mark(
+            zombie,
+            format!("its {deed} is accepted after {successor} has replaced it"),
+        ),
+    )
 }
 
 /// The errors that producers have received, latest first.
@@ -66,7 +73,7 @@ pub(super) fn wrong_error(run: &Evidence<'_>) -> Option<Harm> {
                 run.world.transaction(ghost),
                 write.name()
             ),
-        ));
+        ).mark(&write, "committed, although the application was told that it failed"));
     }
     let has_expired =
         run.after.budgets.left(Fault::GiveUp) < run.before.budgets.left(Fault::GiveUp);
@@ -74,10 +81,10 @@ pub(super) fn wrong_error(run: &Evidence<'_>) -> Option<Harm> {
     let stopped = producers.find(|(old, new)| old.phase != new.phase && new.phase == Phase::Fatal);
     if has_expired && let Some((producer, _)) = stopped {
         return Some(Harm::new(format!(
-            "{}'s abort succeeds, but the producer then waits for an epoch bump that it never \
+            "{}'s abort will succeed, but the producer then waits for an epoch bump that it never \
              requests. beginTransaction() throws, so the application must close it.",
             producer.index
-        )));
+        )).mark(producer.index, "waits for an epoch bump that it never requests"));
     }
     let (producer, response) = errors(run).find_map(|(index, response)| {
         let producer = run.after.producers.get(usize::from(index.0))?;
@@ -111,11 +118,21 @@ pub(super) fn wrong_error(run: &Evidence<'_>) -> Option<Harm> {
         _ if is_transactional => "The application must abort the transaction.",
         _ => "The application sees a failed send.",
     };
-    Some(Harm::new(format!(
-        "{name}'s {} fails with {}, {objection}. {result}",
-        request_name(response.request),
-        response.error
-    )))
+    Some(
+        Harm::new(format!(
+            "{name}'s {} fails with {}, {objection}. {result}",
+            request_name(response.request),
+            response.error
+        ))
+        .mark(
+            name,
+            format!(
+                "✗ {} failed with {}",
+                request_name(response.request),
+                response.error
+            ),
+        ),
+    )
 }
 
 /// The epochs that an instance has held, or is about to receive.
@@ -144,19 +161,19 @@ fn epochs(run: &Evidence<'_>, producer: &Producer) -> Vec<Held> {
 /// S8.
 pub(super) fn reused_epoch(run: &Evidence<'_>) -> Option<Harm> {
     let producers = &run.last.producers;
-    let slots = run
-        .last
-        .coordinators
+    let cached = run.last.coordinators.iter().flat_map(|coordinator| {
+        let entries = coordinator.slots.iter().filter_map(|slot| slot.metadata);
+        entries.map(|entry| (Object::from(coordinator.broker), entry.identity()))
+    });
+    let held = producers
         .iter()
-        .flat_map(|coordinator| &coordinator.slots);
-    let cached = slots.filter_map(|slot| Some(slot.metadata?.identity()));
-    let mut in_use = cached.chain(producers.iter().filter_map(|producer| producer.identity));
-    if let Some(wrapped) = in_use.find(|identity| identity.producer_epoch.0 < 0) {
+        .filter_map(|it| Some((it.index.into(), it.identity?)));
+    if let Some((holder, wrapped)) = cached.chain(held).find(|(_, it)| it.producer_epoch.0 < 0) {
         return Some(Harm::new(format!(
             "The epoch has overflowed to {wrapped}. It is now lower than every earlier one, so \
              partitions reject its markers and writes as outdated. The application's writes fail, and \
              any open record blocks read_committed consumers."
-        )));
+        )).mark(holder, format!("the epoch has overflowed to {wrapped}")));
     }
     for (at, producer) in producers.iter().enumerate() {
         for other in &producers[..at] {
@@ -171,7 +188,7 @@ pub(super) fn reused_epoch(run: &Evidence<'_>) -> Option<Harm> {
                          so neither is fenced, and one's records can be dropped as duplicates of \
                          the other's.",
                         other.index, producer.index
-                    )));
+                    )).mark(producer.index, format!("was given {shared}, and so was {}", other.index)));
                 }
             }
         }
@@ -183,7 +200,7 @@ pub(super) fn reused_epoch(run: &Evidence<'_>) -> Option<Harm> {
         "{} has been set back to {}. Brokers can take its new requests for outdated ones, and its \
          delayed requests for new ones.",
         producer.index, producer.identity?
-    )))
+    )).mark(producer.index, "↩ set back to an older ID or epoch"))
 }
 
 fn shared_producer_id(run: &Evidence<'_>) -> Option<Harm> {
@@ -198,7 +215,7 @@ fn shared_producer_id(run: &Evidence<'_>) -> Option<Harm> {
                 "{} and {} have both been given producer ID {}, but share no transactional ID. A marker \
                  of one can end the other's transaction, and the higher epoch fences the lower.",
                 one.index, other.index, shared.producer_id.0
-            ))
+            )).mark(other.index, format!("was given producer ID {}, and so was {}", shared.producer_id.0, one.index))
         })
     })
 }
@@ -218,24 +235,30 @@ pub(super) fn contradicts_database(run: &Evidence<'_>) -> Option<Harm> {
             write.name(),
             run.world.transaction(write.record.ghost)
         );
-        Some(Harm::to(&[write.record.ghost], text))
+        Some(Harm::to(&[write.record.ghost], text).mark(&write, "≠ the database's outcome"))
     })
 }
 
 /// S18.
 pub(super) fn shared_epoch(run: &Evidence<'_>) -> Option<Harm> {
-    let records = run.writes().map(|write| write.record);
-    let records = Vec::from_iter(records.filter(|it| run.owner(it.ghost).is_some()));
-    let mut pairs = records.iter().array_combinations();
-    let [one, other] =
-        pairs.find(|[one, other]| one.identity == other.identity && one.ghost != other.ghost)?;
+    let writes = Vec::from_iter(
+        run.writes()
+            .filter(|it| run.owner(it.record.ghost).is_some()),
+    );
+    let [first, second] = writes.iter().array_combinations().find(|[one, other]| {
+        one.record.identity == other.record.identity && one.record.ghost != other.record.ghost
+    })?;
+    let (one, other) = (first.record, second.record);
     let text = format!(
         "{} and {} have both written as {}. Brokers cannot tell them apart, so a late request or marker of one can act on the other.",
         run.world.transaction(one.ghost),
         run.world.transaction(other.ghost),
         one.identity
     );
-    Some(Harm::to(&[one.ghost, other.ghost], text))
+    Some(Harm::to(&[one.ghost, other.ghost], text).mark(
+        second,
+        format!("the same producer ID and epoch as the {}", first.name()),
+    ))
 }
 
 /// S14.
@@ -244,10 +267,13 @@ pub(super) fn reserved_epoch(run: &Evidence<'_>) -> Option<Harm> {
         let identity = producer
             .identity
             .filter(|identity| identity.producer_epoch == ProducerEpoch::MAX)?;
-        Some(Harm::new(format!(
-            "{} now uses {identity}, the highest epoch. No marker can carry a higher one, so \
+        Some(
+            Harm::new(format!(
+                "{} now uses {identity}, the highest epoch. No marker can carry a higher one, so \
              neither a timeout nor a new instance can fence it.",
-            producer.index
-        )))
+                producer.index
+            ))
+            .mark(producer.index, "holds the reserved epoch"),
+        )
     })
 }

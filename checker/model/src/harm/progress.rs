@@ -7,21 +7,19 @@ use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_spec::actors::producer::Phase;
 use fencepost_spec::message::RequestKind;
 use fencepost_spec::system::World;
+use fencepost_spec::types::Offset;
+use fencepost_spec::view::Object;
 
 const OFFSET_FETCH_BLOCKS: &str = "OffsetFetch keeps returning UNSTABLE_OFFSET_COMMIT, so the next owner of the input cannot start.";
 
 /// L1.
 pub(super) fn hanging_transaction(run: &Evidence<'_>) -> Option<Harm> {
     let ongoing = || {
-        run.last
-            .log
-            .committed
-            .iter()
-            .flatten()
-            .filter(|entry| entry.state == TransactionState::Ongoing)
+        run.entries()
+            .filter(|(_, entry)| entry.state == TransactionState::Ongoing)
     };
     let has_coordinator = |write: &Write<'_>| {
-        ongoing().any(|entry| {
+        ongoing().any(|(_, entry)| {
             entry.producer_id == write.record.identity.producer_id
                 && entry.partitions.contains(write.partition.index)
         })
@@ -36,14 +34,20 @@ pub(super) fn hanging_transaction(run: &Evidence<'_>) -> Option<Harm> {
             "Every read_committed consumer of that partition stops there, and receives no later record."
         };
         let ghost = write.record.ghost;
-        return Some(Harm::to(
+        let mut harm = Harm::to(
             &[ghost],
             format!(
                 "The {} is left without a later marker for its producer ID, so {} hangs. {result}",
                 write.name(),
                 run.world.transaction(ghost)
             ),
-        ));
+        )
+        .mark(&write, "∞ no marker will ever end it");
+        let stable = write.partition.last_stable_offset();
+        if !write.is_consumer_offset() && stable <= write.record.offset {
+            harm = harm.mark(write.partition.index, blocked_at(stable));
+        }
+        return Some(harm);
     }
     for partition in &run.last.partitions {
         if let Some(first) = partition
@@ -55,17 +59,21 @@ pub(super) fn hanging_transaction(run: &Evidence<'_>) -> Option<Harm> {
                 "Partition {} believes that a transaction is open from offset {}, and no coordinator will end it. Every read_committed consumer stops there.",
                 run.world.partition(partition.index),
                 first.0
-            )));
+            )).mark(partition.index, blocked_at(first)));
         }
     }
-    let entry = ongoing().next()?;
+    let (id, entry) = ongoing().next()?;
     Some(Harm::to(
         &[entry.ghost],
         format!(
             "The transaction stays {} and never times out. Any record that it writes blocks read_committed consumers.",
             run.world.entry(Some(entry))
         ),
-    ))
+    ).mark(id, "∞ stays Ongoing forever"))
+}
+
+fn blocked_at(offset: Offset) -> String {
+    format!("∞ consumers are blocked at offset {} forever", offset.0)
 }
 
 /// L2.
@@ -73,7 +81,7 @@ pub(super) fn stuck_coordinator(run: &Evidence<'_>) -> Option<Harm> {
     let Some(leader) = run.last.leader() else {
         return Some(Harm::new(
             "No coordinator ever takes over. Producers can neither start nor end a transaction, and open ones block read_committed consumers.",
-        ));
+        ).mark(run.last.log.leader, "∞ never takes over"));
     };
     let slot = leader.slots.iter().find(|slot| {
         slot.pending.is_some()
@@ -87,7 +95,7 @@ pub(super) fn stuck_coordinator(run: &Evidence<'_>) -> Option<Harm> {
     };
     Some(Harm::new(format!(
         "The coordinator never {stage}. Every further request for this transactional ID would get CONCURRENT_TRANSACTIONS, so not even a restarted application can begin a transaction."
-    )))
+    )).mark(leader.broker, "∞ stuck here forever: rejects every request for this ID"))
 }
 
 /// L3.
@@ -99,7 +107,7 @@ pub(super) fn stuck_offset(run: &Evidence<'_>) -> Option<Harm> {
             "The group's pending offset {} is never committed or discarded. {OFFSET_FETCH_BLOCKS}",
             pending.offset.0
         ),
-    ))
+    ).mark(Object::Group, format!("∞ offset {} stays pending forever", pending.offset.0)))
 }
 
 /// L4.
@@ -119,10 +127,16 @@ pub(super) fn stuck_producer(run: &Evidence<'_>) -> Option<Harm> {
     if producer.request.is_none() && producer.in_flight.is_empty() {
         return Some(Harm::new(format!(
             "{name} can neither continue nor end its transaction, so the application makes no progress."
-        )));
+        )).mark(name, "∞ can never continue"));
     }
-    Some(Harm::new(format!(
-        "{name}'s {} never succeeds. The application's call blocks until it times out.",
-        request_name(producer.request)
-    )))
+    Some(
+        Harm::new(format!(
+            "{name}'s {} never succeeds. The application's call blocks until it times out.",
+            request_name(producer.request)
+        ))
+        .mark(
+            name,
+            format!("∞ waits forever for {}", request_name(producer.request)),
+        ),
+    )
 }

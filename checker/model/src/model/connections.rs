@@ -6,14 +6,17 @@ use super::target::Target;
 use crate::bounds::Bounds;
 use crate::harm::{Harm, History};
 use crate::notation::{Actor, Event, Meaning, Row, nth_transaction};
+use fencepost_spec::actors::producer::Outcome;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::trace::{Fact, Line};
-use fencepost_spec::types::ProducerIndex;
+use fencepost_spec::types::{BrokerId, ProducerIndex};
+use fencepost_spec::view::Object;
 use fencepost_spec_models::connections::{
     self, Action, Api, CATALOGUE, Connections, Entry, Log, MAX_BATCHES, MUTANTS, Request, Response,
     State, record,
 };
+use itertools::iproduct;
 
 const PRODUCER: ProducerIndex = ProducerIndex(0);
 
@@ -170,7 +173,41 @@ impl Model for Connections {
     }
 
     fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
-        run.last().symptom(property).map(Harm::new)
+        let state = run.last();
+        let harm = Harm::new(state.symptom(property)?);
+        let mut records = iproduct!(0..4, 0..MAX_BATCHES);
+        Some(match property {
+            Id::S1 => {
+                let (number, batch) = records
+                    .find(|(number, batch)| state.lost_records() & record(*number, *batch) != 0)?;
+                harm.mark(
+                    Object::Transaction(PRODUCER, number),
+                    format!("∅ batch {batch} is not committed"),
+                )
+            }
+            Id::S2 => {
+                let (number, _) = records.find(|(number, batch)| {
+                    state.log.committed_records & record(*number, *batch) != 0
+                        && matches!(
+                            state.outcome(*number),
+                            Outcome::Open | Outcome::AbortAcknowledged
+                        )
+                })?;
+                harm.mark(
+                    Object::Transaction(PRODUCER, number),
+                    "committed, although no commit was requested",
+                )
+            }
+            Id::S6 => harm.mark(
+                Object::Group,
+                "≠ the offset that the application has committed",
+            ),
+            _ if state.is_rejected() => harm.mark(PRODUCER, "✗ nothing justifies the error"),
+            _ if state.transaction() == self.scenario.transactions => {
+                harm.mark(BrokerId(0), "no producer will end this transaction")
+            }
+            _ => harm.mark(PRODUCER, "✗ a request is rejected without a cause"),
+        })
     }
 
     fn facts(state: &State) -> Vec<Fact> {

@@ -5,13 +5,14 @@ use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
 use crate::harm::{Harm, History};
-use crate::notation::{self, Actor, Meaning, Row};
+use crate::notation::{self, Actor, Meaning, Row, partition_list};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::trace::{Fact, Line};
-use fencepost_spec::types::ProducerIndex;
+use fencepost_spec::types::{Offset, PartitionIndex, ProducerIndex};
+use fencepost_spec::view::Object;
 use fencepost_spec_models::consumer_group::{
-    self, Action, CATALOGUE, ConsumerGroup, Entry, Event, MUTANTS, Partitions, State,
+    self, Action, CATALOGUE, ConsumerGroup, Entry, Event, MUTANTS, State,
 };
 
 impl Catalogued for ConsumerGroup {
@@ -104,7 +105,7 @@ impl Model for ConsumerGroup {
                     format!(
                         "OK, member epoch {}, assignment {}",
                         assigned.epoch,
-                        list(assigned.partitions)
+                        partition_list(assigned.partitions)
                     )
                 }));
             }
@@ -118,7 +119,9 @@ impl Model for ConsumerGroup {
                     open.offset - 1
                 )
             }
-            (Event::Revoke, _) => headline.text += &format!(", and keeps {}", list(client.owned)),
+            (Event::Revoke, _) => {
+                headline.text += &format!(", and keeps {}", partition_list(client.owned))
+            }
             _ => {}
         }
         if let Some(response) = response {
@@ -151,21 +154,21 @@ impl Model for ConsumerGroup {
             .find(|index| before.clients[*index] != after.clients[*index])?;
         let (name, open) = (member(index), before.clients[index].transaction?);
         let (partition, record) = (open.partition, open.offset - 1);
-        let text = match property {
-            Id::S6 if record > before.committed[partition] => format!(
+        let input = |offset| Object::Record(PartitionIndex(partition as u8), Offset(offset));
+        Some(match property {
+            Id::S6 if record > before.committed[partition] => Harm::new(format!(
                 "{name} commits past a record of p{partition} that no transaction has processed. No consumer will receive its output."
-            ),
-            Id::S6 => format!(
+            )).mark(input(record - 1), format!("{name} has skipped record {}", record - 1)),
+            Id::S6 => Harm::new(format!(
                 "{name} commits the output for record {record} of p{partition}, which an earlier transaction has already committed. A read_committed consumer receives it twice."
-            ),
+            )).mark(input(record), format!("{name} has committed a second output for record {record}")),
             _ => {
                 let error = after.clients[index].transaction?.response?.err()?.name();
-                format!(
+                Harm::new(format!(
                     "{name}'s TxnOffsetCommit fails with {error}, although it has owned p{partition} throughout. The application must abort a valid transaction."
-                )
+                )).mark(ProducerIndex(index as u8), format!("✗ TxnOffsetCommit failed with {error}"))
             }
-        };
-        Some(Harm::new(text))
+        })
     }
 
     fn facts(state: &State) -> Vec<Fact> {
@@ -180,12 +183,4 @@ impl Model for ConsumerGroup {
 /// A member is named after its producer.
 fn member(index: usize) -> Actor {
     Actor::Producer(ProducerIndex(index as u8))
-}
-
-fn list(partitions: Partitions) -> String {
-    let included = (0..partitions.len()).filter(|index| partitions[*index]);
-    format!(
-        "[{}]",
-        Vec::from_iter(included.map(|index| format!("p{index}"))).join(", ")
-    )
 }

@@ -8,7 +8,8 @@ use crate::harm::{Harm, History};
 use crate::notation::{Actor, Event, Meaning, Row};
 use fencepost_spec::properties::Id;
 use fencepost_spec::trace::{Fact, Line};
-use fencepost_spec::types::ProducerIndex;
+use fencepost_spec::types::{Offset, PartitionIndex, ProducerIndex};
+use fencepost_spec::view::Object;
 use fencepost_spec_models::offsets::catalogue::{CATALOGUE, Entry};
 use fencepost_spec_models::offsets::mutants::{self, MUTANTS};
 use fencepost_spec_models::offsets::{Action, Group, Phase, State, violated};
@@ -182,10 +183,12 @@ impl Model for Group {
 
     fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
         let [before, after] = run.violating_step();
-        let text = match property {
-            Id::S1 => "OffsetFetch now returns another offset than the one that was committed \
-                       last. A member that starts from it repeats or skips input."
-                .to_owned(),
+        Some(match property {
+            Id::S1 => Harm::new(
+                "OffsetFetch now returns another offset than the one that was committed \
+                       last. A member that starts from it repeats or skips input.",
+            )
+            .mark(Object::Group, "≠ the last offset that its log commits"),
             Id::S6 if after.ghost_twice => {
                 let mut inputs = before.member.processed.iter();
                 let input = inputs.find(|input| {
@@ -193,18 +196,24 @@ impl Model for Group {
                         .ghost_processed
                         .contains(&(input.topic, input.id, input.number))
                 })?;
-                format!(
+                let record = Object::Record(PartitionIndex(input.topic), Offset(input.number));
+                Harm::new(format!(
                     "Two committed transactions have processed record {} of topic {}. A \
                      read_committed consumer receives its output twice.",
                     input.number, input.topic
+                ))
+                .mark(
+                    record,
+                    format!("record {} is processed twice", input.number),
                 )
             }
             Id::S6 => skipped_input(after)?,
-            _ => "P's EndTxn is rejected, only because its transaction is empty. The application \
-                  sees an error for a valid call."
-                .to_owned(),
-        };
-        Some(Harm::new(text))
+            _ => Harm::new(
+                "P's EndTxn is rejected, only because its transaction is empty. The application \
+                  sees an error for a valid call.",
+            )
+            .mark(ProducerIndex(0), "✗ EndTxn failed with INVALID_TXN_STATE"),
+        })
     }
 
     fn facts(state: &State) -> Vec<Fact> {
@@ -262,7 +271,7 @@ impl Model for Group {
     }
 }
 
-fn skipped_input(state: &State) -> Option<String> {
+fn skipped_input(state: &State) -> Option<Harm> {
     (0..)
         .zip(&state.topics)
         .find_map(|(index, topic): (u8, _)| {
@@ -270,10 +279,11 @@ fn skipped_input(state: &State) -> Option<String> {
             let input = (0..committed).find(|input| {
                 topic.exists && !state.ghost_processed.contains(&(index, topic.id, *input))
             })?;
-            Some(format!(
+            let record = Object::Record(PartitionIndex(index), Offset(input));
+            Some(Harm::new(format!(
                 "The group's committed offset for topic {index} is {committed}, but no committed \
                  transaction has processed record {input} of that topic. Every member will skip \
                  it."
-            ))
+            )).mark(record, format!("record {input} is skipped")))
         })
 }

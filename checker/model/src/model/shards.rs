@@ -13,6 +13,8 @@ use fencepost_spec::properties::{Id, Place, evidence};
 use fencepost_spec::system;
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec::types::PartitionIndex;
+use fencepost_spec::view::Object;
 use fencepost_spec_models::shards::{self, Action, CATALOGUE, Entry, MUTANTS, Shards, State};
 
 impl Catalogued for Shards {
@@ -198,13 +200,13 @@ impl Model for Shards {
                 "The group's committed offset is {}, but it never consumed the committed record that is now at offset {} of p0. No member will receive that record.",
                 last.consumer_offsets().0,
                 record.offset.0
-            )));
+            )).mark(Object::Record(PartitionIndex(0), record.offset), "the group has skipped it"));
         }
         // This model has no stepwise consumer, so only a write to a deleted topic violates the property in a step.
         if property == Id::S1 && last.world.ghost_violated & property.bit() != 0 {
             return Some(Harm::new(
                 "A shard appends a record to a deleted topic, although the shard has started or the name has been reused since. The write will be acknowledged, but no consumer can receive it.",
-            ));
+            ).mark(PartitionIndex(0), "a record is appended to the deleted topic"));
         }
         let harm = harm::of_protocol(property, &evidence);
         if harm.is_none() && last.is_restored() {
@@ -291,5 +293,5 @@ fn partly_restored(world: &System, run: &Evidence<'_>) -> Option<Harm> {
             world.transaction(ghost),
             write.name()
         ),
-    ))
+    ).mark(run.transaction(ghost), "only part of it is restored"))
 }

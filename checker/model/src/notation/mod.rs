@@ -15,5 +15,5 @@ mod row;
 pub(crate) use actions::{delay, delivery, event, headline};
 pub(crate) use duplicates::has_same_sequence;
 pub use names::Actor;
-pub(crate) use names::{Names, nth_transaction};
+pub(crate) use names::{Names, nth_transaction, partition_list};
 pub use row::{Event, Meaning, Response, Row};

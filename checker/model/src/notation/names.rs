@@ -4,6 +4,7 @@ use fencepost_spec::actors::coordinator::TransactionMetadata;
 use fencepost_spec::actors::partition::{Record, RecordKind};
 use fencepost_spec::system::System;
 use fencepost_spec::types::{BrokerId, Ghost, PartitionIndex, PartitionSet, ProducerIndex};
+use itertools::Itertools;
 use std::fmt;
 
 /// In the order of a chart's lanes. An actor that is the only one of its kind has no number.
@@ -56,6 +57,12 @@ impl fmt::Display for Actor {
 pub(crate) fn nth_transaction(producer: ProducerIndex, number: u8) -> String {
     let ordinal = ["first", "second", "third", "fourth"][usize::from(number)];
     format!("{producer}'s {ordinal} transaction")
+}
+
+/// The partitions whose flag is set, as in `[p0, p1]`.
+pub(crate) fn partition_list<const N: usize>(flags: [bool; N]) -> String {
+    let included = (0..N).filter(|index| flags[*index]);
+    format!("[{}]", included.map(|index| format!("p{index}")).join(", "))
 }
 
 /// Names that depend on the scenario, such as "P's transaction" if it has only one.

@@ -15,7 +15,7 @@ mod remarks;
 mod replay;
 mod run;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 pub mod text;
 
 pub use cause::{Blame, Cause};

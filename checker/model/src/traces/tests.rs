@@ -40,8 +40,8 @@ fn violating_walks<M: Model>(model: &M, walks: u64) -> Vec<(Id, Vec<usize>)> {
     found
 }
 
-#[test]
-fn every_violation_in_a_random_run_has_a_harm() {
+/// Random runs of the mutants and of the scenarios with known violations, each with the property that it violates.
+pub(crate) fn random_counterexamples(is_wanted: fn(&Target) -> bool) -> Vec<(Id, Trace)> {
     let mut targets = Vec::new();
     for mutant in MUTANTS.iter() {
         targets.extend(
@@ -57,21 +57,27 @@ fn every_violation_in_a_random_run_has_a_harm() {
             .map(|rules| Target::new(scenario.clone(), rules));
         targets.extend(runs.filter(|target| !target.known_violations().is_empty()));
     }
-    let (mut unexplained, mut models) = (String::new(), BTreeSet::new());
-    for target in targets {
+    let mut found = Vec::new();
+    for target in targets.into_iter().filter(is_wanted) {
         // The other models have few targets, and need more walks to meet a violation.
         let walks = if target.entry().is_some() { 2 } else { 12 };
         for (id, choices) in violating_walks(&target.model(), walks) {
             let trace = from_choices(&target, &choices, Some(id)).expect("a run of the model");
-            let run = replay(&trace).expect("it replays").execution;
-            models.insert(target.scenario.kind.name());
-            if run.harm(id).is_none() {
-                unexplained += &format!(
-                    "{id:?} in {}:\n{}",
-                    target.title(),
-                    text::brief(&run, Some(id))
-                );
-            }
+            found.push((id, trace));
+        }
+    }
+    found
+}
+
+#[test]
+fn every_violation_in_a_random_run_has_a_harm() {
+    let (mut unexplained, mut models) = (String::new(), BTreeSet::new());
+    for (id, trace) in random_counterexamples(|_| true) {
+        let run = replay(&trace).expect("it replays").execution;
+        models.insert(trace.target.scenario.kind.name());
+        if run.harm(id).is_none_or(|harm| harm.marks.is_empty()) {
+            let (title, steps) = (trace.target.title(), text::brief(&run, Some(id)));
+            unexplained += &format!("{id:?} in {title}:\n{steps}");
         }
     }
     assert!(unexplained.is_empty(), "{unexplained}");

@@ -1,86 +1,100 @@
-//! The state of the protocol's actors as a picture: what each application was told beside what consumers get, then the logs.
+//! A state as a picture: what each application was told beside what consumers get, then the logs and the coordinators.
 //!
-//! The markup has only classes and data attributes. `page.css` gives them their shapes and colours.
+//! Each model's state becomes a [`Scene`], from that state alone. A violation's [`Harm`](crate::harm::Harm) names the parts to mark.
+//! The markup has only classes and data attributes, and `page.css` gives them their shapes and colours.
 
-mod applications;
-mod frame;
-mod partitions;
-mod transaction_log;
-mod writes;
+mod actors;
+mod connections;
+mod groups;
+mod legend;
+mod marks;
+mod markup;
+mod scene;
+mod storage;
+#[cfg(test)]
+mod tests;
+
+pub(super) use legend::legend;
 
 use super::spans::spans;
+use crate::model::{AnyModel, AnyState};
 use crate::traces::{Replay, Trace};
+use fencepost_runs::any_model::Variant;
 use fencepost_spec::system::System;
-use frame::Frame;
-use maud::{Markup, html};
+use fencepost_spec_models::{cluster::Cluster, journal::Node, replicas::Replicas, shards::Shards};
+use fencepost_spec_models::{
+    connections::Connections, consumer_group::ConsumerGroup, offsets::Group,
+};
+use marks::marks;
+use markup::Frame;
+use maud::{Markup, PreEscaped, html};
+use scene::Scene;
+use storage::Storage;
 
-/// Every state of a run. Each part is drawn once for all the consecutive steps in which it stays the same.
-pub(super) fn drawing(world: &System, trace: &Trace, replay: &Replay) -> Markup {
-    let steps = 0..replay.states.len();
-    let frames = Vec::from_iter(steps.map(|at| Frame::new(world, trace, replay, at)));
-    let part = |draw: &dyn Fn(&Frame<'_>) -> Markup| {
-        let versions = Vec::from_iter(frames.iter().map(|frame| draw(frame).into_string()));
-        html! {
-            @for (from, to, markup) in spans(&versions) {
-                div data-from=(from) data-to=(to) hidden[to + 1 < frames.len()] { (maud::PreEscaped(markup)) }
-            }
+/// Every state of a run. Each section is drawn once for all the consecutive steps in which it stays the same.
+pub(super) fn of_run(model: &AnyModel, trace: &Trace, replay: &Replay) -> Markup {
+    let mut scenes = Vec::from_iter(replay.states.iter().map(|state| scene(model, state)));
+    for at in 0..scenes.len() {
+        let (earlier, rest) = scenes.split_at_mut(at);
+        rest[0].date_cells(at, earlier.last());
+    }
+    let producer_ids = scene::producer_ids(&scenes);
+    let frames = Vec::from_iter(scenes.iter().enumerate().map(|(at, scene)| {
+        let marks = marks(model, trace, replay, at);
+        Frame {
+            scene,
+            marks,
+            producer_ids: &producer_ids,
         }
-    };
+        .sections()
+        .map(Markup::into_string)
+    }));
     html! {
         div.drawing {
-            section.applications {
-                div.headings { h2 { "Transaction" } h2 { "The application was told" } span {} h2 { "A read_committed consumer gets" } }
-                @for index in 0..frames[0].state.producers.len() { (part(&|frame| applications::producer(frame, index))) }
-            }
-            section.partitions {
-                @for index in 0..frames[0].state.partitions.len() { (part(&|frame| partitions::partition(frame, index))) }
-            }
-            section.coordinators {
-                @for id in 0..frames[0].state.log.committed.len() {
-                    (part(&|frame| transaction_log::entries(frame, id)))
-                    (part(&|frame| transaction_log::memory(frame, id)))
+            @for section in 0..markup::SECTIONS {
+                @let versions = Vec::from_iter(frames.iter().map(|frame| &frame[section]));
+                @for (from, to, version) in spans(&versions) {
+                    div data-from=(from) data-to=(to) hidden[to + 1 < frames.len()] { (PreEscaped(version)) }
                 }
             }
         }
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::super::palette::system;
-    use super::*;
-    use crate::builtin_traces;
-    use crate::traces::replay;
-    use fencepost_spec::properties::Id;
+/// The last state of a run.
+pub(super) fn of_last_state(model: &AnyModel, trace: &Trace, replay: &Replay) -> Markup {
+    let at = replay.states.len() - 1;
+    let scene = scene(model, &replay.states[at]);
+    let frame = Frame {
+        scene: &scene,
+        marks: marks(model, trace, replay, at),
+        producer_ids: &scene::producer_ids(std::slice::from_ref(&scene)),
+    };
+    html! { div.drawing { @for section in frame.sections() { (section) } } }
+}
 
-    /// The drawing finds what is wrong in the logs and responses. The spec's properties are the independent judge of that.
-    #[test]
-    fn the_harm_of_every_saved_counterexample_is_drawn_and_no_other_run_shows_any() {
-        let (mut harmed, mut unharmed, mut missed) = (0, 0, Vec::new());
-        for name in builtin_traces::names() {
-            let trace = Trace::read(name.as_ref()).expect("a built-in trace");
-            let (model, replay) = (trace.target.model(), replay(&trace).expect("it replays"));
-            let Some(world) = system(&model) else {
-                continue;
-            };
-            let last = Frame::new(world, &trace, &replay, replay.states.len() - 1);
-            let producers = 0..last.state.producers.len();
-            let drawn = producers.map(|index| applications::producer(&last, index).into_string());
-            let is_marked = String::from_iter(drawn).contains("wrong");
-            match replay.violation(&trace) {
-                Some(Id::S1 | Id::S2 | Id::S3 | Id::S4 | Id::S5 | Id::S7) => {
-                    harmed += 1;
-                    missed.extend((!is_marked).then_some(name));
-                }
-                Some(_) => {}
-                None => {
-                    unharmed += 1;
-                    let page = drawing(world, &trace, &replay).into_string();
-                    assert!(!page.contains("wrong"), "{name}: {page}");
-                }
-            }
+fn scene(model: &AnyModel, state: &AnyState) -> Scene {
+    match model {
+        AnyModel::Protocol(system) => {
+            actors::scene(system, &Storage::of(&System::state(state).world))
         }
-        assert_eq!(missed, [""; 0]);
-        assert!(harmed > 50 && unharmed > 10, "{harmed} and {unharmed}");
+        AnyModel::Journal(node) => {
+            actors::scene(&node.system, &Storage::of_node(Node::state(state)))
+        }
+        AnyModel::Cluster(cluster) => actors::scene(
+            &cluster.leader.system,
+            &Storage::of_cluster(Cluster::state(state)),
+        ),
+        AnyModel::Replicas(replicas) => actors::scene(
+            &replicas.system,
+            &Storage::of_replicas(Replicas::state(state)),
+        ),
+        AnyModel::Shards(shards) => actors::scene(
+            &shards.system,
+            &Storage::of_shards(shards, Shards::state(state)),
+        ),
+        AnyModel::Offsets(group) => groups::classic(group, Group::state(state)),
+        AnyModel::ConsumerGroup(group) => groups::consumer(group, ConsumerGroup::state(state)),
+        AnyModel::Connections(model) => connections::scene(model, Connections::state(state)),
     }
 }

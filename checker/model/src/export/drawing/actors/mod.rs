@@ -1,0 +1,116 @@
+//! The scene of a model with the protocol's actors, read from its [typed view](fencepost_spec::view).
+//!
+//! The view has no record values, and does not say what a fetch would return. Those come from the same state's actors.
+
+mod clients;
+mod coordinators;
+mod partitions;
+
+use super::scene::{Log, Scene};
+use super::storage::{Follower, Storage};
+use crate::export::palette::Label;
+use fencepost_spec::properties::commit_requested;
+use fencepost_spec::system::{Actors, System};
+use fencepost_spec::types::TransactionResult;
+use fencepost_spec::view::{Object, Value};
+
+pub(super) fn scene(world: &System, storage: &Storage<'_>) -> Scene {
+    let view = Reader {
+        world,
+        state: storage.actors,
+    };
+    let mut scene = Scene::default();
+    for partition in &view.state.partitions {
+        scene
+            .logs
+            .extend(partitions::logs(view, storage, partition));
+    }
+    for id in view.list(Object::State, "ids") {
+        scene.logs.extend(coordinators::logs(view, storage, id));
+    }
+    for coordinator in &view.state.coordinators {
+        scene
+            .others
+            .push(coordinators::status(view, coordinator.broker));
+    }
+    scene.others.extend(coordinators::group(view));
+    scene.others.extend(clients::consumers(view));
+    let producers = view.state.producers.iter();
+    scene.clients = producers
+        .map(|it| clients::producer(view, it.index, &scene))
+        .collect();
+    scene
+}
+
+/// Reads the fields of one state by their names.
+#[derive(Clone, Copy)]
+struct Reader<'a> {
+    world: &'a System,
+    state: &'a Actors,
+}
+
+impl Reader<'_> {
+    fn get(self, object: Object, name: &str) -> Value {
+        let field = object.kind().field(name).expect("a field of the view");
+        self.world.read(self.state, object, field)
+    }
+
+    fn is(self, object: Object, flag: &str) -> bool {
+        self.get(object, flag) == Value::Flag(true)
+    }
+
+    fn number(self, object: Object, name: &str) -> Option<i64> {
+        match self.get(object, name) {
+            Value::Number(number) => Some(number),
+            _ => None,
+        }
+    }
+
+    fn list(self, object: Object, name: &str) -> Vec<Object> {
+        self.get(object, name).into_elements()
+    }
+
+    /// An object's producer ID and epoch, as in `1/0`.
+    fn identity(self, object: Object) -> Option<String> {
+        let (id, epoch) = (
+            self.number(object, "ProducerId")?,
+            self.number(object, "epoch")?,
+        );
+        Some(format!("{id}/{epoch}"))
+    }
+
+    /// The label of a transaction, on a cell that may decide it.
+    ///
+    /// A decision names the transaction that the coordinator had open. If that one's application has requested no commit, the
+    /// commit is another transaction's, and the state does not say whose.
+    fn label(self, transaction: &Value, decision: Option<TransactionResult>) -> Option<Label> {
+        let Value::Object(object @ Object::Transaction(producer, number)) = *transaction else {
+            return None;
+        };
+        if decision == Some(TransactionResult::Commit)
+            && !commit_requested(self.world, self.state, producer, number)
+        {
+            return None;
+        }
+        let all = self.list(Object::State, "transactions");
+        all.iter().position(|it| *it == object).map(Label)
+    }
+}
+
+/// The empty row of a follower, below the leader's row with this key.
+fn follower_log(follower: &Follower, key: &str) -> Log {
+    let membership = follower.in_isr.map(|is_in| {
+        if is_in {
+            "in the ISR"
+        } else {
+            "outside the ISR"
+        }
+    });
+    Log {
+        key: format!("{key} {}", follower.name),
+        title: follower.name.clone(),
+        is_follower: true,
+        notes: Vec::from_iter(membership.map(str::to_owned)),
+        ..Log::default()
+    }
+}
