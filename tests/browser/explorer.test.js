@@ -217,6 +217,8 @@ test('keyboard shortcuts go to either end, and are documented', async () => {
     await page.keyboard.press('?');
     assert.match(await text('#keys'), /Home End/);
     assert.match(await text('#keys'), /1\/0\s+producer ID 1 at epoch 0/);
+    assert.ok(await count('#keys .cell:visible') > 2, 'it has the drawing’s symbols');
+    await picture('help');
     await page.keyboard.press('Escape');
     assert.ok(!await page.locator('#keys').isVisible());
 });

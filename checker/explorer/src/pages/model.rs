@@ -5,6 +5,7 @@ use crate::ask::Form;
 use crate::tour::{self, STOPS};
 use fencepost_model::address;
 use fencepost_model::defects::Defect;
+use fencepost_model::export::html::legend;
 use fencepost_model::model::Target;
 use fencepost_model::traces::Trace;
 use fencepost_spec::properties::Id;
@@ -56,7 +57,7 @@ pub(crate) fn model(model: &Target, purpose: &Purpose, searched: Option<&Form>) 
         body.model {
             (head(model, purpose, searched))
             p #problem hidden role="alert" {}
-            dl #keys hidden { (help()) }
+            div #keys hidden { dl { (help()) } (legend()) }
             main.waiting {
                 details #actions hidden { summary {} ul {} }
             }

@@ -50,8 +50,10 @@ const Viewer = (() => {
         for (const cell of all('.cell[data-step]')) {
             cell.classList.toggle('new', numberOf(cell) > previous);
         }
-        for (const row of rows()) {
+        for (const row of all('.step, .producer-ids [data-step]')) {
             row.classList.toggle('ahead', numberOf(row) > current);
+        }
+        for (const row of rows()) {
             row.ariaCurrent = numberOf(row) === current ? 'step' : null;
         }
         window.history.replaceState({ showsAll }, '');

@@ -5,12 +5,13 @@ use super::palette;
 use crate::notation::{self, Actor, Meaning, Row};
 use crate::output::violation_title;
 use crate::traces::{Execution, Replay, Trace, key_steps, text};
+use fencepost_spec::actors::partition::RecordKind;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Message, RequestKind};
 use fencepost_spec::properties::{Kind, commit_requested};
 use fencepost_spec::system::{Actors, System};
+use fencepost_spec::types::Ghost;
 use fencepost_spec::types::TransactionResult::Commit;
-use fencepost_spec::types::{Ghost, RecordKind};
 use maud::{Markup, html};
 use std::collections::BTreeSet;
 
