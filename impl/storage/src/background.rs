@@ -209,6 +209,12 @@ impl Background {
         self.logs.backlog.bytes()
     }
 
+    /// The size of a journal file, which is also the unit of the backlog's limits.
+    #[must_use]
+    pub fn journal_file_bytes(&self) -> u64 {
+        self.defaults.options.journal_file_bytes
+    }
+
     /// The part of [`Self::waiting_bytes`] that no checkpoint has attempted to store.
     #[must_use]
     pub fn new_bytes(&self) -> usize {

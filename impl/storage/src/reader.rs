@@ -203,6 +203,12 @@ impl Reader {
         read(&self.logs.stuck).contains(&at)
     }
 
+    /// Whether the checkpoint backlog is near its memory limit. The broker should make producers wait.
+    #[must_use]
+    pub fn is_behind(&self) -> bool {
+        self.logs.backlog.is_nearly_full()
+    }
+
     /// Whether the checkpoint backlog has reached its memory limit. The broker should reject all writes.
     #[must_use]
     pub fn is_far_behind(&self) -> bool {

@@ -19,7 +19,7 @@ pub use lease::DeletionLease;
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Schedule {
-    /// How often the host calls [`Scheduler::tick`].
+    /// The longest pause between two calls of [`Scheduler::tick`].
     pub tick: Duration,
     /// Journal entries are moved to segments when they reach this many bytes.
     pub checkpoint_bytes: usize,
@@ -71,6 +71,7 @@ pub struct Scheduler {
     schedule: Schedule,
     /// When uncheckpointed journal entries were first seen.
     backlog_since: Option<Duration>,
+    has_failed_checkpoint: bool,
     retention: Interval,
     compaction: Interval,
     lease: Option<DeletionLease>,
@@ -83,6 +84,7 @@ impl Scheduler {
         Self {
             schedule,
             backlog_since: None,
+            has_failed_checkpoint: false,
             lease: None,
             retention: Interval::new(schedule.retention, elapsed),
             compaction: Interval::new(schedule.compaction.unwrap_or(Duration::MAX), elapsed),
@@ -100,6 +102,17 @@ impl Scheduler {
         self.lease
             .as_ref()
             .is_none_or(|lease| lease.is_held(host.clock().elapsed))
+    }
+
+    /// How long the host may wait before the next [`Self::tick`]. Fast producers fill the backlog within one ordinary pause, and
+    /// would then wait while the disk is idle.
+    #[must_use]
+    pub fn pause(&self, storage: &Background) -> Duration {
+        let is_filling = storage.new_bytes() >= self.schedule.checkpoint_bytes / 8;
+        if is_filling && !self.has_failed_checkpoint {
+            return self.schedule.tick / 25;
+        }
+        self.schedule.tick
     }
 
     /// Runs the tasks that are due. A task that fails is logged and retried later.
@@ -166,6 +179,7 @@ impl Scheduler {
         while stored.is_ok() && storage.has_more_steps() && !host.is_stopping() {
             stored = checkpoint_step(storage, host);
         }
+        self.has_failed_checkpoint = stored.is_err();
         tolerate(stored, storage, "writing segments")
     }
 

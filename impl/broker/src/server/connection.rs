@@ -17,6 +17,7 @@ use tokio::time::{sleep, timeout, timeout_at};
 use tracing::debug;
 
 use super::ServerConfig;
+use super::backpressure::Backpressure;
 use super::checking::Checking;
 use super::ending::CloseReason;
 use super::exchange::Exchange;
@@ -44,6 +45,7 @@ pub(super) struct Limits {
     dispatcher: Dispatcher,
     sender: Sender,
     checking: Checking,
+    backpressure: Backpressure,
     pub(super) metrics: Option<Arc<Metrics>>,
 }
 
@@ -51,6 +53,7 @@ impl Limits {
     pub(super) fn new(
         config: &ServerConfig,
         checking: Checking,
+        backpressure: Backpressure,
         runtimes: &Runtimes,
         metrics: Option<Arc<Metrics>>,
     ) -> Self {
@@ -63,6 +66,7 @@ impl Limits {
                 max_stall: config.max_stall,
             },
             checking,
+            backpressure,
             metrics,
         }
     }
@@ -242,6 +246,9 @@ impl RequestReader<'_> {
                 "record validation panicked".to_owned(),
             ));
         };
+        if api.key == ApiKey::Produce as i16 {
+            self.limits.backpressure.wait().await;
+        }
         let slot = Arc::clone(&self.limits.queue).acquire_owned().await;
         let request = Message::Request {
             connection: self.connection,

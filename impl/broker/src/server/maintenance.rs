@@ -9,6 +9,7 @@ use fencepost_cluster::Task;
 use fencepost_storage::Background;
 use fencepost_storage::replica::ReplicaStore;
 
+use super::backpressure::Backpressure;
 use super::message::{Inbox, Message};
 use crate::maintenance::{DeletionLease, Host, Report, Schedule, Scheduler};
 use crate::node::{Clock, Node};
@@ -39,9 +40,18 @@ impl MaintenanceThread {
         }
     }
 
+    /// A checkpoint must be due before producers have to wait for one.
+    fn scheduler(&self, mut schedule: Schedule, storage: &Background) -> Scheduler {
+        let file_bytes = usize::try_from(storage.journal_file_bytes()).unwrap_or(usize::MAX);
+        schedule.checkpoint_bytes = schedule.checkpoint_bytes.min(file_bytes);
+        Scheduler::new(schedule, self.started.elapsed())
+    }
+
     pub(super) fn run(mut self, mut storage: Background, schedule: Schedule) -> io::Result<()> {
-        let mut scheduler = Scheduler::new(schedule, self.started.elapsed());
-        while let Err(RecvTimeoutError::Timeout) = self.tasks.recv_timeout(schedule.tick) {
+        let mut scheduler = self.scheduler(schedule, &storage);
+        while let Err(RecvTimeoutError::Timeout) =
+            self.tasks.recv_timeout(scheduler.pause(&storage))
+        {
             scheduler.tick(&mut storage, &mut self)?;
         }
         scheduler.shut_down(&mut storage, &mut self)
@@ -52,14 +62,19 @@ impl MaintenanceThread {
         mut store: ReplicaStore,
         schedule: Schedule,
         lease: Option<DeletionLease>,
+        backpressure: &Backpressure,
         wake_engine: impl Fn(),
     ) -> io::Result<()> {
-        let mut scheduler = Scheduler::new(schedule, self.started.elapsed()).with_lease(lease);
+        let mut scheduler = self
+            .scheduler(schedule, store.background())
+            .with_lease(lease);
         loop {
+            backpressure.watch(store.reader());
+            let pause = scheduler.pause(store.background());
             match self
                 .urgent
                 .take()
-                .map_or_else(|| self.tasks.recv_timeout(schedule.tick), Ok)
+                .map_or_else(|| self.tasks.recv_timeout(pause), Ok)
             {
                 Ok(task) => {
                     task.run(&mut store);

@@ -3,6 +3,7 @@
 //! One task runs the node. Each connection has a task that reads requests and writes responses in order.
 
 mod accept;
+mod backpressure;
 mod checking;
 mod connection;
 mod driver;
@@ -47,6 +48,7 @@ use crate::maintenance::Schedule;
 use crate::metrics::{self, Metrics, Page};
 use crate::node::{Clock, FaultCommand, InjectedError, Node};
 pub(crate) use accept::Listeners;
+use backpressure::Backpressure;
 use checking::Checking;
 use connection::Limits;
 use message::{Inbox, Message, Messages};
@@ -156,7 +158,9 @@ impl Server {
             Some((endpoint, metrics)) => (Some(endpoint), Some(Arc::new(metrics))),
             None => (None, None),
         };
+        let backpressure = Backpressure::default();
         let threads = start(Wiring {
+            backpressure: backpressure.clone(),
             inbox: inbox.clone(),
             messages,
             started,
@@ -181,7 +185,7 @@ impl Server {
             };
             runtime.spawn(metrics::serve(endpoint, text)?);
         }
-        let limits = Limits::new(&config, checking, &runtimes, metrics);
+        let limits = Limits::new(&config, checking, backpressure, &runtimes, metrics);
         let stop_accepting = Arc::new(Notify::new());
         let accepted = listeners.serve(limits, Arc::clone(&permits), inbox.clone())?;
         let stopped = Arc::clone(&stop_accepting);

@@ -8,6 +8,9 @@ use fencepost_storage::{Disk, DiskFile, Fsync, Lock, Options, Recovered, SimDisk
 
 use super::*;
 use crate::node::{NodeConfig, Unwatched};
+use crate::test_support::Client;
+use crate::test_support::requests::{create_configured_topic, produce_value};
+use crate::testing::connection::Connection;
 
 /// ApiVersions 0, which gets an immediate response.
 const API_VERSIONS: &[u8] = b"\0\0\0\x0a\0\x12\0\0\0\0\0\x01\xff\xff";
@@ -217,6 +220,27 @@ fn a_panicking_storage_thread_stops_the_broker() {
         )));
         let error = ended.expect_err("a thread has panicked").to_string();
         assert_eq!(error, format!("thread {thread} panicked"));
+    }
+}
+
+#[test]
+fn a_producer_that_outruns_the_segment_writes_waits_and_gets_no_error() {
+    let options = Options {
+        journal_file_bytes: 16 << 10,
+        ..Options::default()
+    };
+    let storage = Storage::open(Arc::new(SimDisk::new(1)), options).expect("an empty directory");
+    let server = server_on(storage);
+    let mut client = Connection::open(server.address()).expect("it listens");
+    // The test's batches have a fixed timestamp.
+    let configs = [("message.timestamp.type", "LogAppendTime")];
+    client.succeed(7, &create_configured_topic("t", 1, &configs));
+    // Twenty times the limit of the backlog.
+    let request = produce_value("t", 0, &"v".repeat(1000));
+    for offset in 0..1300 {
+        let response = Client::call(&mut client, 9, &request);
+        let partition = &response.responses[0].partition_responses[0];
+        assert_eq!((partition.error_code, partition.base_offset), (0, offset));
     }
 }
 

@@ -10,6 +10,7 @@ use fencepost_cluster::Task;
 use fencepost_storage::{Background, Writer};
 use tokio::sync::watch;
 
+use super::backpressure::Backpressure;
 use super::driver::Driver;
 use super::guard;
 use super::maintenance::MaintenanceThread;
@@ -27,6 +28,7 @@ pub(crate) struct Wiring {
     pub(super) started: Instant,
     pub(super) metrics: Option<Arc<Metrics>>,
     pub(super) schedule: Schedule,
+    pub(super) backpressure: Backpressure,
 }
 
 impl Wiring {
@@ -58,7 +60,11 @@ pub(crate) fn start_single(
         started,
         metrics,
         schedule,
+        backpressure,
     } = wiring;
+    if let Some(logs) = node.state().store.reader() {
+        backpressure.watch(logs.clone());
+    }
     let (workers, mut others) = Workers::start(disk.is_some(), &inbox)?;
     let stages = Metrics::stages(metrics.as_deref());
     let (mut journal, mut stop_maintenance) = (None, None);

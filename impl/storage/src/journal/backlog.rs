@@ -65,7 +65,9 @@ impl Chunk {
     }
 }
 
-/// The backlog size, in journal files, at which backpressure is applied to clients.
+/// The backlog size, in journal files, from which producers wait. The rest of the limit takes the requests that have passed by then.
+const WAITING_FILES: u64 = 3;
+/// The backlog size, in journal files, at which writes are rejected.
 const MOST_FILES: u64 = 4;
 
 #[derive(Debug)]
@@ -148,7 +150,11 @@ impl Backlog {
         queue.bytes
     }
 
-    /// Whether to apply backpressure. The whole backlog is held in memory, and recovery would load it again.
+    pub(crate) fn is_nearly_full(&self) -> bool {
+        self.bytes() as u64 >= WAITING_FILES * self.journal_file_bytes
+    }
+
+    /// Whether to reject writes. The whole backlog is held in memory, and recovery would load it again.
     pub(crate) fn is_full(&self) -> bool {
         self.bytes() as u64 >= MOST_FILES * self.journal_file_bytes
     }

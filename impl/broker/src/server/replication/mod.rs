@@ -37,6 +37,7 @@ pub(crate) fn start(
         started,
         metrics,
         schedule,
+        backpressure,
     } = wiring;
     let (workers, mut others) = Workers::start(true, &inbox)?;
     let ((to_engine, inputs), (tasks, queued_tasks)) = (unbounded_channel(), mpsc::channel());
@@ -60,7 +61,7 @@ pub(crate) fn start(
         engine.run(replica, peers)
     })?);
     others.push(guard::spawn("fencepost-segments", &inbox, move || {
-        maintenance.run_replica(store, schedule, lease, wake_engine)
+        maintenance.run_replica(store, schedule, lease, &backpressure, wake_engine)
     })?);
     let (publisher, checks) = watch::channel(member.node().checks());
     let driver = MemberDriver::new(member, started, to_engine, workers, publisher, stages);
