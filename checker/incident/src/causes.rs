@@ -5,7 +5,8 @@ use fencepost_model::exit::Failure;
 use fencepost_model::reachability::{Found, Report, search};
 use fencepost_model::select::Run;
 use fencepost_spec::condition::Condition;
-use fencepost_spec::system::{Action, Fault};
+use fencepost_spec::rules::Setting;
+use fencepost_spec::system::{Action, Budgets, Fault};
 use fencepost_spec::types::TransactionalId;
 use fencepost_spec_models::scenarios::Edit;
 
@@ -50,9 +51,35 @@ pub struct Constraints {
     pub alone: bool,
     /// Faults that did not happen.
     pub without: Vec<Fault>,
+    /// Whether the hanging write came after its transaction's marker.
+    pub late_write: LateWrite,
+}
+
+/// The evidence that a broker has accepted a write outside a transaction (KAFKA-12671), the weakest first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum LateWrite {
+    /// Nothing points to it.
+    #[default]
+    NoSign,
+    /// The write raced with the end of its transaction, or the recording lacks one of the two.
+    Possible,
+    /// The recording shows it, so no marker was lost.
+    Shown,
 }
 
 impl Constraints {
+    /// The variants of a run that the evidence allows.
+    fn variants(&self, run: &Run) -> Vec<Run> {
+        let Some(run) = self.possible(run) else {
+            return Vec::new();
+        };
+        match self.late_write {
+            LateWrite::NoSign => vec![run],
+            LateWrite::Possible => [run.clone()].into_iter().chain(unverified(&run)).collect(),
+            LateWrite::Shown => Vec::from_iter(unverified(&run)),
+        }
+    }
+
     /// The run restricted to what the evidence allows; `None` if it is ruled out entirely.
     fn possible(&self, run: &Run) -> Option<Run> {
         let ids = ids(run);
@@ -73,6 +100,19 @@ impl Constraints {
     }
 }
 
+/// The run without verification, and with a late write as its only fault. `None` if it has no late write.
+fn unverified((entry, rules): &Run) -> Option<Run> {
+    if !entry.scenario(*rules).budgets.has(Fault::GiveUp) {
+        return None;
+    }
+    let mut entry = entry.with_budgets(Budgets::default().with(Fault::GiveUp, 1));
+    if entry.protocol_rules(*rules).verification {
+        let setting = Setting::read("verification=off").expect("a rule of the model");
+        entry = entry.with_settings(&[setting]);
+    }
+    Some((entry, *rules))
+}
+
 /// Searches every run, and stops at the first fault-free trace. If that trace needs a second instance for which there is no
 /// evidence, the search continues for a trace without one.
 pub(crate) fn causes(
@@ -83,7 +123,7 @@ pub(crate) fn causes(
     progress: bool,
 ) -> Result<Causes, Failure> {
     let mut all = Causes::default();
-    let runs = runs.filter_map(|run| seen.possible(&run));
+    let runs = runs.flat_map(|run| seen.variants(&run));
     for runs in by_likelihood(runs, seen.two_phase) {
         let mut needs_second_instance = false;
         for run in runs {

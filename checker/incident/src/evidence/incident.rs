@@ -60,6 +60,10 @@ impl Transaction {
 pub(super) struct OpenTransaction {
     /// `TOPIC-N`, or a description if the file does not name the partition.
     pub partition: String,
+    /// The group whose offset is pending, if the file names it.
+    pub group: Option<String>,
+    /// The transactional ID in the request that wrote it, if that was recorded.
+    pub transactional_id: Option<String>,
     pub producer: Option<i64>,
     pub epoch: Option<i64>,
     /// The offset of its first record.
@@ -77,6 +81,10 @@ pub(super) struct OpenTransaction {
 pub(super) enum Source {
     #[default]
     Broker,
+    /// A recording shows that it was written outside a transaction, and that it blocks consumers.
+    LateWrite,
+    /// A recording does not tie it to an Ongoing transaction.
+    Recording,
     /// The partition's name is that of a directory, to which the file may have been copied.
     Segment,
     /// As for a segment; also, it shows the state when a segment was rolled or the broker stopped.
@@ -196,6 +204,11 @@ impl Incident {
 
     /// Its expected outcome, according to the file.
     pub(super) fn expected_outcome(&self, held: &OpenTransaction) -> ExpectedOutcome<'_> {
+        match held.source {
+            Source::LateWrite => return ExpectedOutcome::Hangs(None),
+            Source::Recording => return ExpectedOutcome::Unknown,
+            Source::Broker | Source::Segment | Source::Snapshot | Source::BeforeGap => {}
+        }
         let mut all = self.transactions.values();
         let of_producer = all.find(|it| it.producer.is_some() && it.producer == held.producer);
         let Some(transaction) = of_producer else {
@@ -214,6 +227,7 @@ impl Incident {
         let partitions = transaction.partitions.as_ref();
         let is_included = match is_named(&held.partition) {
             true => partitions.is_none_or(|all| all.contains(&held.partition)),
+            false if held.group.is_some() => true,
             false if is_older && transaction.state == "Ongoing" => return ExpectedOutcome::Unknown,
             false => true,
         };
@@ -228,12 +242,16 @@ impl Incident {
             // The record that adds the partition would have the same epoch.
             _ if transaction.is_dumped && !is_older => ExpectedOutcome::Unknown,
             (true, _) if transaction.may_omit_partitions => ExpectedOutcome::Unknown,
-            (_, Source::Snapshot | Source::BeforeGap) => ExpectedOutcome::Unknown,
+            (_, Source::Snapshot | Source::BeforeGap | Source::Recording) => {
+                ExpectedOutcome::Unknown
+            }
             // A dump may end before the marker, unless the transaction that wrote the records is still ongoing.
             (_, Source::Segment) if !is_ongoing || !self.has_topic_of(&held.partition) => {
                 ExpectedOutcome::Unknown
             }
-            (_, Source::Broker | Source::Segment) => ExpectedOutcome::Hangs(Some(transaction)),
+            (_, Source::Broker | Source::Segment | Source::LateWrite) => {
+                ExpectedOutcome::Hangs(Some(transaction))
+            }
         }
     }
 

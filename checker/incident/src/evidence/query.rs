@@ -13,6 +13,8 @@ const MOST: usize = 2;
 pub struct Query {
     ids: Vec<Subject>,
     partitions: Vec<Subject>,
+    /// A group with a pending offset, and that fact in query syntax.
+    group: Option<(String, String)>,
     /// Error responses, in query syntax.
     answers: Vec<String>,
     /// The evidence about the producers.
@@ -71,7 +73,10 @@ impl Query {
         }
         let is_free = |name: &str| hanging.iter().all(|it| it.partition != name);
         for it in open.iter().filter(|it| is_free(&it.partition)) {
-            query.partition(&it.partition, Severity::Open, OPEN);
+            match &it.group {
+                Some(group) => query.group = Some((group.clone(), PENDING.to_owned())),
+                None => query.partition(&it.partition, Severity::Open, OPEN),
+            }
         }
         query
     }
@@ -116,7 +121,11 @@ impl Query {
         let hangs = self.hangs.then(|| {
             format!("{HANGS}: assumed here, unless a coordinator still has that transaction")
         });
-        ids.chain(partitions).chain(hangs).collect()
+        let group = self
+            .group
+            .iter()
+            .map(|(name, _)| format!("group is {name}"));
+        ids.chain(partitions).chain(group).chain(hangs).collect()
     }
 
     /// Whether a transaction is still open after its timeout. No scenario remains in that state.
@@ -158,6 +167,10 @@ impl Query {
                 facts.extend(subject.facts.iter().map(|it| format!("{kind}{i} {it}")));
             }
         }
+        // In the narrower conditions, the group counts as a second partition.
+        if partitions == MOST || self.partitions.is_empty() {
+            facts.extend(self.group.iter().map(|(_, fact)| fact.clone()));
+        }
         facts.extend(self.hangs.then(|| HANGS.to_owned()));
         facts.extend(self.answers.iter().cloned());
         facts
@@ -184,6 +197,12 @@ impl Query {
     pub(super) fn hanging(&mut self, partition: &str, fact: &str) {
         self.hangs = true;
         self.partition(partition, Severity::Wrong, &format!("{fact}{FOREVER}"));
+    }
+
+    /// Records a hanging transaction whose pending offset blocks a group.
+    pub(super) fn hanging_offset(&mut self, group: &str) {
+        self.hangs = true;
+        self.group = Some((group.to_owned(), format!("{PENDING}{FOREVER}")));
     }
 
     /// Records the state of a transactional ID, given by its Kafka name.
@@ -214,6 +233,8 @@ const FOREVER: &str = " forever";
 const HANGS: &str = "L1 broken";
 /// A fact about a partition.
 const OPEN: &str = "has an open transaction";
+/// The fact about a group.
+const PENDING: &str = "count(group pending offsets) > 0";
 
 fn add(known: &mut Vec<Subject>, name: &str, severity: Severity, fact: &str) {
     let at = known.iter().position(|it| it.name == name);

@@ -66,7 +66,12 @@ pub(super) fn open(incident: &Incident) -> Vec<Open> {
             .iter()
             .filter(|(_, fate)| *fate == ExpectedOutcome::Known(it));
         let of_it: Vec<_> = of_it.map(|(held, _)| *held).collect();
-        transaction(it, &of_it)
+        // A partition whose holder is unknown may be this producer's.
+        let may_hang_elsewhere = fates.iter().any(|(held, fate)| {
+            !matches!(fate, ExpectedOutcome::Known(_))
+                && (held.producer.is_none() || held.producer == it.producer)
+        });
+        transaction(it, &of_it, may_hang_elsewhere)
     }));
     all
 }
@@ -105,13 +110,18 @@ fn held(held: &OpenTransaction, fate: ExpectedOutcome<'_>) -> Open {
         ExpectedOutcome::Hangs(of) => (true, of),
         ExpectedOutcome::Known(_) | ExpectedOutcome::Unknown => (false, None),
     };
-    let name = of.map(|it| printable(&it.id));
+    let id = of.map(|it| &it.id).or(held.transactional_id.as_ref());
+    let name = id.map(|id| printable(id));
     let who = producer(held.producer, name.clone(), held.epoch);
     let partition = printable(&held.partition);
     let mut description = match held.source {
         Source::BeforeGap => {
             format!("A gap in the dump of {partition} may hide the marker of {who} for its records")
         }
+        _ if let Some(group) = &held.group => format!(
+            "Group {} has a pending offset of {who}, for which OffsetFetch returns UNSTABLE_OFFSET_COMMIT",
+            printable(group)
+        ),
         _ => format!("{partition} is held open by {who}"),
     };
     if let Some(offset) = held.from {
@@ -136,6 +146,15 @@ fn held(held: &OpenTransaction, fate: ExpectedOutcome<'_>) -> Open {
         let _ = write!(description, ": {name} is {}{but}", it.state);
     }
     let (advice, commands) = match hangs {
+        true if held.source == Source::LateWrite => {
+            description += ": it was written outside any transaction that the coordinator knew (KAFKA-12671). Fencing \
+                            its producer does not end it either.";
+            // The recording may be old, and Kafka's command does not check the coordinator.
+            (
+                "To abort it (the command checks the live cluster before it does):",
+                vec![HANGING.to_owned()],
+            )
+        }
         true => {
             description += ", and read_committed consumers stop there.";
             // A coordinator remembers only the last outcome, so nothing but an unused epoch rules out a commit.
@@ -165,7 +184,7 @@ fn held(held: &OpenTransaction, fate: ExpectedOutcome<'_>) -> Open {
         }],
         producer_id: held.producer,
         producer_epoch: held.epoch,
-        transactional_id: of.map(|it| it.id.clone()),
+        transactional_id: id.cloned(),
         state: of.map(|it| it.state.clone()),
         started_ms: None,
         last_written_ms: held.written_ms,
@@ -178,7 +197,7 @@ fn held(held: &OpenTransaction, fate: ExpectedOutcome<'_>) -> Open {
 }
 
 /// Describes a transaction that is open on its coordinator, with start offsets where partition data provides them.
-fn transaction(it: &Transaction, held: &[&OpenTransaction]) -> Open {
+fn transaction(it: &Transaction, held: &[&OpenTransaction], may_hang_elsewhere: bool) -> Open {
     let listed = it.partitions.iter().flatten();
     // An unnamed partition can only be the transaction's sole one.
     let is_sole = listed.clone().count() == 1 && held.len() == 1;
@@ -222,7 +241,11 @@ fn transaction(it: &Transaction, held: &[&OpenTransaction]) -> Open {
             several(places.len(), "partition")
         );
     }
-    let commands = commands(it);
+    let mut commands = commands(it);
+    if may_hang_elsewhere {
+        // Fencing would erase the coordinator's evidence of whether that other transaction is safe to abort.
+        commands.truncate(1);
+    }
     Open {
         hangs: Some(false),
         partitions: places,

@@ -3,6 +3,7 @@
 use super::*;
 
 mod combined;
+mod recordings;
 mod saved;
 mod versions;
 
