@@ -44,7 +44,8 @@ pub(crate) enum TxnCommand {
     },
     /// Find transactions that a partition holds open and no coordinator will end.
     ///
-    /// A hanging transaction stalls the last stable offset, and with it every read_committed consumer of the partition. If
+    /// A hanging transaction stalls the last stable offset, and with it every read_committed consumer of the partition. In
+    /// __consumer_offsets it blocks a group, whose OffsetFetch returns UNSTABLE_OFFSET_COMMIT; the output names that group. If
     /// the coordinator is unavailable, or ACLs may hide the transactional ID, the result is inconclusive and nothing is aborted.
     #[command(
         after_help = "Example:\n  fencepost txn hanging --abort --min-age 1h\n\n\

@@ -39,3 +39,12 @@ pub(super) fn run(args: &Txn, json: bool) -> Result<Exit, Failure> {
         TxnCommand::Abort { id } => abort::run(&mut cluster()?, id, json),
     }
 }
+
+/// A partition's name, with the groups whose offsets a transaction holds pending there.
+fn with_groups(partition: &str, groups: &[String]) -> String {
+    match groups {
+        [] => partition.to_owned(),
+        [group] => format!("{partition} (group {group})"),
+        _ => format!("{partition} (groups {})", groups.join(", ")),
+    }
+}

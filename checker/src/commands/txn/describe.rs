@@ -5,8 +5,9 @@ use std::cmp::Reverse;
 use fencepost_client::{Cluster, TransactionDescription};
 use serde::Serialize;
 
+use super::with_groups;
 use crate::failure;
-use fencepost_admin::txn::{self, age_ms, partition_name};
+use fencepost_admin::txn::{self, PendingGroups, age_ms, partition_name};
 use fencepost_incident::evidence::{is_open, printable};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::several;
@@ -21,10 +22,25 @@ struct Row {
     timeout_ms: i32,
     open_for_ms: Option<i64>,
     partitions: Vec<String>,
+    /// The groups whose offsets it holds pending.
+    groups: Vec<String>,
+    /// Each partition with its groups.
+    #[serde(skip)]
+    labels: Vec<String>,
 }
 
 impl Row {
-    fn new((transactional_id, found): (String, TransactionDescription)) -> Self {
+    fn new(
+        transactional_id: String,
+        found: TransactionDescription,
+        pending: &PendingGroups,
+    ) -> Self {
+        let (mut groups, mut labels) = (Vec::new(), Vec::new());
+        for partition in &found.partitions {
+            let blocked = pending.of(partition, found.producer.id);
+            labels.push(with_groups(&partition_name(partition), &blocked));
+            groups.extend(blocked);
+        }
         Self {
             transactional_id,
             // The coordinator keeps the start time of a completed transaction.
@@ -34,6 +50,8 @@ impl Row {
             producer_epoch: found.producer.epoch,
             timeout_ms: found.timeout_ms,
             partitions: found.partitions.iter().map(partition_name).collect(),
+            groups,
+            labels,
         }
     }
 }
@@ -48,9 +66,12 @@ struct Report {
 /// Lists every transactional ID, the oldest open transaction first.
 pub(super) fn all(cluster: &mut Cluster, json: bool) -> Result<Exit, Failure> {
     let listing = txn::list(cluster, &[]);
+    let partitions = listing.transactions.values().flat_map(|it| &it.partitions);
+    let pending = PendingGroups::read(cluster, partitions);
+    let row = |(id, found)| Row::new(id, found, &pending);
     let mut report = Report {
         incomplete: listing.why_incomplete(),
-        transactions: listing.transactions.into_iter().map(Row::new).collect(),
+        transactions: listing.transactions.into_iter().map(row).collect(),
     };
     report
         .transactions
@@ -88,7 +109,7 @@ fn table(rows: &[Row]) -> String {
             it.state, it.producer_id, it.transactional_id
         );
         if let Some(ms) = it.open_for_ms {
-            line += &format!("  open for {} s: {}", ms / 1000, it.partitions.join(", "));
+            line += &format!("  open for {} s: {}", ms / 1000, it.labels.join(", "));
         }
         text += &(printable(&line) + "\n");
     }
@@ -99,7 +120,8 @@ fn table(rows: &[Row]) -> String {
 pub(super) fn one(cluster: &mut Cluster, id: &str, json: bool) -> Result<Exit, Failure> {
     let found = txn::describe(cluster, id);
     let found = found.map_err(|error| failure::about(&printable(id), &error))?;
-    let row = Row::new((id.to_owned(), found));
+    let pending = PendingGroups::read(cluster, &found.partitions);
+    let row = Row::new(id.to_owned(), found, &pending);
     if json {
         print_json(true, &row)?;
         return Ok(Exit::AsExpected);
@@ -116,7 +138,7 @@ pub(super) fn one(cluster: &mut Cluster, id: &str, json: bool) -> Result<Exit, F
         "\nproducer {} at epoch {}\n",
         row.producer_id, row.producer_epoch
     );
-    for partition in &row.partitions {
+    for partition in &row.labels {
         text += &format!("  {}\n", printable(partition));
     }
     print_text(&text)?;

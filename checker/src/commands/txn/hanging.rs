@@ -7,6 +7,7 @@ use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::several;
 use fencepost_model::output::{print_json, print_text};
 
+use super::with_groups;
 use crate::args::Hanging;
 use crate::failure;
 
@@ -91,7 +92,7 @@ fn line(row: &Transaction) -> String {
     let warning = warning.unwrap_or_default();
     format!(
         "{} from offset {}: producer {} at epoch {}; {owner}{outcome}{warning}\n",
-        printable(&row.partition),
+        printable(&with_groups(&row.partition, &row.groups)),
         row.start_offset,
         row.producer_id,
         row.producer_epoch

@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use super::producers::{self, OpenTransaction};
 use super::verdict::{Evidence, Verdict, decide};
-use super::{Result, TRANSACTION_STATE, age_ms, coordinators, partition_name};
+use super::{PendingGroups, Result, TRANSACTION_STATE, age_ms, coordinators, partition_name};
 
 /// Lets in-flight markers arrive, and reveals a producer that is still writing, regardless of its timestamps.
 const SETTLE: Duration = Duration::from_secs(1);
@@ -57,6 +57,8 @@ pub struct Report {
 #[derive(Serialize)]
 pub struct Transaction {
     pub partition: String,
+    /// In a partition of `__consumer_offsets`, the groups whose offsets it holds pending.
+    pub groups: Vec<String>,
     pub start_offset: i64,
     pub producer_id: i64,
     pub producer_epoch: i16,
@@ -85,6 +87,7 @@ pub fn find(cluster: &mut Cluster, options: &Options) -> Result<Report> {
     let open = report.describe(cluster, partitions);
     report.checked = open.len();
     let suspects = suspects(cluster, open);
+    let groups = PendingGroups::read(cluster, suspects.iter().map(|it| &it.partition));
     if !suspects.is_empty() {
         std::thread::sleep(SETTLE);
         // Kafka's followers serve DescribeProducers too, so a former leader would respond with old state.
@@ -97,7 +100,7 @@ pub fn find(cluster: &mut Cluster, options: &Options) -> Result<Report> {
         let Some(current) = later.and_then(|it| suspect.open.find_in(it)) else {
             continue;
         };
-        let mut row = Transaction::new(&suspect, &current, options);
+        let mut row = Transaction::new(&suspect, &current, &groups, options);
         if options.abort && row.reason.is_none() {
             match producers::abort(cluster, &suspect.partition, &current) {
                 Ok(()) => row.aborted = true,
@@ -201,10 +204,16 @@ fn objection(suspect: &Suspect, current: &OpenTransaction, options: &Options) ->
 }
 
 impl Transaction {
-    fn new(suspect: &Suspect, current: &OpenTransaction, options: &Options) -> Self {
+    fn new(
+        suspect: &Suspect,
+        current: &OpenTransaction,
+        groups: &PendingGroups,
+        options: &Options,
+    ) -> Self {
         let (transactional_id, state) = suspect.owner.clone().unzip();
         Self {
             partition: partition_name(&suspect.partition),
+            groups: groups.of(&suspect.partition, current.producer.id),
             start_offset: current.start_offset,
             producer_id: current.producer.id,
             producer_epoch: current.producer.epoch,

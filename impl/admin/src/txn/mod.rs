@@ -3,6 +3,7 @@
 mod abort;
 mod audit;
 mod coordinators;
+mod groups;
 pub mod hanging;
 mod producers;
 mod verdict;
@@ -14,6 +15,7 @@ use fencepost_client::{RequestError, TopicPartition};
 pub use abort::{Abort, Outcome, abort};
 pub use audit::{audit, before_now, is_corrupt, last_stable_offsets};
 pub use coordinators::{Listing, describe, list};
+pub use groups::PendingGroups;
 
 type Result<T, E = RequestError> = std::result::Result<T, E>;
 

@@ -77,7 +77,7 @@ pub(super) fn abort(
     take(&mut Ok(results), partition)
 }
 
-fn describe(
+pub(super) fn describe(
     leader: &mut Connection,
     partitions: &[TopicPartition],
 ) -> Result<PerPartition<Vec<OpenTransaction>>> {

@@ -30,7 +30,7 @@ pub(crate) fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
     panic!("no result within {TIMEOUT:?}");
 }
 
-fn ok(error: ErrorCode) -> Option<()> {
+pub(crate) fn ok(error: ErrorCode) -> Option<()> {
     (error == ErrorCode::NONE).then_some(())
 }
 

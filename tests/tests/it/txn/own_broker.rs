@@ -4,10 +4,12 @@ use fencepost::coordinator::partition_for;
 use fencepost::types::TransactionVersion;
 use fencepost_broker::testing::{Api, ErrorCode, TestBroker};
 use fencepost_conformance::suite::loopback::{FaultCommand, Loopback, LoopbackConfig};
-use fencepost_conformance::suite::wire::Producer;
+use fencepost_conformance::suite::wire::{GroupMember, Producer, TxnOffsetCommit};
 use fencepost_tests::serve::restartable;
+use serde_json::json;
 
-use super::fixture::Fixture;
+use super::fixture::{Fixture, eventually, ok};
+use crate::support::fencepost;
 
 const ABORT_NOW: &str = "hanging --abort --min-age 0 --timeout 0";
 
@@ -181,4 +183,41 @@ fn abort_works_after_the_maximum_timeout_was_lowered() {
     let report = cluster.expect(0, "abort shop");
     assert_eq!(report["producer_epoch"], producer.epoch + 1);
     assert_eq!(report["outcome"], "nothing_open");
+}
+
+#[test]
+fn each_command_names_the_group_that_a_pending_offset_blocks() {
+    let (_broker, cluster) = start();
+    let input = cluster.topic("input", 1);
+    let commit_offset = |id, producer, group_id| {
+        let commit = TxnOffsetCommit {
+            transactional_id: id,
+            producer,
+            group_id,
+            member: GroupMember::unknown(),
+            partition: input.clone(),
+            offset: 5,
+        };
+        eventually(|| ok(cluster.connect().txn_offset_commit(3, &commit).ok()?));
+    };
+    // The two groups have the same hash, so they share a partition of `__consumer_offsets`.
+    let (open, late) = (cluster.init("open"), cluster.init("late"));
+    eventually(|| {
+        ok(cluster
+            .connect()
+            .add_offsets_to_txn(3, "open", open, "Aa")
+            .ok()?)
+    });
+    commit_offset("open", open, "Aa");
+    commit_offset("late", late, "BB");
+
+    assert_eq!(cluster.expect(0, "describe open")["groups"], json!(["Aa"]));
+    let listed = cluster.expect(0, "list");
+    assert_eq!(listed["transactions"][0]["groups"], json!(["Aa"]));
+    let hanging = cluster.expect(1, "hanging");
+    assert_eq!(hanging["hanging"][0]["groups"], json!(["BB"]));
+    let output = fencepost(&["txn", "hanging", "--bootstrap", &cluster.0.to_string()]);
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(text.contains(" (group BB) from offset 1"), "{text}");
+    cluster.expect(0, ABORT_NOW);
 }
