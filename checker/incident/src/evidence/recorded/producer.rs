@@ -142,6 +142,16 @@ impl Producer {
 
     /// Whether the Ongoing transaction's marker will end what this producer ID has written to the target.
     pub(super) fn will_end(&self, target: &Target, producer_id: i64) -> bool {
+        // Only a commit shows which group an AddOffsetsToTxn has added.
+        let is_same_group = |write: &Write| match (&write.target, target) {
+            (Target::Offset(committed, _), Target::Offset(group, _)) => {
+                write.timing == Timing::InTime && committed == group
+            }
+            (_, _) => false,
+        };
+        if matches!(target, Target::Offset(..)) && !self.writes.iter().any(is_same_group) {
+            return false;
+        }
         self.ongoing.is_some_and(|(id, _)| id == producer_id)
             && self.added.contains(&target.participant())
     }

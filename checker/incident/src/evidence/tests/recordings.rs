@@ -197,6 +197,20 @@ fn the_next_transaction_ends_a_late_write_only_if_it_adds_the_partition() {
 }
 
 #[test]
+fn the_next_transaction_ends_a_late_offset_only_if_it_adds_that_group() {
+    let late = [
+        init(0),
+        add_offsets(),
+        abort(),
+        commit_offset(3, 0),
+        add_offsets(),
+    ];
+    let then = |sequel: &[Exchange]| read(&[&late[..], sequel].concat());
+    suggests(then(&[unstable()]), &[CHECK_HANGING]);
+    suggests(then(&[commit_offset(3, 0), unstable()]), &[ABORT]);
+}
+
+#[test]
 fn a_write_that_races_with_its_abort_is_late_if_the_marker_precedes_it() {
     let racing = |last_stable_offset| {
         let exchanges = [
