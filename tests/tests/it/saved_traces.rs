@@ -188,6 +188,28 @@ fn a_trace_exports_in_every_format() {
 }
 
 #[test]
+fn exports_have_a_response_that_is_delivered_within_its_step() {
+    let export = |format| {
+        json(&fencepost(&[
+            "export",
+            "S7_bump_retry_tv1.trace",
+            "--format",
+            format,
+        ]))
+    };
+    let (json, itf) = (export("json"), export("itf"));
+    let steps = json["steps"].as_array().expect("steps");
+    let is_fenced = |step: &serde_json::Value| step["responses"][0]["error"] == "PRODUCER_FENCED";
+    let fenced = steps.iter().position(is_fenced).expect("a rejection");
+    let response = &steps[fenced]["responses"][0];
+    assert_eq!(response["request"], "InitProducerId");
+    assert_eq!(response["to"], "P");
+    assert_eq!(response["ErrorCode"], 90);
+    let response = &itf["states"][fenced + 1]["responses"][0];
+    assert_eq!(response["ErrorCode"]["#bigint"], "90");
+}
+
+#[test]
 fn an_itf_export_has_a_loop_only_for_a_lasso() {
     let export = |trace: &str, format| {
         let path = format!("tests/traces/counterexample/{trace}.trace");

@@ -1,23 +1,27 @@
 //! The Informal Trace Format of Apalache: each state a record of its variables. Each actor is a
-//! variable, whose value is the record of its facts; `action` is the step that led to the state.
+//! variable, whose value is the record of its facts; `action` is the step that led to the state,
+//! and `responses` are those of that step.
 
-use crate::traces::{Execution, Trace};
+use super::responses::responses;
+use crate::traces::{Execution, Step, Trace};
 use fencepost_spec::trace::Fact;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
 /// The trace.
 pub fn itf(trace: &Trace, run: &Execution) -> Value {
-    let mut variables = BTreeSet::from(["action".to_owned()]);
+    let mut variables = BTreeSet::from(["action".to_owned(), "responses".to_owned()]);
     variables.extend(run.states.iter().flatten().map(|fact| name(&fact.actor)));
     let states: Vec<_> = run
         .states
         .iter()
         .enumerate()
         .map(|(i, state)| {
-            let action = i.checked_sub(1).and_then(|before| run.steps.get(before));
-            let action = action.map_or_else(|| "init".to_owned(), |step| step.line.to_string());
-            one(i, state, &action, &variables)
+            let step = i.checked_sub(1).and_then(|before| run.steps.get(before));
+            let action = step.map_or_else(|| "init".to_owned(), |step| step.line.to_string());
+            let mut state = one(i, state, &action, &variables);
+            state["responses"] = step.map_or_else(Vec::new, response_records).into();
+            state
         })
         .collect();
     let mut itf = json!({
@@ -56,6 +60,17 @@ fn one(i: usize, state: &[Fact], action: &str, variables: &BTreeSet<String>) -> 
         }
     }
     Value::Object(record)
+}
+
+/// ITF writes every integer as a `#bigint`.
+fn response_records(step: &Step) -> Vec<Value> {
+    let mut records = responses(step);
+    for value in records.iter_mut().flat_map(Map::values_mut) {
+        if value.is_number() {
+            *value = json!({ "#bigint": value.to_string() });
+        }
+    }
+    records.into_iter().map(Value::Object).collect()
 }
 
 /// An actor's name as a variable: TLA+ identifiers have no slash.

@@ -1,5 +1,6 @@
-//! Steps, what each changed, and the state after it, as JSON.
+//! Steps, their responses, what each changed, and the state after it, as JSON.
 
+use super::responses::responses;
 use crate::traces::{Execution, Trace};
 use fencepost_spec::trace::Fact;
 use serde_json::{Map, Value, json};
@@ -20,6 +21,7 @@ pub fn json(trace: &Trace, run: &Execution) -> Value {
                 "actor": line.actor,
                 "verb": line.verb,
                 "sentence": step.sentence,
+                "responses": responses(step),
                 "changes": changes,
                 "state": state(after),
             })

@@ -9,6 +9,7 @@ mod json;
 mod layout;
 mod mermaid;
 mod palette;
+mod responses;
 mod save;
 mod spans;
 mod svg;
