@@ -44,5 +44,6 @@ pub mod search;
 pub mod select;
 pub mod tables;
 pub mod traces;
+mod vectors;
 pub mod warnings;
 pub mod wrap;

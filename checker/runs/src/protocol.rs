@@ -47,6 +47,11 @@ pub fn cells(model: &System, options: &Options) -> (Found, BTreeMap<Cell, u64>) 
 }
 
 #[inline(never)]
+pub fn paths_to_cells(model: &System, max_states: usize) -> (BTreeMap<Cell, Vec<Action>>, bool) {
+    crate::cells::paths(model, max_states)
+}
+
+#[inline(never)]
 pub fn estimate_within(model: &System, limit: Duration) -> (Estimate, bool) {
     fencepost_search::estimate_within(model, SAMPLE_SIZE, limit)
 }

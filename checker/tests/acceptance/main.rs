@@ -1,6 +1,7 @@
 //! The binary's main claims, end to end. Plain `cargo test` runs them, so they may need nothing but Rust and must stay quick.
 
 mod fail_over;
+mod vectors;
 mod verdicts;
 mod wire_suite;
 

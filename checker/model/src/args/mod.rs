@@ -58,7 +58,7 @@ pub enum Command {
     /// Report which decision-table cells the scenarios reach.
     #[command(after_help = example("coverage timer-once"))]
     Coverage(Coverage),
-    /// Convert a trace to an HTML page, a chart or another tool's format.
+    /// Convert a trace to an HTML page, a chart or another tool's format, or write test vectors.
     #[command(
         after_help = example("export S1_leaderless_tv2.trace --format html > trace.html")
     )]
@@ -284,15 +284,18 @@ pub enum Format {
     Itf,
     /// Graphviz.
     Dot,
-    /// Steps, states and changes as JSON.
+    /// Steps, responses, states and changes as JSON.
     Json,
+    /// Test vectors for a coordinator, a partition or a group, as JSON Lines.
+    Vectors,
 }
 
 /// `fencepost export`.
 #[derive(Debug, Args)]
 pub struct Export {
-    /// A trace file, or the name of a built-in trace, a scenario, a defect or a ticket.
-    pub trace: PathBuf,
+    /// A trace file, or the name of a built-in trace, a scenario, a defect or a ticket. Test vectors take a scenario, or nothing
+    /// for the default set.
+    pub trace: Option<PathBuf>,
     /// The output format.
     #[arg(long, ignore_case = true)]
     pub format: Format,

@@ -76,7 +76,7 @@ fn fencepost_commands_and_options_exist() {
                 .find(|it| words.iter().take(it.len()).eq(it.iter()))?;
             // With a final --help, clap parses the arguments before it and runs nothing.
             let own = words[prefix.len()..]
-                .split(|it| it == "--" || it == "&")
+                .split(|it| it == "--" || it == "&" || it == ">")
                 .next()?;
             let arguments = [own, &["--help".to_owned()]].concat();
             run(&arguments, &root(), 0).err()
@@ -213,7 +213,10 @@ fn check_transcript(page: &Page, block: &str, broker: &str, directory: &Path) ->
 
 /// `None` for a server or another program.
 fn run_example(line: &str, directory: &Path) -> Option<Result<String, String>> {
-    let arguments = words(line.strip_prefix("fencepost ")?);
+    let mut arguments = words(line.strip_prefix("fencepost ")?);
+    if let Some(redirection) = arguments.iter().position(|it| it == ">") {
+        arguments.truncate(redirection);
+    }
     if SERVERS.contains(&arguments[0].as_str()) {
         return None;
     }
