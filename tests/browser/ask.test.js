@@ -60,8 +60,8 @@ const fields = () => page.locator('#form').evaluate((form) => Object.fromEntries
 
 test('a rule set that is chosen after “Edit and search” is the one that is searched', async () => {
     await ask({ scenario: 'P: send p0;faults: leaderless-partition 1', rules: 'fencepost' });
-    assert.match(await text('#verdict .holds'), /under fencepost$/);
-    await page.click('#verdict a.initial');
+    assert.match(await text('#verdict .holds'), /under fencepost-tv1, fencepost$/);
+    await page.locator('#verdict a.initial').last().click();
     await drawn();
     assert.equal(await text('h1'), 'Your scenario fencepost');
     // A bookmark of the model alone does not know the search.

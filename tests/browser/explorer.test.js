@@ -379,7 +379,7 @@ test('the page of a divergence marks one step, and has both responses in view', 
     spawnSync(process.env.FENCEPOST, ['conform', scenario, '--rules', 'tv2', '--traces', folder]);
     await page.setContent(await readFile(path.join(folder, 'rotation_tv2.html'), 'utf8'));
     await rm(folder, { recursive: true });
-    assert.equal(await text('h1'), 'rotation tv2');
+    assert.equal(await text('h1'), 'rotation tv2 overflow.retry_by_prev_producer_id=off');
     assert.deepEqual(await texts('.step.defect .number'), ['26']);
     assert.deepEqual(await texts('.differences tbody :is(th, td)'), ['coordinator -> P', 'INVALID_PRODUCER_ID_MAPPING', 'OK, use 73/0']);
     await areInView('.differences, .step.defect', 'main');

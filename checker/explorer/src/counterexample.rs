@@ -90,6 +90,10 @@ fn hint(target: &Target, property: Id) -> String {
         .rule_sets()
         .find(|rules| target.scenario.known_violations(*rules).contains(&property))
     {
+        // `check` takes `fencepost` for every transaction version, and the Explorer opens one model.
+        _ if target.rules_name() == "fencepost" => {
+            "that is TV2, so try --rules fencepost-tv1".to_owned()
+        }
         _ if !known.is_empty() => format!("expected one of {}", known.join(", ")),
         Some(rules) if target.mutant.is_none() => format!("try --rules {}", rules.name()),
         _ => "it has no known violation".to_owned(),

@@ -26,7 +26,8 @@ pub fn of_scenarios(targets: impl IntoIterator<Item = Target>) -> Vec<String> {
                 "{rule} changes which errors count as accurate responses (S7), not the protocol"
             )
         }));
-        untested.extend(changed.filter(|it| it.starts_with("fetch.")));
+        untested
+            .extend(changed.filter(|it| it.starts_with("fetch.") || it.starts_with("consumer.")));
         has_reader |= !entry.scenario(rules).consumers.is_empty();
     }
     if !has_reader {

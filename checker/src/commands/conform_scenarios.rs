@@ -1,9 +1,11 @@
 //! The user's own scenarios in `fencepost conform`.
 
 use crate::args::{Conform, ConformProfile};
+use fencepost_lockstep::deviations;
 use fencepost_model::args::{Limits, UserInputs};
 use fencepost_model::exit::Failure;
 use fencepost_model::model::{self, Target};
+use fencepost_model::select::Run;
 use fencepost_model::{idle, run, select, warnings};
 use fencepost_spec::scenario::{Entry, RuleSet};
 use fencepost_spec_models::scenarios::Edit;
@@ -33,7 +35,10 @@ pub(super) fn resolve(args: &Conform) -> Result<(Conform, Vec<String>), Failure>
     if args.profile != ConformProfile::Default && !(names.is_empty() && entries.is_empty()) {
         warnings.push("--profile has no effect on named scenarios".to_owned());
     }
-    warnings.extend(entries.iter().filter_map(rule_change_warning));
+    for entry in &entries {
+        let runs = select::runs_of(entry, args.own_rules());
+        warnings.extend(rule_change_warnings(entry, &runs));
+    }
     for run in entries
         .iter()
         .flat_map(|entry| select::runs_of(entry, args.own_rules()))
@@ -61,19 +66,38 @@ pub(super) fn resolve(args: &Conform) -> Result<(Conform, Vec<String>), Failure>
     Ok((resolved, warnings))
 }
 
-fn rule_change_warning(entry: &Entry) -> Option<String> {
-    // Kafka and Fencepost both have these as settings.
-    let changes = entry.settings().iter();
-    let changes = changes.filter(|it| !matches!(it.rule.key, "verification" | "two_phase"));
-    // Both sides share the environment.
-    let changes =
-        changes.filter(|it| !matches!(it.rule.key.split_once('.'), Some(("assume" | "allow", _))));
-    let changes = Vec::from_iter(changes.map(|it| format!("`{it}`"))).join(", ");
-    (!changes.is_empty()).then(|| {
-        format!(
-            "in {}, {changes} changes the model but not Fencepost's implementation, so a divergence is expected \
+fn rule_change_warnings(entry: &Entry, runs: &[Run]) -> Vec<String> {
+    let ours = runs
+        .iter()
+        .flat_map(|(entry, rules)| deviations(entry, *rules));
+    let ours = Vec::from_iter(ours.map(|deviation| deviation.rule));
+    let (mut warnings, mut changes) = (Vec::new(), Vec::new());
+    for setting in entry.settings() {
+        let key = setting.rule.key;
+        // Kafka and Fencepost both have the first two as settings, and both sides share the environment.
+        if matches!(key, "verification" | "two_phase")
+            || matches!(key.split_once('.'), Some(("assume" | "allow", _)))
+        {
+            continue;
+        }
+        // A decision table has one key for all its cells.
+        let is_same_rule =
+            |rule: &&&str| key != "end_txn.cell" && rule.starts_with(&format!("{key}="));
+        match ours.iter().find(is_same_rule) {
+            Some(rule) => warnings.push(format!(
+                "in {}, `{setting}` is not compared: the model runs with the implementation's `{rule}`; `check` tests a rule change",
+                entry.name
+            )),
+            None => changes.push(format!("`{setting}`")),
+        }
+    }
+    if !changes.is_empty() {
+        warnings.push(format!(
+            "in {}, {} changes the model but not Fencepost's implementation, so a divergence is expected \
              wherever it has an effect; `check` tests a rule change",
-            entry.name
-        )
-    })
+            entry.name,
+            changes.join(", ")
+        ));
+    }
+    warnings
 }

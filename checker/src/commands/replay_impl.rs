@@ -177,6 +177,7 @@ fn sentence(file: &Trace, happened: &Ending) -> String {
     if let Ending::Agreed(Some(why)) = happened {
         return format!("The implementation takes every step: {why}.");
     }
+    let changes = file.target.without_our_rules().changed_rules();
     match (happened, file.target.mutant) {
         (Ending::Agreed(_), None) => {
             "The implementation matches the model at every step.".to_owned()
@@ -187,9 +188,9 @@ fn sentence(file: &Trace, happened: &Ending) -> String {
                 mutant.id
             )
         }
-        (Ending::Diverged(_), None) if !file.target.changed_rules().is_empty() => format!(
+        (Ending::Diverged(_), None) if !changes.is_empty() => format!(
             "The model and the implementation diverge. The trace changes the model's rules, which the implementation need not follow: {}.",
-            file.target.changed_rules().join(", ")
+            changes.join(", ")
         ),
         (Ending::Diverged(_), None) => "The model and the implementation diverge.".to_owned(),
         (Ending::Diverged(_), Some(mutant)) => {

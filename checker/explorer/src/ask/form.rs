@@ -127,11 +127,6 @@ impl Form {
         Ok(args)
     }
 
-    /// Whether a target has the chosen rules. On the command line `fencepost` selects every transaction version, and here only TV2.
-    pub(super) fn is_chosen(&self, target: &Target) -> bool {
-        target.rules_name() == self.rules
-    }
-
     /// The targets in which a condition is sought. A defect stands for its scenario.
     pub(super) fn targets(&self) -> Result<Vec<Target>, Failure> {
         let args = self.arguments()?;
@@ -141,10 +136,7 @@ impl Form {
         {
             name = example.target().scenario.key().to_owned();
         }
-        let mut targets = model::named_targets(&[name], &[], args.rules)?;
-        if targets.iter().any(|it| self.is_chosen(it)) {
-            targets.retain(|it| self.is_chosen(it));
-        }
+        let targets = model::named_targets(&[name], &[], args.rules)?;
         let mutant = args.mutant.as_deref().map(model::mutant).transpose()?;
         let settings = args.inputs.settings()?;
         let modify = |target: &Target| target.with_mutant(mutant)?.with_settings(&settings);
@@ -226,10 +218,12 @@ mod tests {
         for variant in [RulesArg::Fencepost, RulesArg::Trunk, RulesArg::Tv2Fixed] {
             for target in model::named_targets(&name, &[], variant).expect("targets") {
                 let mut form = Form::from(target.clone());
-                let [same] = &form.targets().expect("a valid form")[..] else {
-                    panic!("several targets of {}", target.title());
-                };
-                assert_eq!(same.title(), target.title());
+                let titles = form
+                    .targets()
+                    .expect("a valid form")
+                    .into_iter()
+                    .map(|it| it.title());
+                assert!(Vec::from_iter(titles).contains(&target.title()));
                 form.rules = "tv2".to_owned();
                 assert_eq!(selected(&form)[0][..2], [&name[0], "tv2"]);
             }

@@ -28,7 +28,7 @@ pub(crate) fn run() -> Result<Exit, Failure> {
 fn evaluate(form: &Form) -> Result<Markup, Failure> {
     let args = form.arguments()?;
     let Some(condition) = form.condition()? else {
-        return verdict::of_check(form, &Verdict::of(&args, |it| form.is_chosen(it))?);
+        return verdict::of_check(form, &Verdict::of(&args)?);
     };
     let targets = form.targets()?;
     let plan = Plan::new(&condition, &targets, Scope::Named)?;

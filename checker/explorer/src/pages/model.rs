@@ -85,10 +85,9 @@ fn help() -> Markup {
 }
 
 fn head(model: &Target, purpose: &Purpose, searched: Option<&Form>) -> Markup {
-    // The rule changes of a divergence are mostly those that both sides share.
     let changes = match purpose {
-        Purpose::Trace(_, trace) if !trace.differences.is_empty() => Vec::new(),
-        _ => model.changed_rules(),
+        Purpose::Trace(_, trace) => trace.subject().changed_rules(),
+        Purpose::Model(_) | Purpose::Defect(_) | Purpose::Stop(_) => model.changed_rules(),
     };
     html! {
         header {

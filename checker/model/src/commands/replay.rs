@@ -78,7 +78,7 @@ pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
                 steps + &text::differences(&trace) + &conclusion(&trace, run)
             }
         };
-        let (heading, title) = (bold(&wrap::lines(report.story)), trace.subject());
+        let (heading, title) = (bold(&wrap::lines(report.story)), trace.subject().title());
         Ok(format!(
             "{heading}\n  {title}, {} steps\n{body}",
             report.steps

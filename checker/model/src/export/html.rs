@@ -126,13 +126,16 @@ pub fn legend() -> Markup {
 
 /// A trace's scenario and rules. If the scenario has no name, its defect or its description stands in.
 fn title(trace: &Trace, replay: &Replay) -> String {
-    let target = &trace.target;
+    let target = trace.subject();
     if !target.is_unnamed() {
-        return trace.subject();
+        return target.title();
     }
     let defect = replay.cause.as_ref().and_then(|cause| cause.defect);
     let name = defect.map_or(trace.description.as_str(), |it| it.summary().name);
-    format!("{} ({})", name.trim_end_matches('.'), target.rules_name())
+    let rules = target
+        .title()
+        .replacen(&format!("{} ", target.scenario.name), "", 1);
+    format!("{} ({rules})", name.trim_end_matches('.'))
 }
 
 pub fn page(trace: &Trace, replay: &Replay) -> String {

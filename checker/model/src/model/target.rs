@@ -132,6 +132,14 @@ impl Target {
         target
     }
 
+    /// The same without the rule changes that our broker has, which a comparison with it adds.
+    pub fn without_our_rules(&self) -> Self {
+        let mut settings = self.settings().to_vec();
+        let is_ours = |rule: String| fencepost::DIFFERENCES.iter().any(|it| it.rule == rule);
+        settings.retain(|setting| !is_ours(setting.to_string()));
+        self.with_changes(self.mutant, &settings)
+    }
+
     /// A target of the protocol model without the causes of its known violations. A user who declares violations states no cause.
     pub fn remedied(&self) -> Option<Self> {
         let (entry, rules) = self.entry()?;

@@ -273,7 +273,7 @@ fn suspected_defect(found: &Counterexample) -> Option<&'static Defect> {
     let cause = Cause::of(&found.trace, found.property)?;
     match cause.blame {
         Blame::Unchanged => cause.defect,
-        Blame::Either(defect) => defect,
+        Blame::Either(_, defect) => defect,
         Blame::Change(_) => None,
     }
 }

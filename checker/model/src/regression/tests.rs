@@ -133,6 +133,21 @@ fn a_defect_that_the_scenario_does_not_declare_does_not_hide_a_change() {
     assert_eq!(shown.scenario.key(), scenario);
 }
 
+/// The change marks the transaction complete without the marker, as the defect does, and in the very same steps.
+#[test]
+fn a_change_is_blamed_if_it_does_the_harm_of_a_defect_that_is_repaired() {
+    let rule = "markers.ack_ticks_own_partition=off";
+    for repair in ["", ";rule: markers.drop_leaderless=off"] {
+        let scenario =
+            format!("P: send p0, send p1;faults: leaderless-partition 1{repair};rule: {rule}");
+        let cause = cause(&compare(&scenario, "tv2").1, Id::S1);
+        assert!(
+            matches!(&cause.blame, Blame::Change(it) if it == rule),
+            "{cause}"
+        );
+    }
+}
+
 #[test]
 fn a_rule_that_changes_only_a_detail_of_the_steps_is_not_blamed_for_a_defect() {
     let rule = "markers.completion_clears_partitions=off";

@@ -24,7 +24,7 @@ pub struct Cause {
     /// The known defect that it is.
     pub defect: Option<&'static Defect>,
     pub blame: Blame,
-    /// The mutant and the rule changes without which the same steps violate the property too.
+    /// The mutant and the rule changes without which the property is violated in the same way.
     pub harmless: Option<String>,
 }
 
@@ -35,16 +35,16 @@ pub enum Blame {
     Unchanged,
     /// It needs these changes, and no known cause.
     Change(String),
-    /// Its steps need both a change and a known cause, which may be this defect.
-    Either(Option<&'static Defect>),
+    /// Its steps need both these changes and a known cause, which may be this defect.
+    Either(String, Option<&'static Defect>),
 }
 
 /// What the steps of a counterexample are compared with, to find those at which its cause takes effect.
 pub(super) enum Contrast {
     /// These steps without the known defect, or else without the scenario's known cause.
     Repair(Box<Run>),
-    /// The target without the changes that the text names.
-    Unchanged(Target, String),
+    /// These steps in the target, which lacks the changes that the text names.
+    Unchanged(Box<Run>, Target, String),
     Nothing,
 }
 
@@ -55,24 +55,43 @@ impl Cause {
     }
 
     pub(super) fn with_contrast(run: &Run, property: Id) -> (Option<Self>, Contrast) {
+        let Some((cause, contrast)) = Self::without_changes(run, property) else {
+            return Self::with_changes(run, property);
+        };
+        // A change can do the same harm in the same steps as the known cause. Repairing that cause then does not help.
+        if let (Some(cause), Contrast::Repair(unchanged)) = (&cause, &contrast)
+            && cause.harmless.is_some()
+            && let Some(repaired) = with_repair(run, cause.defect, property)
+            && with_repair(unchanged, cause.defect, property).is_none()
+        {
+            return Self::with_changes(&repaired, property);
+        }
+        (cause, contrast)
+    }
+
+    /// `None` if the same steps do not violate the property without the mutant and the rule changes.
+    fn without_changes(run: &Run, property: Id) -> Option<(Option<Self>, Contrast)> {
         let target = &run.trace.target;
         if let Some(kafka) = under_kafkas_rules(run, property)
             && let Some(defect) = defect_in(&kafka, property)
         {
             let mut cause = Self::of_defect(defect, &kafka.trace.target, property);
             cause.harmless = target.changes_beyond(&kafka.trace.target);
-            return (Some(cause), Contrast::Repair(Box::new(kafka)));
+            return Some((Some(cause), Contrast::Repair(Box::new(kafka))));
         }
         let Some(changes) = target.modification() else {
-            return Self::of_unchanged(run, property);
+            return Some(Self::of_unchanged(run, property));
         };
-        if let Some(same) = run.counterpart(&target.with_changes(None, &[]), property) {
-            let (cause, contrast) = Self::of_unchanged(&same, property);
-            let mut cause = cause.unwrap_or_else(|| Self::new("No known defect explains it", &[]));
-            cause.harmless = Some(changes);
-            return (Some(cause), contrast);
-        }
-        let needed = NeededChanges::of(run, property);
+        let same = run.counterpart(&target.with_changes(None, &[]), property)?;
+        let (cause, contrast) = Self::of_unchanged(&same, property);
+        let mut cause = cause.unwrap_or_else(|| Self::new("No known defect explains it", &[]));
+        cause.harmless = Some(changes);
+        Some((Some(cause), contrast))
+    }
+
+    /// For a run that needs some of its changes.
+    fn with_changes(run: &Run, property: Id) -> (Option<Self>, Contrast) {
+        let (target, needed) = (&run.trace.target, NeededChanges::of(run, property));
         let mut cause = Self::of_changes(&needed, property);
         let suspect = defect_in(run, property);
         let known = match suspect {
@@ -85,13 +104,15 @@ impl Cause {
         {
             let text = format!("Either {}, or this known one: {}", needed.text, known.text);
             cause = Self {
-                blame: Blame::Either(suspect),
+                blame: Blame::Either(needed.text.clone(), suspect),
                 ..Self::new(&text, &known.references)
             };
         }
+        cause.harmless = needed.others;
+        let run = Box::new(run.clone());
         (
             Some(cause),
-            Contrast::Unchanged(needed.without, needed.text),
+            Contrast::Unchanged(run, needed.without, needed.text),
         )
     }
 
@@ -134,7 +155,7 @@ impl Cause {
     pub fn notes(&self) -> Vec<String> {
         let mut notes = Vec::from_iter(self.defect.map(ToString::to_string));
         if let Some(changes) = &self.harmless {
-            notes.push(format!("The same steps violate it without {changes}."));
+            notes.push(format!("It is violated in the same way without {changes}."));
         }
         notes
     }
@@ -222,14 +243,32 @@ impl Cause {
     }
 }
 
+/// The same steps with the defect repaired, or else the scenario's known cause removed, if they still violate the property.
+fn with_repair(run: &Run, defect: Option<&Defect>, property: Id) -> Option<Run> {
+    let target = &run.trace.target;
+    target.entry()?;
+    let repaired = match defect {
+        Some(defect) => target.with_lines(defect.signs.repairs.first()?),
+        None => target.remedied()?,
+    };
+    run.counterpart(&repaired, property)
+}
+
 /// Whether the run stops violating the property once its scenario's known cause is removed. True if nothing can remove that.
 fn needs_known_cause(run: &Run, property: Id) -> bool {
-    let target = &run.trace.target;
-    if target.entry().is_none() {
-        return has_known_cause(run);
+    match run.trace.target.entry() {
+        Some(_) => with_repair(run, None, property).is_none(),
+        None => has_known_cause(run),
     }
-    let remedied = target.remedied();
-    remedied.is_none_or(|remedied| run.counterpart(&remedied, property).is_none())
+}
+
+/// The known defect that explains why a trace violates a property. It has none if the violation needs a mutant or a changed rule.
+pub fn known_defect(trace: &Trace, property: Id) -> Option<&'static Defect> {
+    // A report asks this of hundreds of traces under unchanged rules, and needs no more than the defect.
+    if trace.target.modification().is_none() {
+        return defect_in(&Run::of(trace), property);
+    }
+    Cause::of(trace, property)?.defect
 }
 
 /// The entry of `mechanisms.txt` for a mutant or a scenario.

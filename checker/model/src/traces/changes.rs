@@ -19,6 +19,8 @@ pub(super) struct NeededChanges {
     pub text: String,
     /// The target without them.
     pub without: Target,
+    /// The changes that the steps do not need, apart from repairs.
+    pub others: Option<String>,
     /// Rules that the steps need too, but that only remove a known cause. A search adds them to look behind that cause.
     pub repairs: Option<String>,
 }
@@ -32,9 +34,12 @@ impl NeededChanges {
             reduced.modification().is_some() && run.counterpart(&reduced, property).is_some()
         };
         let (mut mutant, mut needed) = (target.mutant, target.settings().to_vec());
-        for at in (0..needed.len()).rev() {
+        // Without its repair, a known cause could stand in for a change that does the same harm, so the repairs go last.
+        let mut candidates = Vec::from_iter(needed.iter().rev().cloned());
+        candidates.sort_by_key(|setting| is_repair(target, setting));
+        for candidate in candidates {
             let mut others = needed.clone();
-            others.remove(at);
+            others.retain(|setting| *setting != candidate);
             if suffices(mutant, &others) {
                 needed = others;
             }
@@ -54,11 +59,14 @@ impl NeededChanges {
         } else {
             target.mutant
         };
+        let mut harmless = others.clone();
+        harmless.retain(|setting| !is_repair(target, setting));
         let text = target.with_changes(mutant, &blamed).modification();
         Self {
             mutant,
             text: text.unwrap_or_default(),
             without: target.with_changes(other_mutant, &others),
+            others: target.with_changes(other_mutant, &harmless).modification(),
             repairs: (!repairs.is_empty()).then(|| repairs.iter().join(" ")),
         }
     }

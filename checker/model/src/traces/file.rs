@@ -95,11 +95,11 @@ impl Trace {
         })
     }
 
-    /// Its scenario and rules. The rule changes of a divergence are mostly those that both sides share, so it omits them.
-    pub fn subject(&self) -> String {
+    /// Its target, as a heading names it. A divergence omits the rules of our broker, which both sides share.
+    pub fn subject(&self) -> Target {
         match self.differences.is_empty() {
-            true => self.target.title(),
-            false => self.target.with_changes(self.target.mutant, &[]).title(),
+            true => self.target.clone(),
+            false => self.target.without_our_rules(),
         }
     }
 

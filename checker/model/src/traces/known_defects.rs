@@ -27,12 +27,6 @@ impl Defect {
     }
 }
 
-/// The known defect that explains why a trace violates a property. It has none if the violation needs a mutant or a changed rule.
-pub fn known_defect(trace: &Trace, property: Id) -> Option<&'static Defect> {
-    let run = under_kafkas_rules(&Run::of(trace), property)?;
-    defect_in(&run, property)
-}
-
 /// The same steps without the mutant and the rule changes that Kafka lacks, if they still violate the property.
 pub(super) fn under_kafkas_rules(run: &Run, property: Id) -> Option<Run> {
     let kafka = kafkas_rules(&run.trace.target);
@@ -207,6 +201,7 @@ pub(super) fn has_phrases(text: &str, phrases: &str) -> bool {
 mod tests {
     use super::*;
     use crate::builtin_traces;
+    use crate::traces::known_defect;
     use std::collections::BTreeSet;
 
     /// The saved counterexamples that need their mutant, each with the violated property.

@@ -18,11 +18,10 @@ mod run;
 pub(crate) mod tests;
 pub mod text;
 
-pub use cause::{Blame, Cause};
+pub use cause::{Blame, Cause, known_defect};
 pub use divergence::Difference;
 pub use execution::{Execution, Step};
 pub use file::{Trace, write};
 pub use key_steps::key_steps;
-pub use known_defects::known_defect;
 pub use producer_ids::ProducerIds;
 pub use replay::{NotEnabled, Replay, from_choices, replay, replay_states};

@@ -85,7 +85,9 @@ pub fn replay(trace: &Trace) -> Result<Replay, NotEnabled> {
             }
         }
         Contrast::Repair(unchanged) => mark_defect(&unchanged, defect, execution),
-        Contrast::Unchanged(target, changes) => mark_changes(&run, &target, &changes, execution),
+        Contrast::Unchanged(changed, target, changes) => {
+            mark_changes(&changed, &target, &changes, execution)
+        }
         Contrast::Nothing => {}
     }
     Ok(replay)
@@ -132,7 +134,10 @@ fn explained(run: &Run) -> (Replay, Contrast) {
         (Some(property), _) => Cause::with_contrast(run, property),
         (None, Some(changes)) => {
             let unchanged = target.with_changes(None, &[]);
-            (None, Contrast::Unchanged(unchanged, changes))
+            (
+                None,
+                Contrast::Unchanged(Box::new(run.clone()), unchanged, changes),
+            )
         }
         (None, None) => (None, Contrast::Nothing),
     };

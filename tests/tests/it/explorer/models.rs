@@ -171,6 +171,17 @@ fn a_saved_divergence_has_one_marked_step_and_both_responses() {
 }
 
 #[test]
+fn conform_says_if_the_implementations_rule_replaces_the_users() {
+    let scenario = "P: send p0;faults: leaderless-partition 1;rule: markers.drop_leaderless=on";
+    let text = succeeds(&["conform", scenario]);
+    assert!(
+        text.contains("`markers.drop_leaderless=on` is not compared"),
+        "{text}"
+    );
+    assert!(!text.contains("a divergence is expected"), "{text}");
+}
+
+#[test]
 fn a_stored_divergence_keeps_its_table() {
     let text = succeeds(&["replay", "tests/divergences/rotation_fencepost.trace"]);
     let row = "coordinator -> P  INVALID_PRODUCER_ID_MAPPING  OK, use 73/0";

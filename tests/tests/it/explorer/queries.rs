@@ -116,6 +116,23 @@ fn the_form_takes_its_placeholder_a_defect_and_a_ticket_but_no_file() {
 }
 
 #[test]
+fn the_rules_of_our_broker_cover_every_transaction_version_as_in_check() {
+    let fields = [
+        (
+            "scenario",
+            "P: 2 transactions, send p0;faults: resent-request 1",
+        ),
+        ("rules", "fencepost"),
+        ("changes", "repair.connection_fence=off"),
+    ];
+    let page = verdict(&Explorer::start(&[]), &fields);
+    assert!(
+        page.contains("no aborted read (S2) under fencepost-tv1"),
+        "{page}"
+    );
+}
+
+#[test]
 fn a_declared_violation_that_does_not_occur_is_no_pass() {
     let page = verdict(
         &Explorer::start(&[]),

@@ -83,7 +83,7 @@ fn account(run: &RunReport, violation: &Violation) -> String {
             "as expected of this mutant".to_owned()
         }
         Some((_, Blame::Change(needed))) => format!("because of {needed}"),
-        Some((changes, Blame::Either(_))) => format!("by {changes} or a known cause"),
+        Some((_, Blame::Either(needed, _))) => format!("by {needed} or a known cause"),
         None if violation.found.property.is_invariant() => "which the scenario states".to_owned(),
         None if violation.is_waived() => {
             "as expected in this scenario: Kafka does not promise it with these faults and scripts"

@@ -43,13 +43,10 @@ pub struct Finding {
 }
 
 impl Verdict {
-    /// Checks those of the selected targets that are wanted. A name never stands for a file here, because it may come from a browser.
-    pub fn of(args: &Check, is_wanted: impl Fn(&Target) -> bool) -> Result<Self, Failure> {
+    /// Runs the check. A name never stands for a file here, because it may come from a browser.
+    pub fn of(args: &Check) -> Result<Self, Failure> {
         let selection = Selection::of(args, names::defects)?;
-        let mut selected = selection.targets(args)?;
-        if selected.iter().any(|(_, target)| is_wanted(target)) {
-            selected.retain(|(_, target)| is_wanted(target));
-        }
+        let selected = selection.targets(args)?;
         let targets = Vec::from_iter(selected.iter().map(|(_, target)| target.clone()));
         let report = super::search(args, &selection, selected, false, true)?;
         let outcome = outcome::of(&report)?;
