@@ -16,6 +16,8 @@ const BROKER: BrokerId = BrokerId(0);
 pub(super) struct LoneCoordinator {
     pub model: Coordinator,
     pub log: Log,
+    /// The producer ID in the first record of the initial log.
+    pub initial_producer_id: Option<ProducerId>,
     /// The appends in flight, oldest first.
     appending: Vec<(TransactionalId, Option<TransactionMetadata>)>,
     /// The markers in flight, oldest first.
@@ -36,6 +38,11 @@ impl LoneCoordinator {
         };
         let coordinator = Self {
             model,
+            initial_producer_id: log
+                .first()
+                .copied()
+                .flatten()
+                .map(|record| record.producer_id),
             log,
             appending: Vec::new(),
             markers: Vec::new(),
@@ -187,13 +194,10 @@ impl Actor for LoneCoordinator {
         }
     }
 
-    /// The appended records show the state, unless it was loaded, rolled back or removed.
-    fn observation(&self, steps: &[Step]) -> Option<Input> {
-        let hides_state = |step: &Step| match step.input.result() {
-            Some(error) => error != ErrorCode::None,
-            None => matches!(step.input, Input::Load(_) | Input::ExpireIds),
-        };
-        if self.log.is_empty() || !steps.iter().any(hides_state) {
+    /// A new instance's InitProducerId shows the epoch in its response, or the open transaction in its markers. A harness that
+    /// does not compare appended records needs that.
+    fn observation(&self) -> Option<Input> {
+        if self.log.is_empty() {
             return None;
         }
         Some(Input::Request(Message::InitProducerId(INIT)))

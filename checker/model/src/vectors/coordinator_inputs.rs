@@ -3,9 +3,7 @@
 use super::coordinator::LoneCoordinator;
 use super::domain::{DATA, Domain, EpochClass, ID, OFFSETS, PRODUCER_ID, UNKNOWN_PRODUCER_ID};
 use super::step::{Actor, CORRELATION, INIT, Input};
-use fencepost_spec::actors::coordinator::{
-    Coordinator, Role, Stage, TransactionMetadata, TransactionState,
-};
+use fencepost_spec::actors::coordinator::{Role, Stage, TransactionMetadata, TransactionState};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{
     AddPartitionsToTxn, EndTxn, InitProducerId, Message, VerifyPartition,
@@ -24,6 +22,8 @@ pub(super) enum Class {
         epoch: EpochClass,
         has_last_epoch: bool,
         has_new_producer_id: bool,
+        /// Stays true after the next transition, in which the coordinator must forget the earlier producer ID.
+        has_overflowed: bool,
         has_next: bool,
         has_failed_fence: bool,
         is_two_phase: bool,
@@ -46,7 +46,7 @@ impl Domain for LoneCoordinator {
     }
 
     fn class(&self) -> Class {
-        Class::of(&self.model, self.log[0])
+        Class::of(self)
     }
 
     fn coarse_class(&self) -> Class {
@@ -55,7 +55,8 @@ impl Domain for LoneCoordinator {
 }
 
 impl Class {
-    fn of(coordinator: &Coordinator, logged: Option<TransactionMetadata>) -> Self {
+    fn of(lone: &LoneCoordinator) -> Self {
+        let (coordinator, logged) = (&lone.model, lone.log[0]);
         let state = |metadata: Option<TransactionMetadata>| Some(metadata?.state);
         let slot = &coordinator.slots[0];
         match (coordinator.role, slot.pending, slot.metadata) {
@@ -76,6 +77,7 @@ impl Class {
                 epoch: EpochClass::of(metadata.client_identity().producer_epoch),
                 has_last_epoch: metadata.last_producer_epoch.is_some(),
                 has_new_producer_id: metadata.prev_producer_id != metadata.producer_id,
+                has_overflowed: retired_producer_id(lone, &metadata).is_some(),
                 has_next: metadata.next.is_some(),
                 has_failed_fence: slot.has_failed_epoch_fence,
                 is_two_phase: metadata.two_phase,
@@ -103,7 +105,7 @@ impl Class {
 fn all(coordinator: &LoneCoordinator, version: TransactionVersion) -> Vec<Option<Input>> {
     let slot = &coordinator.model.slots[0];
     let unlogged = TransactionMetadata::created(slot.created.unwrap_or(PRODUCER_ID), false);
-    let producers = producers(&slot.metadata.unwrap_or(unlogged));
+    let producers = producers(coordinator, &slot.metadata.unwrap_or(unlogged));
     let mut requests = Vec::from_iter(first_requests(version).into_iter().map(Some));
     // No transactional ID's state affects an idempotent producer, so one state suffices.
     requests.push(match slot.metadata {
@@ -143,8 +145,23 @@ fn all(coordinator: &LoneCoordinator, version: TransactionVersion) -> Vec<Option
     inputs
 }
 
+/// The producer ID that the client had before its epoch overflowed.
+fn retired_producer_id(
+    coordinator: &LoneCoordinator,
+    metadata: &TransactionMetadata,
+) -> Option<ProducerId> {
+    let initial = coordinator.initial_producer_id?;
+    if initial == metadata.client_identity().producer_id {
+        return None;
+    }
+    Some(initial)
+}
+
 /// The client's producer ID and epoch, and then every other kind that a guard distinguishes.
-fn producers(metadata: &TransactionMetadata) -> [Option<Identity>; 7] {
+fn producers(
+    coordinator: &LoneCoordinator,
+    metadata: &TransactionMetadata,
+) -> [Option<Identity>; 9] {
     let client = metadata.client_identity();
     let shifted = |by: i16| {
         let epoch = client.producer_epoch.0.checked_add(by)?;
@@ -153,12 +170,10 @@ fn producers(metadata: &TransactionMetadata) -> [Option<Identity>; 7] {
         }
         Some(Identity::new(client.producer_id, ProducerEpoch(epoch)))
     };
-    let before_overflow = if metadata.prev_producer_id == client.producer_id {
-        None
-    } else {
+    let retired = |epoch| {
         Some(Identity::new(
-            metadata.prev_producer_id,
-            ProducerEpoch::EXHAUSTED,
+            retired_producer_id(coordinator, metadata)?,
+            epoch,
         ))
     };
     [
@@ -167,7 +182,9 @@ fn producers(metadata: &TransactionMetadata) -> [Option<Identity>; 7] {
         shifted(-2),
         shifted(1),
         Some(Identity::new(UNKNOWN_PRODUCER_ID, client.producer_epoch)),
-        before_overflow,
+        retired(ProducerEpoch::EXHAUSTED),
+        retired(ProducerEpoch(ProducerEpoch::EXHAUSTED.0 - 1)),
+        retired(client.producer_epoch),
         // Two-phase commit and an overflow keep both a stored and a next pair.
         metadata.next.map(|next| match next == client {
             true => metadata.identity(),

@@ -133,8 +133,7 @@ impl<'a, A: Actor> Run<'a, A> {
     /// Completes the run, and observes its final state.
     pub(super) fn finish(self) -> Execution {
         let run = self.settled();
-        let observation = run.actor.observation(&run.execution.steps);
-        match observation.and_then(|input| run.then(input)) {
+        match run.actor.observation().and_then(|input| run.then(input)) {
             Some(observed) => observed.settled().execution,
             None => run.execution,
         }

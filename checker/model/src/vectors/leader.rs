@@ -165,7 +165,7 @@ impl Actor for LoneLeader {
         Some(Input::VerificationResult(0, ErrorCode::None))
     }
 
-    fn observation(&self, _: &[Step]) -> Option<Input> {
+    fn observation(&self) -> Option<Input> {
         match self.group.as_ref().map(|group| group.state) {
             None => Some(Input::ListOffsets),
             Some(GroupState::Stable) => Some(Input::Request(Message::OffsetFetch(CORRELATION))),

@@ -137,9 +137,11 @@ fn all(leader: &LoneLeader, version: TransactionVersion) -> Vec<Option<Input>> {
         ))
     };
     let epochs = [0, 1, -1].map(shifted);
+    // No client has the last epoch (S14), and the model does not follow Kafka for a transaction at that epoch.
+    let of_clients = epochs.map(|it| it.filter(|it| it.producer_epoch != ProducerEpoch::MAX));
     let mut requests = match &leader.group {
-        Some(group) => offset_requests(leader, group, epochs, version),
-        None => batches(leader, epochs, version),
+        Some(group) => offset_requests(leader, group, of_clients, version),
+        None => batches(leader, of_clients, version),
     };
     if leader.verifying.len() == MAX_VERIFYING {
         requests.fill(None);

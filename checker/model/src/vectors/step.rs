@@ -128,6 +128,6 @@ pub(super) trait Actor: Clone + PartialEq {
     /// The next input that it waits for, if nothing fails.
     fn awaited(&self) -> Option<Input>;
 
-    /// A request that shows what these steps have done to its state, unless their outputs show that already.
-    fn observation(&self, steps: &[Step]) -> Option<Input>;
+    /// A request whose outputs show its state.
+    fn observation(&self) -> Option<Input>;
 }

@@ -1,12 +1,15 @@
 //! The coverage of the vectors, and their format. The acceptance tests replay them on our coordinator.
 
+use super::domain::PRODUCER_ID;
 use super::execution::{Execution, Feature, Start};
 use super::rules::Broker;
-use super::step::Output;
+use super::step::{Input, Output, Step};
 use super::{default_set, lines, of_scenario};
 use crate::{select, tables};
 use fencepost_runs::protocol::paths_to_cells;
+use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_spec::coverage::{Cell, CellRequest, CellState};
+use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::System;
@@ -91,6 +94,25 @@ fn the_default_set_overflows_every_counter() {
     }
 }
 
+/// A coordinator that remembers the earlier producer ID for too long lets a delayed EndTxn end the next transaction.
+#[test]
+fn the_producer_id_from_before_an_overflow_meets_the_next_transaction() {
+    let is_late_end_txn = |step: &Step| {
+        let Input::Request(Message::EndTxn(request)) = &step.input else {
+            return false;
+        };
+        let ongoing = CellState::Settled(TransactionState::Ongoing);
+        request.identity == Identity::new(PRODUCER_ID, ProducerEpoch::EXHAUSTED)
+            && step.cell.is_some_and(|cell| {
+                (cell.state, cell.answer) == (ongoing, ErrorCode::InvalidProducerIdMapping)
+            })
+    };
+    let mut steps = of_kafka()
+        .filter(|it| it.features == [Feature::InitialLog].into())
+        .flat_map(|it| &it.steps);
+    assert!(steps.any(is_late_end_txn));
+}
+
 /// A coordinator that finishes each request before the next needs no feature for the cells of its settled states.
 #[test]
 fn a_synchronous_coordinator_can_run_every_settled_cell_of_end_txn() {
@@ -112,7 +134,7 @@ fn a_synchronous_coordinator_can_run_every_settled_cell_of_end_txn() {
 #[test]
 fn the_default_set_is_small_and_the_same_on_every_run() {
     let text = lines(&DEFAULT_SET);
-    assert!(text.len() < 7_000_000, "{} bytes", text.len());
+    assert!(text.len() < 9_000_000, "{} bytes", text.len());
     assert!(text == lines(&default_set()));
 }
 
