@@ -250,6 +250,14 @@ impl Oracle {
             .collect();
     }
 
+    /// Adds the states after a request that the broker may or may not have applied.
+    pub(crate) fn include(&mut self, applied: &[Allowed]) {
+        let mut seen: HashSet<State> = self.states.iter().cloned().collect();
+        let after = applied.iter().map(|allowed| allowed.after.clone());
+        self.states
+            .extend(after.filter(|state| seen.insert(state.clone())));
+    }
+
     /// Every state reachable by internal steps.
     pub(crate) fn reachable(&self) -> Vec<State> {
         let mut seen: HashSet<State> = HashSet::new();

@@ -50,6 +50,14 @@ impl Suspicion {
         suspect.observe(allowed.iter());
     }
 
+    /// Follows a request that the broker may or may not have applied.
+    pub(crate) fn follow_unknown_outcome(&mut self, request: &Message) {
+        if let Self::Open(suspect) = self {
+            let applied = suspect.allowed_responses(request);
+            suspect.include(&applied);
+        }
+    }
+
     /// Follows a read, whose result a state `fits` and `text` describes.
     pub(crate) fn follow_read(
         &mut self,

@@ -10,10 +10,14 @@ use super::leftovers;
 use super::steps::coordinator::DEFAULT_TIMEOUT_MS;
 use super::steps::observe::Missing;
 use super::steps::{cleanup, observe, setup};
+use super::tour::CELL_NOT_REACHED;
 use super::workload;
 
 /// The final reads of a case that has passed so far, about two seconds, if it may give up on a guarantee that is already broken.
 const READS_BEFORE_GIVING_UP: u32 = 7;
+
+/// How often a diverted case is run again.
+const MAX_REPETITIONS: u32 = 10;
 
 /// The result of running a case.
 pub(super) struct CaseRun {
@@ -22,6 +26,8 @@ pub(super) struct CaseRun {
     pub(super) violation: Option<String>,
     pub(super) exchanges: Vec<Exchange>,
     pub(super) left: Vec<String>,
+    /// Whether a request that was applied twice may have kept the case from the state that it tests.
+    is_diverted: bool,
 }
 
 impl CaseRun {
@@ -32,6 +38,7 @@ impl CaseRun {
             violation: None,
             exchanges: Vec::new(),
             left: Vec::new(),
+            is_diverted: false,
         }
     }
 
@@ -109,14 +116,31 @@ fn judge(
     violation
 }
 
-/// Runs a case on its own thread. After the time limit, the thread is left to its socket timeout. `is_listed` says whether the
-/// case is a known failure.
+/// Runs a case, and repeats it under new names if a retry has diverted it. `is_listed` says whether the case is a known failure.
 pub(super) fn run_case(
     case: Case,
     is_listed: bool,
     setting: &RunConfig,
     time: Duration,
 ) -> CaseRun {
+    let mut run = run_once(case, is_listed, setting, time);
+    for repetition in 1..=MAX_REPETITIONS {
+        if !run.is_diverted || run.violation.is_some() {
+            break;
+        }
+        let renamed = RunConfig {
+            prefix: format!("{}-{repetition}", setting.prefix),
+            ..setting.clone()
+        };
+        let left = run.left;
+        run = run_once(case, is_listed, &renamed, time);
+        run.left.extend(left);
+    }
+    run
+}
+
+/// Runs a case on its own thread. After the time limit, the thread is left to its socket timeout.
+fn run_once(case: Case, is_listed: bool, setting: &RunConfig, time: Duration) -> CaseRun {
     let is_workload = case.area() == workload::AREA;
     let (timeout, may_restart_slowly) = match case.level {
         // It waits for a transaction timeout, and has limits of its own.
@@ -151,6 +175,8 @@ pub(super) fn run_case(
             if may_restart_slowly {
                 stop = stop.map(|it| allowing_for_timeout(it, started.elapsed()));
             }
+            let is_diverted = s.has_unknown_outcome
+                && matches!(&stop, Some(Stop::Unclear(reason)) if reason == CELL_NOT_REACHED);
             let verdicts = config.verdicts.as_ref();
             let violation = verdicts.and_then(|it| judge(&mut s, &case, is_listed, &mut stop, it));
             let left = cleanup::remove_resources(&mut s);
@@ -163,6 +189,7 @@ pub(super) fn run_case(
                 violation,
                 exchanges,
                 left,
+                is_diverted,
             });
         });
     if let Err(error) = thread {

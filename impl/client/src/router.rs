@@ -31,6 +31,8 @@ pub struct Router {
     open: BTreeMap<Address, Connection>,
     coordinators: BTreeMap<String, Address>,
     leaders: BTreeMap<TopicPartition, Address>,
+    /// Leaders that [`Self::reset`] keeps.
+    pinned: BTreeMap<TopicPartition, Address>,
     routed_to_a_group: bool,
     /// The destination of the last request.
     last: Option<Address>,
@@ -48,6 +50,7 @@ impl Router {
             open: BTreeMap::new(),
             coordinators: BTreeMap::new(),
             leaders: BTreeMap::new(),
+            pinned: BTreeMap::new(),
             routed_to_a_group: false,
             last: None,
             supported: None,
@@ -203,6 +206,13 @@ impl Router {
         self.at(address)
     }
 
+    /// Keeps a partition's cached leader across resets, for requests after Metadata has stopped listing the partition.
+    pub fn pin_leader(&mut self, partition: &TopicPartition) {
+        if let Some(address) = self.leaders.get(partition) {
+            self.pinned.insert(partition.clone(), address.clone());
+        }
+    }
+
     fn find_leader(&mut self, partition: &TopicPartition) -> Result<Address, WireError> {
         loop {
             let (_, leaders) = self.any()?.leaders(&partition.topic)?;
@@ -239,8 +249,13 @@ impl Router {
     pub fn reset(&mut self) {
         self.open.clear();
         self.last = None;
+        self.forget_routes();
+    }
+
+    /// Makes the next request look up its leader or coordinator again. The connections stay open.
+    pub fn forget_routes(&mut self) {
         self.coordinators.clear();
-        self.leaders.clear();
+        self.leaders.clone_from(&self.pinned);
     }
 }
 

@@ -11,6 +11,8 @@ mod group;
 mod observed;
 mod outcome;
 mod producers;
+mod request;
+mod retry;
 mod topics;
 mod transcript;
 
@@ -18,18 +20,15 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, RwLock};
 use std::time::{Duration, Instant};
 
-use fencepost_client::{ErrorCode, Producer, Router, WireError, timed_out};
+use fencepost_client::{Producer, Router};
 use fencepost_spec::coverage::Cell;
-use fencepost_spec::error_code::ErrorCode as ModelError;
-use fencepost_spec::message::Message;
 use fencepost_spec::system::State;
 use fencepost_spec::types::{Identity, ProducerEpoch};
 
-use crate::oracle::{Allowed, ModelResponse, Oracle, Suspicion};
+use crate::oracle::{ModelResponse, Oracle, Suspicion};
 use crate::suite::guarantees::History;
 use faults::Faults;
 use features::Features;
-use format::exchange;
 use group::Group;
 use producers::{Producers, UNASSIGNED};
 use topics::Topics;
@@ -39,25 +38,13 @@ pub(super) use config::{RunConfig, rules_of};
 pub(super) use fencepost_spec::types::TransactionResult::{Abort, Commit};
 pub(super) use observed::Observed;
 pub(super) use outcome::{Outcome, Stop};
+pub(super) use retry::{
+    MAX_DISCONNECTS, RETRY_DELAY, TRANSIENT, first_error, is_busy, is_one_of, is_retriable,
+};
 pub use transcript::Exchange;
 
 /// The wire value of [`UNASSIGNED`], far above any block of producer IDs.
 const UNASSIGNED_ON_THE_WIRE: i64 = i64::MAX / 2;
-/// COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, NOT_LEADER_OR_FOLLOWER: a correct broker may return
-/// these at any time, and the client retries.
-pub(super) const TRANSIENT: [i16; 4] = [14, 15, 16, 6];
-/// UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE, REQUEST_TIMED_OUT, NETWORK_EXCEPTION, both NOT_ENOUGH_REPLICAS errors,
-/// CONCURRENT_TRANSACTIONS and KAFKA_STORAGE_ERROR: clients also retry these.
-pub(super) const RETRIABLE: [i16; 8] = [3, 5, 7, 13, 19, 20, 51, 56];
-/// UNKNOWN_TOPIC_OR_PARTITION and NOT_ENOUGH_REPLICAS: the request was not applied. A broker may return one of them once, to see
-/// whether the client still wants that request, and has no earlier batch to retry.
-const DEFERRING: [i16; 2] = [3, 19];
-/// The attempts at a request without the oracle. Their delays double, and add up to five seconds.
-const ATTEMPTS: u32 = 11;
-/// The delay before a request is repeated.
-pub(super) const RETRY_DELAY: Duration = Duration::from_millis(5);
-/// The time allowed for a blocked request to reach the broker.
-const ARRIVAL_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The context of one case. The functions of `steps` act on it.
 #[derive(Debug)]
@@ -78,6 +65,8 @@ pub(super) struct TestContext {
     pub history: History,
     /// How long the outcome of a request may take to become visible.
     pub outcome_limit: Duration,
+    /// Whether a request was retried that the broker may have applied, so that it may have been applied twice.
+    pub has_unknown_outcome: bool,
     /// The first response that was not allowed.
     difference: Option<String>,
     is_comparing: bool,
@@ -122,6 +111,7 @@ impl TestContext {
             verifications: Arc::clone(&config.verifications),
             history,
             outcome_limit: config.outcome_limit,
+            has_unknown_outcome: false,
             difference: None,
             is_comparing: true,
             mode: SendMode::Retrying,
@@ -236,215 +226,6 @@ impl TestContext {
                 .unwrap_or(UNASSIGNED_ON_THE_WIRE),
             epoch: identity.producer_epoch.0,
         }
-    }
-
-    /// Sends `message` to the oracle and, through `send`, to the broker, retrying retriable errors. `to_wire` maps the model's errors
-    /// to this version's codes.
-    pub(super) fn check(
-        &mut self,
-        request: &str,
-        message: &Message,
-        to_wire: impl Fn(ModelError) -> ModelError,
-        mut send: impl FnMut(&mut Router) -> Result<Observed, WireError>,
-    ) -> Result<Observed, Stop> {
-        if self.mode == SendMode::Blocked {
-            self.history.waive();
-            return self.send_blocked(request, message, send);
-        }
-        let mut last = None;
-        let compared = self.comparing(|s| {
-            s.compare_response(request, message, to_wire, |router| {
-                last = None;
-                send(router).inspect(|observed| last = Some(*observed))
-            })
-        });
-        let result = compared.and_then(|()| match last {
-            Some(observed) if self.is_comparing || !self.would_retry(observed) => Ok(observed),
-            Some(_) | None => self.send_as_client(send),
-        });
-        let Some(observed) = result.as_ref().ok().copied().or(last) else {
-            // The request may still be applied, at any time.
-            self.history.waive();
-            return result;
-        };
-        let Producer { id, epoch } = observed.producer;
-        let is_issued = observed.error == ErrorCode::NONE && id >= 0;
-        let name = is_issued.then(|| self.oracle.name_freely(id)).flatten();
-        let issued = name.map(|name| Identity::new(name, ProducerEpoch(epoch)));
-        let answer = observed.text(&self.oracle);
-        self.history.request(
-            format!("{request} -> {answer}"),
-            message,
-            observed.error,
-            issued,
-        );
-        if last != Some(observed) {
-            self.transcript.push(Exchange {
-                request: request.to_owned(),
-                answer,
-                ..Exchange::default()
-            });
-        }
-        result
-    }
-
-    fn would_retry(&self, Observed { error, .. }: Observed) -> bool {
-        let can_succeed = self.mode != SendMode::WrongBroker && !self.faults.are_markers_blocked();
-        can_succeed && (TRANSIENT.contains(&error.0) || RETRIABLE.contains(&error.0))
-    }
-
-    /// Retries after retriable errors and closed connections.
-    fn send_as_client(
-        &mut self,
-        mut send: impl FnMut(&mut Router) -> Result<Observed, WireError>,
-    ) -> Result<Observed, Stop> {
-        for attempt in 0..ATTEMPTS - 1 {
-            match send(&mut self.router).map_err(Stop::from) {
-                Ok(observed) if self.would_retry(observed) => {}
-                // A broker that disconnects every time does not implement the request.
-                Err(Stop::ResponseFailure(failure)) if failure.is_malformed() && attempt < 5 => {}
-                result => return result,
-            }
-            self.router.reset();
-            if !self.router.pause(RETRY_DELAY * (1 << attempt)) {
-                break;
-            }
-        }
-        Ok(send(&mut self.router)?)
-    }
-
-    fn compare_response(
-        &mut self,
-        request: &str,
-        message: &Message,
-        to_wire: impl Fn(ModelError) -> ModelError,
-        mut send: impl FnMut(&mut Router) -> Result<Observed, WireError>,
-    ) -> Outcome {
-        let mut retried = None;
-        loop {
-            let allowed = match self.mode {
-                SendMode::WrongBroker => self.oracle.allowed_elsewhere(message),
-                SendMode::Retrying | SendMode::Once | SendMode::Blocked => {
-                    self.oracle.allowed_responses(message)
-                }
-            };
-            if allowed.is_empty() {
-                return Err(Stop::Unclear(format!(
-                    "the model has no response to {request}"
-                )));
-            }
-            let observed = match send(&mut self.router) {
-                Ok(observed) => observed,
-                Err(error) => return Err(self.record_failure(request, error, &allowed, &to_wire)),
-            };
-            let matching: Vec<&Allowed> = allowed
-                .iter()
-                .filter(|it| observed.matches(&self.oracle, &it.answer, &to_wire))
-                .collect();
-            let other = allowed
-                .iter()
-                .any(|it| to_wire(it.answer.error).number() != observed.error.0);
-            let again = if matching.is_empty() {
-                let is_deferred =
-                    DEFERRING.contains(&observed.error.0) && retried != Some(observed.error);
-                is_deferred || TRANSIENT.contains(&observed.error.0)
-            } else {
-                let retries = self.mode == SendMode::Retrying;
-                retries && other && matching.iter().any(|it| it.answer.error.is_retriable())
-            };
-            let first = matching.first().map(|it| it.answer);
-            let cells = matching.iter().filter_map(|it| it.cell);
-            self.cells = cells.collect();
-            if first.is_some() {
-                self.suspicion.follow(
-                    message,
-                    |response| observed.matches(&self.oracle, response, &to_wire),
-                    || format!("{request} -> {}", observed.text(&self.oracle)),
-                );
-            }
-            if let Some(identity) = first.and_then(|response| response.identity) {
-                self.oracle.name(identity.producer_id, observed.producer.id);
-            }
-            if let Some(response) = first {
-                self.responses.push(response);
-                self.oracle.observe(matching.into_iter());
-            }
-            if again {
-                if TRANSIENT.contains(&observed.error.0) {
-                    self.router.reset();
-                }
-                if !self.router.pause(RETRY_DELAY) {
-                    if TRANSIENT.contains(&observed.error.0) {
-                        let error = timed_out(&format!("a response other than {}", observed.error));
-                        return Err(self.record_failure(request, error, &allowed, &to_wire));
-                    }
-                    let response = observed.text(&self.oracle);
-                    let why = format!("{request}: {response} until the case timed out");
-                    self.transcript
-                        .push(exchange(request, response, &allowed, &to_wire));
-                    return Err(Stop::Unclear(why));
-                }
-                retried = Some(observed.error);
-                continue;
-            }
-            if let Some(error) = retried.filter(|_| first.is_none()) {
-                self.transcript.push(Exchange {
-                    request: request.to_owned(),
-                    answer: format!("{error}, retried"),
-                    ..Exchange::default()
-                });
-            }
-            let exchange = exchange(request, observed.text(&self.oracle), &allowed, &to_wire);
-            self.transcript.push(exchange);
-            return match first {
-                Some(_) => Ok(()),
-                None => Err(Stop::Wrong(format!(
-                    "{request}: {}",
-                    observed.text(&self.oracle)
-                ))),
-            };
-        }
-    }
-
-    /// Sends a request that will block, on a separate connection.
-    fn send_blocked(
-        &mut self,
-        request: &str,
-        message: &Message,
-        mut send: impl FnMut(&mut Router) -> Result<Observed, WireError>,
-    ) -> Result<Observed, Stop> {
-        use std::io::ErrorKind::{TimedOut, WouldBlock};
-        let mut router = self.router.fork(ARRIVAL_TIMEOUT);
-        match send(&mut router) {
-            Err(WireError::Io(error)) if matches!(error.kind(), TimedOut | WouldBlock) => {}
-            Err(error) => return Err(self.record_failure(request, error, &[], &|it| it)),
-            Ok(observed) => {
-                let response = observed.text(&self.oracle);
-                return Err(Stop::Unclear(format!("{request} returned {response}")));
-            }
-        }
-        self.faults.add_blocked(router);
-        self.oracle.send_without_response(message);
-        self.transcript.push(Exchange {
-            request: request.to_owned(),
-            answer: "none yet".to_owned(),
-            allowed: vec!["none yet".to_owned()],
-            rule: "replication of the log is paused".to_owned(),
-        });
-        Ok(Observed::error(ErrorCode::NONE))
-    }
-
-    /// Keeps the request and its allowed responses for the report.
-    fn record_failure(
-        &mut self,
-        request: &str,
-        error: WireError,
-        allowed: &[Allowed],
-        to_wire: &impl Fn(ModelError) -> ModelError,
-    ) -> Stop {
-        self.transcript
-            .set_failed(exchange(request, String::new(), allowed, to_wire));
-        error.into()
     }
 
     /// Compares a response with what each state of the oracle would show.

@@ -61,7 +61,9 @@ enum Kind {
     Timeout,
     /// Retries timed out, or no broker accepted a connection.
     Unreachable,
-    /// Malformed bytes, or a closed connection.
+    /// The broker closed the connection.
+    Disconnect,
+    /// The response cannot be decoded.
     Malformed,
     /// The request could not be written.
     Unencodable,
@@ -75,7 +77,12 @@ impl ResponseFailure {
 
     /// Whether the response was malformed, or the connection closed.
     pub(crate) fn is_malformed(&self) -> bool {
-        self.kind == Kind::Malformed
+        matches!(self.kind, Kind::Malformed | Kind::Disconnect)
+    }
+
+    /// Whether the broker closed the connection.
+    pub(crate) fn is_disconnect(&self) -> bool {
+        self.kind == Kind::Disconnect
     }
 
     /// States the timeout, if that is what expired.
@@ -93,7 +100,7 @@ impl ResponseFailure {
     /// Converts the failure to a verdict.
     pub(crate) fn into_verdict(self) -> Stop {
         match self.kind {
-            Kind::Malformed => Stop::Wrong(self.text),
+            Kind::Disconnect | Kind::Malformed => Stop::Wrong(self.text),
             Kind::Timeout | Kind::Unreachable | Kind::Unencodable => Stop::Unclear(self.text),
         }
     }
@@ -123,7 +130,7 @@ impl From<WireError> for ResponseFailure {
             {
                 (Kind::Unreachable, format!("no response: {error}"))
             }
-            WireError::Io(error) => (Kind::Malformed, format!("{CLOSED}: {error}")),
+            WireError::Io(error) => (Kind::Disconnect, format!("{CLOSED}: {error}")),
             WireError::Malformed(what) => (Kind::Malformed, format!("malformed response: {what}")),
             WireError::Unencodable(what) => (Kind::Unencodable, format!("cannot be sent: {what}")),
         };

@@ -31,6 +31,13 @@ impl Transcript {
         self.exchanges.push(exchange);
     }
 
+    /// Adds an exchange unless it equals the last, so that a series of retries takes one line.
+    pub(super) fn push_unless_repeated(&mut self, exchange: Exchange) {
+        if self.exchanges.last() != Some(&exchange) {
+            self.exchanges.push(exchange);
+        }
+    }
+
     /// Keeps an exchange without a response for [`Self::record_failure`].
     pub(super) fn set_failed(&mut self, exchange: Exchange) {
         self.failed = Some(exchange);

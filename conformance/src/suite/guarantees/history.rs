@@ -58,8 +58,11 @@ impl History {
         !self.is_waived
     }
 
-    pub(crate) fn has_written(&self, partition: PartitionIndex) -> bool {
-        self.transactions.writes(partition).next().is_some()
+    /// Whether the verdict depends on the partition: a transaction has written to it, or its latest read was blocked.
+    pub(crate) fn must_read(&self, partition: PartitionIndex) -> bool {
+        let latest = self.reads.get(&partition).and_then(|reads| reads.last());
+        let was_blocked = latest.is_some_and(|(_, read)| !read.is_complete);
+        was_blocked || self.transactions.writes(partition).next().is_some()
     }
 
     /// Whether the broker may still keep a transaction of this ID open.

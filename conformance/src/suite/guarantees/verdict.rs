@@ -131,7 +131,7 @@ impl Verdicts {
 
     pub(super) fn tested(&self, guarantee: Guarantee, case: &'static str) {
         let mut row = self.row(guarantee);
-        if row.verdict != Status::Broken {
+        if row.verdict != Status::Broken && !row.cases.contains(&case) {
             row.verdict = Status::Held;
             row.cases.push(case);
         }

@@ -5,9 +5,8 @@ use std::time::{Duration, Instant};
 use fencepost_client::{CoordinatorKey, ErrorCode, InitProducerId};
 use kafka_protocol::messages::ApiKey;
 
-use super::controller::administer;
-use super::{broker, consumer};
-use crate::suite::context::{RETRY_DELAY, SendMode, Stop, TRANSIENT, TestContext};
+use super::{broker, compare, consumer, controller};
+use crate::suite::context::{RETRY_DELAY, SendMode, Stop, TestContext};
 
 const DELETE_TOPICS_VERSION: i16 = 4;
 const DELETE_GROUPS_VERSION: i16 = 1;
@@ -25,19 +24,19 @@ pub(crate) fn remove_resources(s: &mut TestContext) -> Vec<String> {
     let mut left = Vec::new();
     for id in [s.producers.initialized(), s.producers.others.clone()].concat() {
         if let Err(why) = end_transaction(s, &id) {
-            left.push(format!("transaction of {id}: {}", reason(why)));
+            left.push(format!("transaction of {id}: {}", why.reason()));
         }
     }
     if let Err(why) = delete_group(s) {
-        left.push(format!("group {}: {}", s.group.id(), reason(why)));
+        left.push(format!("group {}: {}", s.group.id(), why.reason()));
     }
     for group in s.group.others.clone() {
         if let Err(why) = delete_empty_group(s, &group) {
-            left.push(format!("group {group}: {}", reason(why)));
+            left.push(format!("group {group}: {}", why.reason()));
         }
     }
     if let Err(why) = delete_topics(s) {
-        left.push(format!("topic {}: {}", s.topics.name(), reason(why)));
+        left.push(format!("topic {}: {}", s.topics.name(), why.reason()));
     }
     left
 }
@@ -46,35 +45,30 @@ pub(crate) fn remove_resources(s: &mut TestContext) -> Vec<String> {
 fn end_transaction(s: &mut TestContext, id: &str) -> Result<(), Stop> {
     let can_describe = s.features.supports(ApiKey::DescribeTransactions, 0);
     loop {
-        let coordinator = s.router.coordinator(CoordinatorKey::Transaction(id))?;
-        let found = match can_describe {
-            true => coordinator
-                .describe_transaction(id)
-                .map(|it| (it.error, it.state))?,
-            false => (ErrorCode::NONE, "a state that cannot be queried".to_owned()),
-        };
-        let (error, state) = found;
+        let mut state = "a state that cannot be queried".to_owned();
+        if can_describe {
+            state = compare::describe(s, id)?.state;
+        }
         let is_decided = state.starts_with("Prepare");
-        let is_transient = TRANSIENT.contains(&error.0);
-        if can_describe && !is_transient && !is_decided && state != "Ongoing" {
+        if can_describe && !is_decided && state != "Ongoing" {
             return Ok(());
         }
         if is_decided && s.faults.is_coordinator_fenced() {
             let why = "the case wrote a marker that fences the coordinator's";
             return Err(Stop::Unclear(format!("{state}: {why}")));
         }
-        if is_transient {
-            s.router.reset();
-        } else if !is_decided {
-            let response = coordinator.init_producer_id(1, InitProducerId::plain(id))?;
-            let again = response.error == ErrorCode::CONCURRENT_TRANSACTIONS
-                || TRANSIENT.contains(&response.error.0);
-            if !can_describe && !again {
+        if !is_decided {
+            let is_aborting = |error| error == ErrorCode::CONCURRENT_TRANSACTIONS;
+            let response = s.retry_unless(is_aborting, |router| {
+                let coordinator = router.coordinator(CoordinatorKey::Transaction(id))?;
+                coordinator.init_producer_id(1, InitProducerId::plain(id))
+            })?;
+            if !can_describe && !is_aborting(response.error) {
                 return Ok(());
             }
         }
         if !s.router.pause(RETRY_DELAY) {
-            return Err(Stop::Unclear(format!("{error} {state}")));
+            return Err(Stop::Unclear(state));
         }
     }
 }
@@ -87,8 +81,8 @@ fn delete_group(s: &mut TestContext) -> Result<(), Stop> {
     }
     let group = s.group.id();
     for member in members {
-        let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
-        coordinator.leave_group(&group, &member)?;
+        let key = CoordinatorKey::Group(&group);
+        s.retry(|router| router.coordinator(key)?.leave_group(&group, &member))?;
     }
     delete_empty_group(s, &group)
 }
@@ -96,15 +90,10 @@ fn delete_group(s: &mut TestContext) -> Result<(), Stop> {
 fn delete_empty_group(s: &mut TestContext, group: &str) -> Result<(), Stop> {
     s.features
         .require(ApiKey::DeleteGroups, DELETE_GROUPS_VERSION)?;
-    loop {
-        let coordinator = s.router.coordinator(CoordinatorKey::Group(group))?;
-        let error = coordinator.delete_group(group)?;
-        if error == ErrorCode::NONE || error == ErrorCode::GROUP_ID_NOT_FOUND {
-            return Ok(());
-        }
-        if !TRANSIENT.contains(&error.0) || !s.router.pause(RETRY_DELAY) {
-            return Err(Stop::Unclear(error.to_string()));
-        }
+    let key = CoordinatorKey::Group(group);
+    match s.retry(|router| router.coordinator(key)?.delete_group(group))? {
+        ErrorCode::NONE | ErrorCode::GROUP_ID_NOT_FOUND => Ok(()),
+        error => Err(Stop::Unclear(error.to_string())),
     }
 }
 
@@ -112,17 +101,10 @@ fn delete_topics(s: &mut TestContext) -> Result<(), Stop> {
     s.features
         .require(ApiKey::DeleteTopics, DELETE_TOPICS_VERSION)?;
     for topic in Vec::from_iter(s.topics.all().map(ToOwned::to_owned)) {
-        match administer(s, |broker| broker.delete_topic(&topic))? {
-            ErrorCode::NONE | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => {}
+        match controller::delete_topic(s, &topic)? {
+            ErrorCode::NONE => {}
             error => return Err(Stop::Unclear(error.to_string())),
         }
     }
     Ok(())
-}
-
-fn reason(stop: Stop) -> String {
-    match stop {
-        Stop::Wrong(why) | Stop::Skip(why) | Stop::Unclear(why) => why,
-        Stop::ResponseFailure(what) => what.to_string(),
-    }
 }

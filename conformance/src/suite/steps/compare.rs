@@ -1,22 +1,24 @@
 //! Compares Fetch and describe responses with the model's state.
 
-use std::collections::BTreeSet;
-use std::ops::Range;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use fencepost_client::{BatchView, Connection, CoordinatorKey, IsolationLevel, TopicPartition};
+use fencepost_client::{CoordinatorKey, TransactionDescription};
 use fencepost_spec::actors::consumer::read_committed_view;
 use fencepost_spec::actors::partition::RecordKind;
 use fencepost_spec::system::State;
 use fencepost_spec::types::{Offset, TransactionResult};
 use kafka_protocol::messages::ApiKey;
 
-use super::observe::{self, MAX_FETCHES, delivered};
+use super::observe;
+use super::partition_log::PartitionLog;
 use crate::oracle::OFFSETS;
 use crate::suite::context::format::{letter, producer_text};
 use crate::suite::context::{Outcome, Stop, TestContext};
 
 const TOPIC_AUTHORIZATION_FAILED: i16 = 29;
+/// A last stable offset that is behind for longer is a difference from Kafka.
+const MAX_STABLE_OFFSET_LAG: Duration = Duration::from_secs(3);
+const LAG_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Fetches the active partition at both levels and compares the log, its bounds, the aborted
 /// list and what a read_committed consumer delivers.
@@ -28,79 +30,48 @@ pub(crate) fn log(s: &mut TestContext) -> Outcome {
     s.comparing(|s| read_log(s).map(drop))
 }
 
-/// A partition that agrees with the model.
-pub(crate) struct PartitionLog {
-    pub start: i64,
-    pub stable: i64,
-    pub end: i64,
-    batches: Vec<BatchView>,
-    /// Producer IDs and first offsets, in ascending order.
-    aborted: Vec<(i64, i64)>,
-}
-
-impl PartitionLog {
-    /// Whether a fetch may begin at this offset.
-    pub(crate) fn contains(&self, offset: i64) -> bool {
-        (self.start..=self.end).contains(&offset)
-    }
-
-    pub(crate) const fn end_for(&self, level: IsolationLevel) -> i64 {
-        match level {
-            IsolationLevel::ReadUncommitted => self.end,
-            IsolationLevel::ReadCommitted => self.stable,
-        }
-    }
-
-    /// The batches that a fetch from this offset may return.
-    pub(crate) fn readable(&self, from: i64, level: IsolationLevel) -> &[BatchView] {
-        let index = |offset| self.batches.partition_point(|it| it.last_offset < offset);
-        let batches = self.batches.get(index(from)..index(self.end_for(level)));
-        batches.filter(|_| self.contains(from)).unwrap_or_default()
-    }
-
-    /// The aborted transactions that overlap these offsets, both included.
-    pub(crate) fn aborted_between(&self, from: i64, to: i64) -> Vec<(i64, i64)> {
-        let overlaps = |(producer, first): &(i64, i64)| {
-            let mut markers = self.batches.iter().filter(|it| it.control.is_some());
-            let marker = markers.find(|it| it.producer.id == *producer && it.base_offset > *first);
-            *first <= to && marker.is_some_and(|it| it.base_offset >= from)
-        };
-        self.aborted.iter().copied().filter(overlaps).collect()
-    }
-}
-
-/// Compares the active partition's log with the model's, and returns it.
+/// Compares the active partition's log with the model's, and returns it. A last stable offset that is behind the model's is read
+/// again for a while, because a broker may advance it asynchronously.
 pub(crate) fn read_log(s: &mut TestContext) -> Result<PartitionLog, Stop> {
-    let (partition, start) = (s.topics.partition(), s.topics.log_start());
-    let leader = s.router.leader(&partition)?;
-    let (_, stable) = leader.latest_offset(&partition, IsolationLevel::ReadCommitted)?;
-    let all = fetch_all(leader, &partition, start, IsolationLevel::ReadUncommitted)?;
-    let committed = fetch_all(leader, &partition, start, IsolationLevel::ReadCommitted)?;
-    let records = delivered(&committed.batches, &committed.aborted);
-    let response = format!(
-        "{} hw {} lso {stable} {} aborted [{}] delivered [{}]",
-        log_text(&all.batches, |id| name_of(s, id)),
-        all.high_watermark,
-        if committed.last_stable_offset == stable {
-            "agreed"
-        } else {
-            "Fetch and ListOffsets differ"
-        },
-        aborted_text(&committed.aborted, start..stable, |id| name_of(s, id)),
-        Vec::from_iter(records.iter().map(|(_, value)| value.to_string())).join(" ")
-    );
     let at = usize::from(s.topics.index());
-    let request = format!("Fetch and ListOffsets, both levels, partition {at}");
-    let rule = "KIP-98: last stable offset, aborted list, read_committed";
-    let shows = |state: &State| partition_text(state, at, Offset(start as u8));
-    s.compare(&request, &response, shows, rule)?;
-    Ok(PartitionLog {
-        start,
-        stable,
-        end: all.high_watermark,
-        batches: all.batches,
-        aborted: committed.aborted,
-    })
+    let start = Offset(s.topics.log_start() as u8);
+    let shows = |state: &State| partition_text(state, at, start);
+    let limit = Instant::now() + MAX_STABLE_OFFSET_LAG;
+    loop {
+        let is_last = Instant::now() >= limit || s.faults.is_in_process();
+        let log = PartitionLog::read(s)?;
+        let response = log.text(|id| name_of(s, id));
+        if !is_last && may_catch_up(s, &log, |state| shows(state) == response) {
+            std::thread::sleep(LAG_POLL_INTERVAL);
+            continue;
+        }
+        let request = format!("Fetch and ListOffsets, both levels, partition {at}");
+        let rule = "KIP-98: last stable offset, aborted list, read_committed";
+        s.compare(&request, &response, shows, rule)?;
+        return Ok(log);
+    }
+}
+
+/// Whether no state `fits` the log, but one has a later last stable offset.
+fn may_catch_up(s: &TestContext, log: &PartitionLog, fits: impl Fn(&State) -> bool) -> bool {
+    let states = s.oracle.reachable();
+    let is_ahead = |state: &State| {
+        let stable = state.partitions[usize::from(s.topics.index())].last_stable_offset();
+        log.lowest_stable() < log.end.min(stable.0.into())
+    };
+    states.iter().any(is_ahead) && !states.iter().any(fits)
+}
+
+/// DescribeTransactions, retried. The broker in this process never returns a retriable error by chance.
+pub(super) fn describe(s: &mut TestContext, id: &str) -> Result<TransactionDescription, Stop> {
+    let is_exact = s.faults.is_in_process();
+    s.retry_unless(
+        |_| is_exact,
+        |router| {
+            let coordinator = router.coordinator(CoordinatorKey::Transaction(id))?;
+            coordinator.describe_transaction(id)
+        },
+    )
 }
 
 /// DescribeTransactions of the active ID. It is skipped if unsupported, because most cases do not depend on it.
@@ -113,8 +84,7 @@ fn describe_transaction(s: &mut TestContext) -> Outcome {
         return Ok(());
     }
     let id = s.producers.id();
-    let coordinator = s.router.coordinator(CoordinatorKey::Transaction(&id))?;
-    let found = coordinator.describe_transaction(&id)?;
+    let found = describe(s, &id)?;
     let response = if found.error == fencepost_client::ErrorCode::NONE {
         let pair = producer_text(&s.oracle, found.producer);
         format!(
@@ -126,8 +96,8 @@ fn describe_transaction(s: &mut TestContext) -> Outcome {
         found.error.to_string()
     };
     // The response omits topics that the principal may not describe.
-    let hides_offsets =
-        s.router.any()?.leaders("__consumer_offsets")?.0.0 == TOPIC_AUTHORIZATION_FAILED;
+    let (error, _) = s.reconnecting(|router| router.any()?.leaders("__consumer_offsets"))?;
+    let hides_offsets = error.0 == TOPIC_AUTHORIZATION_FAILED;
     let is_listed = |partition: &_| !(hides_offsets && *partition == OFFSETS);
     let slot = usize::from(s.producers.model_id().0);
     let shows = |state: &State| match state.coordinators[0].slots[slot].metadata {
@@ -154,8 +124,8 @@ fn describe_producers(s: &mut TestContext) -> Outcome {
         return Ok(());
     }
     let partition = s.topics.partition();
-    let leader = s.router.leader(&partition)?;
-    let (_, mut producers) = leader.describe_producers(&partition)?;
+    let (_, mut producers) =
+        s.retry(|router| router.leader(&partition)?.describe_producers(&partition))?;
     // The model numbers producers in order of assignment, but each coordinator may have its own range of IDs.
     producers.sort_by_key(|it| s.oracle.named(it.producer.id));
     let response: Vec<String> = producers
@@ -204,8 +174,10 @@ pub(crate) fn transactions(
     } else {
         i64::MAX
     };
-    let coordinator = s.router.coordinator(CoordinatorKey::Transaction(&id))?;
-    let (error, found) = coordinator.list_transactions(states, &[producer_id], min_duration_ms)?;
+    let (error, found) = s.retry(|router| {
+        let coordinator = router.coordinator(CoordinatorKey::Transaction(&id))?;
+        coordinator.list_transactions(states, &[producer_id], min_duration_ms)
+    })?;
     let mine: Vec<&str> = found
         .iter()
         .filter(|it| it.transactional_id == id)
@@ -236,80 +208,7 @@ pub(crate) fn all(s: &mut TestContext) -> Outcome {
     Ok(())
 }
 
-struct Fetched {
-    high_watermark: i64,
-    last_stable_offset: i64,
-    aborted: Vec<(i64, i64)>,
-    batches: Vec<BatchView>,
-}
-
-/// Fetches to the end: a broker may stop a response at any batch.
-fn fetch_all(
-    leader: &mut Connection,
-    partition: &TopicPartition,
-    start: i64,
-    level: IsolationLevel,
-) -> Result<Fetched, Stop> {
-    let mut batches: Vec<BatchView> = Vec::new();
-    let mut aborted = BTreeSet::new();
-    for _ in 0..MAX_FETCHES {
-        let from = batches.last().map_or(start, |batch| batch.last_offset + 1);
-        let response = leader.fetch(partition, from, level)?;
-        if response.error != fencepost_client::ErrorCode::NONE {
-            return Err(Stop::Wrong(format!("Fetch returns {}", response.error)));
-        }
-        aborted.extend(response.aborted.unwrap_or_default());
-        let end = batches.len();
-        batches.extend(
-            response
-                .batches
-                .into_iter()
-                .filter(|batch| batch.last_offset >= from),
-        );
-        if batches.len() == end {
-            return Ok(Fetched {
-                high_watermark: response.high_watermark,
-                last_stable_offset: response.last_stable_offset,
-                aborted: aborted.into_iter().collect(),
-                batches,
-            });
-        }
-    }
-    Err(Stop::Wrong("Fetch never reaches the log end".to_owned()))
-}
-
-fn log_text(batches: &[BatchView], name: impl Fn(i64) -> String) -> String {
-    let words: Vec<String> = batches
-        .iter()
-        .map(|batch| {
-            let kind = match batch.control {
-                Some(marker) if marker.committed => 'C',
-                Some(_) => 'A',
-                None if batch.transactional => 'd',
-                None => 'n',
-            };
-            format!("{kind}{}{}", name(batch.producer.id), batch.producer.epoch)
-        })
-        .collect();
-    format!("[{}]", words.join(" "))
-}
-
-/// The aborted list below the last stable offset. Brokers may list later entries, which consumers never reach.
-fn aborted_text(
-    aborted: &[(i64, i64)],
-    readable: Range<i64>,
-    name: impl Fn(i64) -> String,
-) -> String {
-    let mut words: Vec<String> = aborted
-        .iter()
-        .filter(|(_, first)| *first < readable.end && !readable.is_empty())
-        .map(|(producer, first)| format!("{first} {}", name(*producer)))
-        .collect();
-    words.sort();
-    words.join(", ")
-}
-
-/// The model's partition in the same format.
+/// The model's partition in the format of [`PartitionLog::text`].
 fn partition_text(state: &State, at: usize, start: Offset) -> String {
     let partition = &state.partitions[at];
     let stable = partition.last_stable_offset();

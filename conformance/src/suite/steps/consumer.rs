@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::broker;
-use crate::suite::context::{Outcome, RETRY_DELAY, Stop, TRANSIENT, TestContext};
+use crate::suite::context::{Outcome, RETRY_DELAY, Stop, TestContext};
 use fencepost_client::{
     AssignedPartitions, ConsumerHeartbeat, CoordinatorKey, ErrorCode, GroupMember, timed_out,
 };
@@ -220,17 +220,11 @@ fn send_heartbeat(s: &mut TestContext, of: &mut Consumer, beat: Heartbeat) -> Re
         assignor: beat.assignor.map(str::to_owned),
         owned,
     };
-    let response = loop {
-        let coordinator = s.router.coordinator(CoordinatorKey::Group(&s.group.id()))?;
-        let response = coordinator.consumer_heartbeat(beat.version, &request)?;
-        if !TRANSIENT.contains(&response.error.0) {
-            break response;
-        }
-        s.router.reset();
-        if !s.router.pause(RETRY_DELAY) {
-            break response;
-        }
-    };
+    let own_group = s.group.id();
+    let response = s.retry(|router| {
+        let coordinator = router.coordinator(CoordinatorKey::Group(&own_group))?;
+        coordinator.consumer_heartbeat(beat.version, &request)
+    })?;
     if response.error != ErrorCode::NONE {
         return Ok(response.error.to_string());
     }

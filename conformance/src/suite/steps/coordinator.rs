@@ -198,7 +198,10 @@ pub(crate) fn init_rejected(
     source: &'static str,
 ) -> Outcome {
     let version = s.features.require(ApiKey::InitProducerId, 4)?;
-    let response = s.router.any()?.init_producer_id(version, request)?;
+    let is_allowed = |error: ErrorCode| allowed.contains(&&*error.to_string());
+    let response = s.retry_unless(is_allowed, |router| {
+        router.any()?.init_producer_id(version, request)
+    })?;
     if request.transactional_id == Some("")
         && response.error == ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED
     {

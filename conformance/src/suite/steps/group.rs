@@ -1,6 +1,8 @@
 //! Requests to the group coordinator.
 
-use fencepost_client::{CoordinatorKey, ErrorCode, GroupMember, TxnOffsetCommit, timed_out};
+use fencepost_client::{
+    CommittedOffset, CoordinatorKey, ErrorCode, GroupMember, TxnOffsetCommit, timed_out,
+};
 use fencepost_spec::message::{self, Message};
 use fencepost_spec::types::*;
 use kafka_protocol::messages::ApiKey;
@@ -8,7 +10,7 @@ use uuid::Uuid;
 
 use super::partition::abortable_since;
 use crate::suite::context::format::pair;
-use crate::suite::context::{Observed, Outcome, Stop, TRANSIENT, TestContext};
+use crate::suite::context::{Observed, Outcome, Stop, TestContext};
 
 /// The time allowed for the second member's JoinGroup to reach the broker.
 const SECOND_MEMBER: std::time::Duration = std::time::Duration::from_millis(300);
@@ -16,11 +18,15 @@ const SECOND_MEMBER: std::time::Duration = std::time::Duration::from_millis(300)
 /// The case's client joins or rejoins the group as its only member; the generation it is given.
 pub(crate) fn join(s: &mut TestContext) -> Result<u8, Stop> {
     let group = s.group.id();
+    let key = CoordinatorKey::Group(&group);
     let known = s.group.member().map(|member| member.member_id.clone());
     let mut member_id = known.unwrap_or_default();
     let member = loop {
-        let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
-        let response = coordinator.join_group(&group, &member_id, None)?;
+        let response = s.retry(|router| {
+            router
+                .coordinator(key)?
+                .join_group(&group, &member_id, None)
+        })?;
         if response.error == ErrorCode::NONE {
             break response.member;
         }
@@ -33,8 +39,7 @@ pub(crate) fn join(s: &mut TestContext) -> Result<u8, Stop> {
             return Err(timed_out(&format!("the group: {}", response.error)).into());
         }
     };
-    let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
-    let error = coordinator.sync_group(&group, &member)?;
+    let error = s.retry(|router| router.coordinator(key)?.sync_group(&group, &member))?;
     s.expect(
         "SyncGroup v3",
         &error.to_string(),
@@ -54,7 +59,7 @@ pub(crate) fn begin_rebalance(s: &mut TestContext) -> Outcome {
     let group = s.group.id();
     let key = CoordinatorKey::Group(&group);
     // This request does not block, so it uses the normal timeout.
-    let joining = s.router.coordinator(key)?.join_group(&group, "", None)?;
+    let joining = s.retry(|router| router.coordinator(key)?.join_group(&group, "", None))?;
     s.group.set_joining(joining.member.clone());
     let mut router = s.router.fork(SECOND_MEMBER);
     if joining.error == ErrorCode::MEMBER_ID_REQUIRED {
@@ -74,8 +79,8 @@ pub(crate) fn leave(s: &mut TestContext) -> Outcome {
     let (Some(member), group) = (s.group.replace_member(None), s.group.id()) else {
         return Ok(());
     };
-    let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
-    coordinator.leave_group(&group, &member)?;
+    let key = CoordinatorKey::Group(&group);
+    s.retry(|router| router.coordinator(key)?.leave_group(&group, &member))?;
     Ok(())
 }
 
@@ -185,7 +190,7 @@ pub(crate) fn txn_offset_commit_by_id(
 /// The ID of the case's topic.
 pub(crate) fn topic_id(s: &mut TestContext) -> Result<Uuid, Stop> {
     let topic = s.topics.partition().topic;
-    let ids = s.router.any()?.topic_ids()?;
+    let ids = s.reconnecting(|router| router.any()?.topic_ids())?;
     let found = ids.into_iter().find(|(_, name)| *name == topic);
     Ok(found.map_or(Uuid::nil(), |(id, _)| id))
 }
@@ -214,17 +219,14 @@ fn unmodelled_commit(
         partition: s.topics.partition(),
         offset: 99,
     };
-    let error = loop {
-        let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
-        let error = match topic_id {
-            Some(id) => coordinator.txn_offset_commit_by_id(&commit, id)?,
-            None => coordinator.txn_offset_commit(version, &commit)?,
-        };
-        let transient = TRANSIENT.contains(&error.0);
-        if !transient || !s.router.pause(std::time::Duration::from_millis(10)) {
-            break error;
+    let is_allowed = |error: ErrorCode| allowed.contains(&&*error.to_string());
+    let error = s.retry_unless(is_allowed, |router| {
+        let coordinator = router.coordinator(CoordinatorKey::Group(&group))?;
+        match topic_id {
+            Some(id) => coordinator.txn_offset_commit_by_id(&commit, id),
+            None => coordinator.txn_offset_commit(version, &commit),
         }
-    };
+    })?;
     s.history.waive();
     s.expect(&words, &error.to_string(), allowed, source)
 }
@@ -233,15 +235,10 @@ fn unmodelled_commit(
 pub(crate) fn offset_commit(s: &mut TestContext, offset: u8) -> Outcome {
     let group = s.group.id();
     let partition = s.topics.partition();
-    let error = loop {
-        let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
-        let nobody = GroupMember::unknown();
-        let error = coordinator.offset_commit(&group, &nobody, &partition, i64::from(offset))?;
-        let transient = TRANSIENT.contains(&error.0);
-        if !transient || !s.router.pause(std::time::Duration::from_millis(10)) {
-            break error;
-        }
-    };
+    let error = s.retry(|router| {
+        let coordinator = router.coordinator(CoordinatorKey::Group(&group))?;
+        coordinator.offset_commit(&group, &GroupMember::unknown(), &partition, offset.into())
+    })?;
     match error {
         ErrorCode::NONE => s.history.offset_commit(offset.into()),
         _ => s.history.waive(),
@@ -257,10 +254,21 @@ pub(crate) fn offset_commit(s: &mut TestContext, offset: u8) -> Outcome {
     Ok(())
 }
 
+/// OffsetFetch v7 for the active partition.
+pub(super) fn offset_fetch(
+    s: &mut TestContext,
+    require_stable: bool,
+) -> Result<CommittedOffset, Stop> {
+    let (group, partition) = (s.group.id(), s.topics.partition());
+    s.retry(|router| {
+        let coordinator = router.coordinator(CoordinatorKey::Group(&group))?;
+        coordinator.offset_fetch(&group, &partition, require_stable)
+    })
+}
+
 /// OffsetFetch v7, checked against the model's group.
 pub(crate) fn fetch_offset(s: &mut TestContext, require_stable: bool) -> Outcome {
     s.features.require(ApiKey::OffsetFetch, 7)?;
-    let (group, partition) = (s.group.id(), s.topics.partition());
     let seen = |state: &fencepost_spec::system::State| {
         let group = state.group.as_deref().cloned().unwrap_or_default();
         if require_stable && !group.staged.is_empty() {
@@ -274,8 +282,7 @@ pub(crate) fn fetch_offset(s: &mut TestContext, require_stable: bool) -> Outcome
     // Kafka 3 applies a marker to the group only after the transaction is complete, so the response may lag.
     let applied = std::time::Instant::now() + std::time::Duration::from_secs(2);
     let response = loop {
-        let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
-        let found = coordinator.offset_fetch(&group, &partition, require_stable)?;
+        let found = offset_fetch(s, require_stable)?;
         s.history.offset_fetch(require_stable, found);
         let response = format!("{} {}", found.error, found.offset);
         let may_lag = s.is_comparing()
@@ -288,8 +295,7 @@ pub(crate) fn fetch_offset(s: &mut TestContext, require_stable: bool) -> Outcome
                 .iter()
                 .any(|state| seen(state) == response)
         };
-        let again = TRANSIENT.contains(&found.error.0) || may_lag && !is_allowed();
-        if !again || !s.router.pause(std::time::Duration::from_millis(10)) {
+        if !may_lag || is_allowed() || !s.router.pause(std::time::Duration::from_millis(10)) {
             break response;
         }
     };

@@ -2,9 +2,10 @@
 
 use super::consumer;
 use super::consumer::Consumer;
-use super::controller::administer;
+use super::controller::{self, administer};
 use crate::suite::context::{Outcome, RETRY_DELAY, TRANSIENT, TestContext};
 use fencepost_client::{CoordinatorKey, GroupMember, TopicPartition, TopicSpec};
+use kafka_protocol::ResponseError::{InvalidPartitions, TopicAlreadyExists};
 
 const KIP: &str = "KIP-848";
 
@@ -116,13 +117,13 @@ pub(crate) fn delete_offset(s: &mut TestContext, topic: &str, allowed: &str) -> 
 /// Creates another topic, with this suffix.
 pub(crate) fn create_topic(s: &mut TestContext, name: &str, partitions: usize) -> Outcome {
     let name = format!("{}{name}", s.topics.name());
-    let brokers = s.router.any()?.brokers()?;
+    let brokers = s.reconnecting(|router| router.any()?.brokers())?;
     let first = brokers.iter().map(|it| it.id).min().unwrap_or_default();
     let spec = TopicSpec {
         replicas: vec![first; partitions],
         ..TopicSpec::one_partition(&name)
     };
-    let error = administer(s, |broker| broker.create_topic(&spec))?;
+    let error = administer(s, TopicAlreadyExists, |broker| broker.create_topic(&spec))?;
     s.topics.add(name, !s.group.has_consumers());
     s.expect("CreateTopics", &error.to_string(), &["NONE"], KIP)
 }
@@ -130,13 +131,15 @@ pub(crate) fn create_topic(s: &mut TestContext, name: &str, partitions: usize) -
 /// Gives it more partitions.
 pub(crate) fn add_partitions(s: &mut TestContext, name: &str, partitions: i32) -> Outcome {
     let name = format!("{}{name}", s.topics.name());
-    let error = administer(s, |broker| broker.grow_topic(&name, partitions))?;
+    let error = administer(s, InvalidPartitions, |broker| {
+        broker.grow_topic(&name, partitions)
+    })?;
     s.expect("CreatePartitions", &error.to_string(), &["NONE"], KIP)
 }
 
 /// Deletes it.
 pub(crate) fn delete_topic(s: &mut TestContext, name: &str) -> Outcome {
     let name = format!("{}{name}", s.topics.name());
-    let error = administer(s, |broker| broker.delete_topic(&name))?;
+    let error = controller::delete_topic(s, &name)?;
     s.expect("DeleteTopics", &error.to_string(), &["NONE"], KIP)
 }

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant, SystemTime};
 
-use fencepost_client::{Batch, BatchView, CoordinatorKey, ErrorCode, Producer};
+use fencepost_client::{Batch, BatchView, ErrorCode, Producer};
 use fencepost_spec::types::PartitionIndex;
 use kafka_protocol::messages::ApiKey;
 
-use super::coordinator;
+use super::{coordinator, group};
 use crate::oracle::{DATA_PARTITIONS, OFFSETS};
 use crate::suite::context::{Outcome, SendMode, Stop, TestContext};
 use crate::suite::guarantees::{Guarantee, Read, Violation};
@@ -17,6 +17,8 @@ pub(super) const MAX_FETCHES: usize = 200;
 /// The value of a plain record behind all transactions. The cases' own values fit in a byte.
 const SENTINEL: i64 = 1000;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// A missing record or a blocked consumer counts only after this many earlier reads, however much time has passed.
+const MIN_READS: u32 = 3;
 
 /// What the final reads lack.
 pub(crate) enum Missing {
@@ -46,9 +48,10 @@ pub(crate) fn outcome(
     let (mut round, mut failures) = (0, 0);
     loop {
         // Only reads that begin after the deadline can convict, however long this thread was suspended.
-        let is_last = Instant::now() >= deadline;
+        let is_last = round >= MIN_READS && Instant::now() >= deadline;
         if let Err(stop) = read_everything(s, round) {
-            if failures == MAX_FAILURES {
+            // A failed read may have been retried for long already.
+            if failures == MAX_FAILURES || failures > 0 && Instant::now() >= deadline {
                 return Err(stop);
             }
             failures += 1;
@@ -74,8 +77,10 @@ pub(crate) fn outcome(
 /// because the case's next request may end the transaction.
 pub(super) fn await_release(s: &mut TestContext, overdue: Instant) -> Outcome {
     let partition = PartitionIndex(s.topics.index());
+    let mut reads = 0;
     while s.history.is_judged() {
-        let is_last = Instant::now() >= overdue;
+        let is_last = reads >= MIN_READS && Instant::now() >= overdue;
+        reads += 1;
         consume(s, usize::MAX, POLL_INTERVAL)?;
         match s.history.blocked(partition) {
             Some(violation) if is_last => s.history.add(violation),
@@ -99,7 +104,7 @@ fn read_everything(s: &mut TestContext, round: u32) -> Outcome {
     }
     for index in 0..DATA_PARTITIONS {
         s.topics.select(index);
-        if !s.history.has_written(PartitionIndex(index)) {
+        if !s.history.must_read(PartitionIndex(index)) {
             continue;
         }
         if round == 1 {
@@ -111,11 +116,9 @@ fn read_everything(s: &mut TestContext, round: u32) -> Outcome {
         consume(s, 1, max_wait)?;
         consume(s, usize::MAX, max_wait)?;
     }
-    if s.history.has_written(OFFSETS) && s.features.supports(ApiKey::OffsetFetch, 7) {
+    if s.history.must_read(OFFSETS) && s.features.supports(ApiKey::OffsetFetch, 7) {
         s.topics.select(0);
-        let group = s.group.id();
-        let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
-        let mut response = coordinator.offset_fetch(&group, &s.topics.partition(), true)?;
+        let mut response = group::offset_fetch(s, true)?;
         // For a group without offsets, kfake returns this error where Kafka returns offset -1.
         if response.error == ErrorCode::GROUP_ID_NOT_FOUND {
             (response.error, response.offset) = (ErrorCode::NONE, -1);
@@ -134,26 +137,29 @@ fn append_sentinel(s: &mut TestContext) -> Outcome {
     let mut batch = Batch::transactional(Producer::NONE, -1, &SENTINEL.to_string());
     batch.transactional = false;
     let partition = s.topics.partition();
-    let leader = s.router.leader(&partition)?;
     let records = batch.encode_at(SystemTime::now());
-    let response = leader.produce_bytes(version, None, &partition, records)?;
-    succeeded("Produce", response.error)
+    let error = s.retry(|router| {
+        let leader = router.leader(&partition)?;
+        Ok(leader
+            .produce_bytes(version, None, &partition, records.clone())?
+            .error)
+    })?;
+    succeeded("Produce", error)
 }
 
 /// Reads the active partition with `read_committed`, using at most `limit` batches of each response.
 pub(super) fn consume(s: &mut TestContext, limit: usize, max_wait: Duration) -> Outcome {
     let mut read = Read::default();
     let partition = s.topics.partition();
-    let mut obstacle = "never reaches the log end".to_owned();
     for _ in 0..MAX_FETCHES {
+        let from = read.position;
         let mut response =
-            s.router
-                .leader(&partition)?
-                .poll(&partition, read.position, max_wait)?;
+            s.retry(|router| router.leader(&partition)?.poll(&partition, from, max_wait))?;
         if response.error != ErrorCode::NONE {
-            obstacle = format!("keeps returning {}", response.error);
-            s.router.reset();
-            continue;
+            return Err(Stop::Unclear(format!(
+                "Fetch keeps returning {}",
+                response.error
+            )));
         }
         let batches = &mut response.batches;
         batches.retain(|batch| batch.last_offset >= read.position);
@@ -177,7 +183,7 @@ pub(super) fn consume(s: &mut TestContext, limit: usize, max_wait: Duration) -> 
             return Ok(());
         }
     }
-    Err(Stop::Unclear(format!("Fetch {obstacle}")))
+    Err(Stop::Unclear("Fetch never reaches the log end".to_owned()))
 }
 
 /// The offsets and values that a `read_committed` consumer hands to the application. It drops the records of a listed producer

@@ -9,7 +9,7 @@ use fencepost_spec::message::{self, Message};
 use fencepost_spec::types::*;
 use kafka_protocol::messages::ApiKey;
 
-use super::controller::administer;
+use super::controller;
 use super::coordinator::on_wire;
 use crate::oracle::OUR_ROUND;
 use crate::suite::context::format::pair;
@@ -243,9 +243,10 @@ pub(crate) fn hold_markers(s: &mut TestContext) -> Outcome {
 pub(crate) fn delete_topic(s: &mut TestContext) -> Outcome {
     let partition = s.topics.partition();
     s.history.waive();
-    // Cache the leader, for later requests about the deleted topic.
-    s.router.leader(&partition)?;
-    let error = administer(s, |broker| broker.delete_topic(&partition.topic))?;
+    // Later requests about the deleted topic go to its last leader.
+    s.reconnecting(|router| router.leader(&partition).map(drop))?;
+    s.router.pin_leader(&partition);
+    let error = controller::delete_topic(s, &partition.topic)?;
     s.expect(
         "DeleteTopics",
         &error.to_string(),
@@ -253,8 +254,10 @@ pub(crate) fn delete_topic(s: &mut TestContext) -> Outcome {
         "Kafka's admin protocol",
     )?;
     loop {
-        let leader = s.router.leader(&partition)?;
-        let (found, _) = leader.latest_offset(&partition, IsolationLevel::ReadUncommitted)?;
+        let (found, _) = s.reconnecting(|router| {
+            let leader = router.leader(&partition)?;
+            leader.latest_offset(&partition, IsolationLevel::ReadUncommitted)
+        })?;
         if found == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION {
             break;
         }

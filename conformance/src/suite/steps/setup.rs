@@ -7,12 +7,13 @@ use fencepost_client::{
     timed_out,
 };
 use fencepost_spec::types::TransactionResult;
+use kafka_protocol::ResponseError::TopicAlreadyExists;
 use kafka_protocol::messages::ApiKey;
 use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use kafka_protocol::messages::{CreateTopicsRequest, TopicName};
 
 use super::controller::administer;
-use super::{coordinator, observe, partition};
+use super::{compare, coordinator, observe, partition};
 use crate::suite::context::{Outcome, Stop, TestContext};
 use crate::suite::managed_broker::Configuration;
 
@@ -29,7 +30,7 @@ pub(crate) fn create_topic(s: &mut TestContext) -> Outcome {
 
 /// Creates a topic with two partitions, and waits until they are led.
 pub(crate) fn create_named_topic(s: &mut TestContext, name: &str) -> Outcome {
-    let brokers = s.router.any()?.brokers()?;
+    let brokers = s.reconnecting(|router| router.any()?.brokers())?;
     // To block markers, the broker that will be paused must lead the partitions.
     let configuration = s.faults.configuration();
     let chosen = match configuration {
@@ -51,7 +52,7 @@ pub(crate) fn create_named_topic(s: &mut TestContext, name: &str) -> Outcome {
         })?
     } else if s.features.supported(ApiKey::CreateTopics, 2..=5).is_empty() {
         // Auto-creation uses the broker's default partition count. With only one partition, the wait below ends the case.
-        s.router.any()?.ask_for_topic(name)?;
+        s.reconnecting(|router| router.any()?.ask_for_topic(name))?;
         ErrorCode::NONE
     } else {
         create_with_defaults(s, name)?
@@ -59,21 +60,24 @@ pub(crate) fn create_named_topic(s: &mut TestContext, name: &str) -> Outcome {
     if error != ErrorCode::NONE {
         return Err(Stop::Unclear(format!("CreateTopics: {error}")));
     }
-    for partition in 0..2 {
-        let partition = TopicPartition::new(name, partition);
-        loop {
-            let leader = s.router.leader(&partition)?;
-            let (error, _) = leader.latest_offset(&partition, IsolationLevel::ReadUncommitted)?;
-            if error == ErrorCode::NONE {
-                break;
-            }
-            if !s.router.pause(Duration::from_millis(5)) {
-                return Err(timed_out(&format!("a leader: {error}")).into());
-            }
-            s.router.reset();
+    (0..2).try_for_each(|index| await_leader(s, &TopicPartition::new(name, index)))
+}
+
+/// Waits until a partition's leader serves it.
+pub(super) fn await_leader(s: &mut TestContext, partition: &TopicPartition) -> Outcome {
+    loop {
+        let (error, _) = s.reconnecting(|router| {
+            let leader = router.leader(partition)?;
+            leader.latest_offset(partition, IsolationLevel::ReadUncommitted)
+        })?;
+        if error == ErrorCode::NONE {
+            return Ok(());
         }
+        if !s.router.pause(Duration::from_millis(5)) {
+            return Err(timed_out(&format!("a leader: {error}")).into());
+        }
+        s.router.reset();
     }
-    Ok(())
 }
 
 /// Prefers the default replication factor and long retention, but a broker's policy may reject either.
@@ -90,7 +94,7 @@ fn create_with_defaults(s: &mut TestContext, name: &str) -> Result<ErrorCode, St
                 .with_replication_factor(replication_factor)
                 .with_configs(configs.clone());
             let request = CreateTopicsRequest::default().with_topics(vec![topic]);
-            let error = administer(s, |broker| {
+            let error = administer(s, TopicAlreadyExists, |broker| {
                 let results = broker.call_within(2..=5, &request)?.topics;
                 let mut codes = results.iter().map(|result| result.error_code);
                 Ok(ErrorCode(codes.find(|code| *code != 0).unwrap_or(0)))
@@ -128,8 +132,10 @@ pub(crate) fn bump_to(s: &mut TestContext, target: i16) -> Outcome {
     let id = s.producers.id();
     let mut epoch = 0;
     while epoch < target {
-        let coordinator = s.router.coordinator(CoordinatorKey::Transaction(&id))?;
-        let response = coordinator.init_producer_id(3, InitProducerId::plain(&id))?;
+        let response = s.reconnecting(|router| {
+            let coordinator = router.coordinator(CoordinatorKey::Transaction(&id))?;
+            coordinator.init_producer_id(3, InitProducerId::plain(&id))
+        })?;
         if response.error != ErrorCode::NONE {
             sleep(s, Duration::from_millis(5))?;
             s.router.reset();
@@ -195,12 +201,16 @@ pub(crate) fn settle_if_busy(s: &mut TestContext) -> Outcome {
 /// Finds a broker that does not coordinate the active ID, or unloads the only broker's coordinator. Skips the case if neither
 /// is possible.
 pub(crate) fn second_broker(s: &mut TestContext) -> Outcome {
-    if s.router.any()?.brokers()?.len() > 1 {
+    if s.reconnecting(|router| router.any()?.brokers())?.len() > 1 {
         return Ok(());
     }
     let id = s.producers.id();
     // FindCoordinator fails once it is unloaded.
-    s.router.coordinator(CoordinatorKey::Transaction(&id))?;
+    s.reconnecting(|router| {
+        router
+            .coordinator(CoordinatorKey::Transaction(&id))
+            .map(drop)
+    })?;
     match s.faults.unload_coordinator()? {
         true => Ok(()),
         false => Err(Stop::Skip("the cluster has one broker".to_owned())),
@@ -209,8 +219,7 @@ pub(crate) fn second_broker(s: &mut TestContext) -> Outcome {
 
 fn settle_id(s: &mut TestContext, id: &str) -> Outcome {
     loop {
-        let coordinator = s.router.coordinator(CoordinatorKey::Transaction(id))?;
-        let state = coordinator.describe_transaction(id)?.state;
+        let state = compare::describe(s, id)?.state;
         if s.faults.are_markers_blocked() || !state.starts_with("Prepare") {
             return Ok(());
         }
@@ -234,8 +243,7 @@ pub(crate) fn await_time_out(s: &mut TestContext) -> Outcome {
     let overdue = Instant::now() + s.hang_limit();
     let id = s.producers.id();
     loop {
-        let coordinator = s.router.coordinator(CoordinatorKey::Transaction(&id))?;
-        let state = coordinator.describe_transaction(&id)?.state;
+        let state = compare::describe(s, &id)?.state;
         if matches!(&*state, "CompleteAbort" | "CompleteCommit" | "Empty")
             || Instant::now() > overdue
         {

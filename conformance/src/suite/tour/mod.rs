@@ -16,8 +16,8 @@ mod undriven;
 pub use command::Command;
 pub(super) use command::Target;
 pub(super) use drive::drive;
-pub(super) use paths::cases;
 pub use paths::is_toured;
+pub(super) use paths::{CELL_NOT_REACHED, cases};
 pub use undriven::{UNDRIVEN, Undriven};
 
 /// A path's cost: harmless, leaves state until a reload, or pauses a broker.

@@ -63,6 +63,9 @@ fn case(tour: &'static Tour) -> Case {
     }
 }
 
+/// Why a path that met no difference is inconclusive.
+pub(crate) const CELL_NOT_REACHED: &str = "the path does not reach the cell";
+
 impl Script for Tour {
     /// Runs the path. Its last response must come from the cell.
     fn execute(&self, s: &mut TestContext) -> Outcome {
@@ -85,7 +88,7 @@ impl Script for Tour {
         drive(s, *last)?;
         let met = s.cells().iter().any(|cell| cell_id(cell) == self.id);
         if *last != Command::FetchOffset && !met {
-            return Err(Stop::Unclear("the path does not reach the cell".to_owned()));
+            return Err(Stop::Unclear(CELL_NOT_REACHED.to_owned()));
         }
         s.set_mode(SendMode::Retrying);
         broker::resume(s)?;

@@ -3,6 +3,7 @@
 use fencepost_client::{CoordinatorKey, ErrorCode};
 use fencepost_spec::types::Payload;
 use fencepost_storage::Random;
+use kafka_protocol::ResponseError::{GroupIdNotFound, InvalidPartitions};
 use kafka_protocol::messages::ApiKey;
 use kafka_protocol::messages::DeleteRecordsRequest;
 use kafka_protocol::messages::delete_records_request::{
@@ -11,7 +12,8 @@ use kafka_protocol::messages::delete_records_request::{
 
 use super::client::Client;
 use super::{shuffled, topic_name};
-use crate::suite::context::{Outcome, TRANSIENT, TestContext};
+use crate::suite::context::{Outcome, TestContext, first_error};
+use crate::suite::steps::controller::administer;
 use crate::suite::steps::group;
 
 pub(super) struct Administrator {
@@ -46,10 +48,10 @@ impl Administrator {
             return Ok(());
         }
         self.partitions += 1;
-        let error = s
-            .router
-            .any()?
-            .grow_topic(s.topics.name(), self.partitions)?;
+        let topic = s.topics.name().to_owned();
+        let error = administer(s, InvalidPartitions, |broker| {
+            broker.grow_topic(&topic, self.partitions)
+        })?;
         let request = format!("CreatePartitions v3 to {}", self.partitions);
         s.expect(&request, &error.to_string(), &["NONE"], "KIP-195")
     }
@@ -79,16 +81,16 @@ fn delete_records(s: &mut TestContext, client: &mut Client, random: &mut Random)
     let request = DeleteRecordsRequest::default()
         .with_topics(vec![topic])
         .with_timeout_ms(10_000);
-    let leader = s.router.leader(&s.topics.partition())?;
-    let topics = leader.call(version, &request)?.topics.into_iter();
-    let results = Vec::from_iter(topics.flat_map(|it| it.partitions));
+    let partition = s.topics.partition();
+    let (_, results) = s.retry(|router| {
+        let topics = router.leader(&partition)?.call(version, &request)?.topics;
+        let results = Vec::from_iter(topics.into_iter().flat_map(|it| it.partitions));
+        Ok((first_error(results.iter().map(|it| it.error_code)), results))
+    })?;
     for (index, offset) in parts {
         let result = results
             .iter()
             .find(|it| it.partition_index == i32::from(index));
-        if result.is_some_and(|it| TRANSIENT.contains(&it.error_code)) {
-            continue;
-        }
         s.topics.select(index);
         s.topics.delete_below(offset);
         let response = result.map_or("no result".to_owned(), |it| {
@@ -126,22 +128,18 @@ fn change_offset(s: &mut TestContext, random: &mut Random) -> Outcome {
             }
             return group::fetch_offset(s, true);
         }
-        1 if supports(ApiKey::OffsetDelete, 0) => {
-            let coordinator = s.router.coordinator(key)?;
-            (
-                "OffsetDelete v0",
-                coordinator.offset_delete(&id, &partition)?,
-            )
-        }
+        1 if supports(ApiKey::OffsetDelete, 0) => (
+            "OffsetDelete v0",
+            s.retry(|router| router.coordinator(key)?.offset_delete(&id, &partition))?,
+        ),
         2 if supports(ApiKey::DeleteGroups, 1) => (
             "DeleteGroups",
-            s.router.coordinator(key)?.delete_group(&id)?,
+            s.retry_change(GroupIdNotFound, |router| {
+                router.coordinator(key)?.delete_group(&id)
+            })?,
         ),
         _ => return Ok(()),
     };
-    if TRANSIENT.contains(&error.0) {
-        return Ok(());
-    }
     s.expect(request, &error.to_string(), &["NONE"], "KIP-229, KIP-496")?;
     s.oracle.commit_plainly(0);
     group::fetch_offset(s, true)

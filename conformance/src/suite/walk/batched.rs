@@ -14,7 +14,7 @@ use kafka_protocol::messages::{DescribeProducersRequest, ProduceRequest, Transac
 use kafka_protocol::protocol::StrBytes;
 
 use super::{MISSING, shuffled, topic_name};
-use crate::suite::context::{Observed, Outcome, Stop, TRANSIENT, TestContext};
+use crate::suite::context::{Observed, Outcome, Stop, TestContext, first_error, is_retriable};
 use crate::suite::steps::partition::Write;
 use crate::suite::steps::{coordinator, group};
 
@@ -73,8 +73,9 @@ pub(super) fn produce(
         .with_acks(-1)
         .with_timeout_ms(10_000)
         .with_topic_data(vec![topic]);
-    let leader = s.router.leader(&s.topics.partition())?;
-    let topics = leader.call(version, &request)?.responses.into_iter();
+    let partition = s.topics.partition();
+    let response = s.reconnecting(|router| router.leader(&partition)?.call(version, &request))?;
+    let topics = response.responses.into_iter();
     let results = Vec::from_iter(topics.flat_map(|it| it.partition_responses));
     let request = format!("Produce v{version}");
     expect_partitions(s, &request, &indexes, results.iter().map(|it| it.index))?;
@@ -88,6 +89,7 @@ pub(super) fn produce(
                 };
                 write.check(s, Some(observed))?;
             }
+            None if is_retriable(error) && !s.faults.is_in_process() => {}
             None => {
                 let request = format!("{request} partition {MISSING}");
                 let allowed = [UNKNOWN_PARTITION, "NOT_LEADER_OR_FOLLOWER"];
@@ -110,8 +112,17 @@ pub(super) fn add(
     let named = indexes.iter();
     let named = Vec::from_iter(named.map(|it| TopicPartition::new(s.topics.name(), *it)));
     let (id, producer) = (s.producers.id(), s.wire(who));
-    let coordinator = s.router.coordinator(CoordinatorKey::Transaction(&id))?;
-    let results = coordinator.add_partitions_to_txn(version, &id, producer, &named)?;
+    // Without the missing partition, each result is compared with the model, and retried alone.
+    let is_final =
+        |error| error == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION || !indexes.contains(&MISSING);
+    let (_, results) = s.retry_unless(is_final, |router| {
+        let coordinator = router.coordinator(CoordinatorKey::Transaction(&id))?;
+        let results = coordinator.add_partitions_to_txn(version, &id, producer, &named)?;
+        Ok((
+            first_error(results.iter().map(|(_, error)| error.0)),
+            results,
+        ))
+    })?;
     let request = format!("AddPartitionsToTxn v{version}");
     expect_partitions(
         s,
@@ -139,23 +150,39 @@ pub(super) fn add(
 /// The error code and the description of each part's result.
 type Results = Result<Vec<(i16, String)>, WireError>;
 
+/// The active ID's coordinator, or the active partition's leader.
+#[derive(Clone, Copy)]
+enum Destination {
+    Coordinator,
+    Leader,
+}
+
 /// Sends a request that changes nothing, first with all parts and then with each alone, to the same broker.
 fn compare_with_parts<P>(
     s: &mut TestContext,
     request: &str,
     parts: &[P],
-    route: impl for<'a> Fn(&'a mut TestContext) -> Result<&'a mut Connection, WireError>,
+    destination: Destination,
     send: impl Fn(&mut Connection, &[P]) -> Results,
 ) -> Outcome {
-    let connection = route(s)?;
-    let batched = send(connection, parts)?;
-    let mut alone = Vec::new();
-    for part in parts.chunks(1) {
-        alone.extend(send(connection, part)?);
-    }
-    // A coordinator may finish loading between the requests.
-    let is_loading = |it: &(i16, String)| TRANSIENT[..2].contains(&it.0);
-    if batched.iter().chain(&alone).any(is_loading) {
+    let (id, partition) = (s.producers.id(), s.topics.partition());
+    let (batched, alone) = s.reconnecting(|router| {
+        let connection = match destination {
+            Destination::Coordinator => router.coordinator(CoordinatorKey::Transaction(&id))?,
+            Destination::Leader => router.leader(&partition)?,
+        };
+        let batched = send(connection, parts)?;
+        let mut alone = Vec::new();
+        for part in parts.chunks(1) {
+            alone.extend(send(connection, part)?);
+        }
+        Ok((batched, alone))
+    })?;
+    // A retriable error that only one side has may have passed between the requests.
+    let is_passing = |result: &(i16, String)| {
+        is_retriable(ErrorCode(result.0)) && batched.contains(result) != alone.contains(result)
+    };
+    if batched.iter().chain(&alone).any(is_passing) {
         return Ok(());
     }
     let [batched, alone] = [batched, alone].map(|results| {
@@ -167,15 +194,6 @@ fn compare_with_parts<P>(
     s.expect(request, &batched, &[&alone], RULE)
 }
 
-fn to_coordinator(s: &mut TestContext) -> Result<&mut Connection, WireError> {
-    let id = s.producers.id();
-    s.router.coordinator(CoordinatorKey::Transaction(&id))
-}
-
-fn to_leader(s: &mut TestContext) -> Result<&mut Connection, WireError> {
-    s.router.leader(&s.topics.partition())
-}
-
 /// Both transactional IDs and an unknown one.
 pub(super) fn describe_transactions(s: &mut TestContext, random: &mut Random) -> Outcome {
     if !s.features.supports(ApiKey::DescribeTransactions, 0) {
@@ -185,12 +203,18 @@ pub(super) fn describe_transactions(s: &mut TestContext, random: &mut Random) ->
     ids.push(format!("{}-unknown", s.producers.id()));
     let ids = shuffled(random, ids.iter().map(String::as_str).collect());
     let request = "DescribeTransactions v0 of several IDs";
-    compare_with_parts(s, request, &ids, to_coordinator, |connection, ids| {
-        let states = connection.describe_transactions(ids)?.into_iter();
-        Ok(Vec::from_iter(
-            states.map(|(id, it)| (it.error.0, format!("{id} {it:?}"))),
-        ))
-    })
+    compare_with_parts(
+        s,
+        request,
+        &ids,
+        Destination::Coordinator,
+        |connection, ids| {
+            let states = connection.describe_transactions(ids)?.into_iter();
+            Ok(Vec::from_iter(
+                states.map(|(id, it)| (it.error.0, format!("{id} {it:?}"))),
+            ))
+        },
+    )
 }
 
 pub(super) fn describe_producers(s: &mut TestContext, random: &mut Random) -> Outcome {
@@ -199,19 +223,25 @@ pub(super) fn describe_producers(s: &mut TestContext, random: &mut Random) -> Ou
     }
     let (name, indexes) = (topic_name(s), partitions(random, 50));
     let request = format!("DescribeProducers v0 of partitions {indexes:?}");
-    compare_with_parts(s, &request, &indexes, to_leader, |connection, indexes| {
-        let topic = TopicRequest::default()
-            .with_name(name.clone())
-            .with_partition_indexes(indexes.to_vec());
-        let request = DescribeProducersRequest::default().with_topics(vec![topic]);
-        let topics = connection.call(0, &request)?.topics.into_iter();
-        let results = topics.flat_map(|it| it.partitions).map(|mut it| {
-            it.active_producers.sort_by_key(|it| it.producer_id);
-            let text = format!("{} {:?}", it.partition_index, it.active_producers);
-            (it.error_code, text)
-        });
-        Ok(results.collect())
-    })
+    compare_with_parts(
+        s,
+        &request,
+        &indexes,
+        Destination::Leader,
+        |connection, indexes| {
+            let topic = TopicRequest::default()
+                .with_name(name.clone())
+                .with_partition_indexes(indexes.to_vec());
+            let request = DescribeProducersRequest::default().with_topics(vec![topic]);
+            let topics = connection.call(0, &request)?.topics.into_iter();
+            let results = topics.flat_map(|it| it.partitions).map(|mut it| {
+                it.active_producers.sort_by_key(|it| it.producer_id);
+                let text = format!("{} {:?}", it.partition_index, it.active_producers);
+                (it.error_code, text)
+            });
+            Ok(results.collect())
+        },
+    )
 }
 
 /// A broker's request that verifies both partitions for both transactional IDs.
@@ -226,21 +256,27 @@ pub(super) fn verify(s: &mut TestContext, version: i16, random: &mut Random) -> 
         s.producers.switch();
     }
     let request = format!("AddPartitionsToTxn v{version} (broker, verifyOnly) of both IDs");
-    compare_with_parts(s, &request, &parts, to_coordinator, |connection, parts| {
-        let transactions = parts
-            .chunk_by(|a, b| a.0 == b.0)
-            .map(|own| TransactionToAdd {
-                transactional_id: &own[0].0,
-                producer: own[0].1,
-                verify_only: true,
-                partitions: own.iter().map(|it| it.2.clone()).collect(),
+    compare_with_parts(
+        s,
+        &request,
+        &parts,
+        Destination::Coordinator,
+        |connection, parts| {
+            let transactions = parts
+                .chunk_by(|a, b| a.0 == b.0)
+                .map(|own| TransactionToAdd {
+                    transactional_id: &own[0].0,
+                    producer: own[0].1,
+                    verify_only: true,
+                    partitions: own.iter().map(|it| it.2.clone()).collect(),
+                });
+            let transactions = Vec::from_iter(transactions);
+            let (_, results) = connection.add_partitions_to_txn_batched(version, &transactions)?;
+            let results = results.iter().flat_map(|(id, errors)| {
+                let errors = errors.iter();
+                errors.map(move |(at, error)| (error.0, format!("{id} {}", at.partition)))
             });
-        let transactions = Vec::from_iter(transactions);
-        let (_, results) = connection.add_partitions_to_txn_batched(version, &transactions)?;
-        let results = results.iter().flat_map(|(id, errors)| {
-            let errors = errors.iter();
-            errors.map(move |(at, error)| (error.0, format!("{id} {}", at.partition)))
-        });
-        Ok(results.collect())
-    })
+            Ok(results.collect())
+        },
+    )
 }

@@ -14,14 +14,13 @@ use uuid::Uuid;
 
 use super::client::Client;
 use super::{pick, shuffled, topic_name};
-use crate::suite::context::{Outcome, Stop, TRANSIENT, TestContext};
-use crate::suite::steps::compare::{self, PartitionLog};
-use crate::suite::steps::group;
+use crate::suite::context::{Outcome, Stop, TestContext, is_retriable};
+use crate::suite::steps::partition_log::PartitionLog;
+use crate::suite::steps::{compare, group};
 
 const UNLIMITED: i32 = 1 << 20;
 /// A batch of a walk has about 70 bytes.
 const LIMITS: [i32; 6] = [1, 100, 160, 400, UNLIMITED, UNLIMITED];
-const OFFSET_OUT_OF_RANGE: i16 = 1;
 const SESSION_NOT_FOUND: i16 = 70;
 /// The session epochs of a full fetch that opens a session, and of one that does not.
 const INITIAL: i32 = 0;
@@ -104,8 +103,8 @@ impl Consumer {
         if self.session.0 != 0 {
             self.session.1 = FINAL;
             let request = self.request(s, &[0], UNLIMITED);
-            let leader = s.router.leader(&s.topics.partition())?;
-            leader.call(self.version, &request)?;
+            let partition = s.topics.partition();
+            s.reconnecting(|router| router.leader(&partition)?.call(self.version, &request))?;
         }
         Ok(())
     }
@@ -169,16 +168,21 @@ impl Consumer {
     fn poll(&mut self, s: &mut TestContext, logs: &[PartitionLog], random: &mut Random) -> Outcome {
         let (order, max_bytes) = (shuffled(random, vec![0, 1]), pick(random, &LIMITS));
         let request = self.request(s, &order, max_bytes);
-        let leader = s.router.leader(&s.topics.partition())?;
-        let response = leader.call(self.version, &request)?;
+        let partition = s.topics.partition();
+        let mut attempts = 0;
+        let response = s.reconnecting(|router| {
+            attempts += 1;
+            router.leader(&partition)?.call(self.version, &request)
+        })?;
         let partitions =
             Vec::from_iter(response.responses.into_iter().flat_map(|it| it.partitions));
-        // A broker may evict a session at any time.
-        let is_evicted = self.is_incremental() && response.error_code == SESSION_NOT_FOUND;
+        // A broker may evict a session at any time. After a lost response, the session's epoch is unknown.
+        let is_evicted =
+            self.is_incremental() && (response.error_code == SESSION_NOT_FOUND || attempts > 1);
         if is_evicted
             || partitions
                 .iter()
-                .any(|it| TRANSIENT.contains(&it.error_code))
+                .any(|it| is_retriable(ErrorCode(it.error_code)))
         {
             self.session = (0, FINAL);
             return Ok(());
@@ -233,7 +237,7 @@ impl Consumer {
                 Some(data) => {
                     listed += 1;
                     let size = data.records.as_ref().map_or(0, |it| it.len() as i32);
-                    let batches = self.check_partition(log, position.offset, data);
+                    let batches = log.check_fetch(self.version, self.level, position.offset, data);
                     (
                         size,
                         batches.map_err(|why| format!("partition {index} has {why}"))?,
@@ -267,62 +271,6 @@ impl Consumer {
         }
     }
 
-    /// Returns the number of complete batches.
-    fn check_partition(
-        &self,
-        log: &PartitionLog,
-        from: i64,
-        data: &PartitionData,
-    ) -> Result<usize, String> {
-        let expected = if log.contains(from) {
-            0
-        } else {
-            OFFSET_OUT_OF_RANGE
-        };
-        if data.error_code != expected {
-            return Err(format!(
-                "{}, not {}",
-                ErrorCode(data.error_code),
-                ErrorCode(expected)
-            ));
-        } else if expected != 0 {
-            return Ok(0);
-        }
-        let is_committed = self.level == IsolationLevel::ReadCommitted;
-        let bounds = (
-            data.log_start_offset,
-            data.last_stable_offset,
-            data.high_watermark,
-        );
-        if self.version >= 5 && bounds.0 != log.start
-            || is_committed && bounds.1 != log.stable
-            || bounds.2 != log.end
-        {
-            return Err(format!(
-                "the log start, last stable offset and high watermark {bounds:?}"
-            ));
-        }
-        let batches = read_batches(&data.records.clone().unwrap_or_default());
-        let batches = batches.map_err(|error| error.to_string())?;
-        if !log.readable(from, self.level).starts_with(&batches) {
-            return Err(format!("the batches {batches:?}"));
-        }
-        // Entries that begin after the last batch do not affect a consumer.
-        if let Some(last) = batches.last().filter(|_| is_committed) {
-            let aborted = data.aborted_transactions.iter().flatten();
-            let mut aborted = Vec::from_iter(aborted.map(|it| (it.producer_id.0, it.first_offset)));
-            aborted.retain(|it| it.1 <= last.last_offset);
-            aborted.sort_unstable();
-            let expected = log.aborted_between(from, last.last_offset);
-            if aborted != expected {
-                return Err(format!(
-                    "the aborted transactions {aborted:?}, not {expected:?}"
-                ));
-            }
-        }
-        Ok(batches.len())
-    }
-
     /// One ListOffsets for the start or the end of each partition.
     fn list_offsets(
         &self,
@@ -352,12 +300,14 @@ impl Consumer {
             .with_isolation_level(self.level.code())
             .with_timeout_ms(if version >= 10 { 10_000 } else { 0 })
             .with_topics(vec![topic]);
-        let leader = s.router.leader(&s.topics.partition())?;
-        let topics = leader.call(version, &request)?.topics.into_iter();
+        let partition = s.topics.partition();
+        let response =
+            s.reconnecting(|router| router.leader(&partition)?.call(version, &request))?;
+        let topics = response.topics.into_iter();
         let results = topics.flat_map(|it| it.partitions);
         let results =
             Vec::from_iter(results.map(|it| (it.partition_index, it.error_code, it.offset)));
-        if results.iter().any(|it| TRANSIENT.contains(&it.1)) {
+        if results.iter().any(|it| is_retriable(ErrorCode(it.1))) {
             return Ok(());
         }
         let expected = parts.iter().map(|(index, timestamp)| {

@@ -126,7 +126,8 @@ impl Walk {
         let [is_tv2, batches, consumes, administers, is_timed] =
             [75, 70, 80, 60, 70].map(|it| random.chance(it));
         // One request cannot reach two leaders.
-        let (_, leaders) = s.router.any()?.leaders(s.topics.name())?;
+        let topic = s.topics.name().to_owned();
+        let (_, leaders) = s.retry(|router| router.any()?.leaders(&topic))?;
         let has_one_leader = leaders.iter().all(|it| it.leader == leaders[0].leader);
         let consumer = Consumer::new(s, &mut client, &mut random)?;
         Ok(Self {

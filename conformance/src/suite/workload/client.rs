@@ -16,22 +16,11 @@ use uuid::Uuid;
 
 use super::batches::CODECS;
 use super::history::{Entry, FIRST_ORDINARY_VALUE, Fact, History, PARTITIONS, Subject};
-use crate::suite::context::{RETRIABLE, Stop, TRANSIENT, TestContext};
+use crate::suite::context::{MAX_DISCONNECTS, Stop, TestContext, is_busy, is_one_of, is_retriable};
 use crate::suite::steps::setup;
 
-/// The request went to the right broker, so a retry needs no new metadata.
-const BUSY: [ResponseError; 4] = [
-    RequestTimedOut,
-    NotEnoughReplicas,
-    NotEnoughReplicasAfterAppend,
-    ConcurrentTransactions,
-];
-/// Clients refresh their metadata, and retry.
-const STALE_TOPIC_ID: [ResponseError; 2] = [UnknownTopicId, InconsistentTopicId];
 /// A producer recovers by an epoch bump or an abort.
 const RECOVERABLE: [ResponseError; 2] = [UnknownProducerId, TransactionAbortable];
-/// A request is given up after its connection has closed this many times.
-const MAX_DISCONNECTS: u32 = 5;
 pub(super) const BACKOFF: Duration = Duration::from_millis(20);
 
 /// The resources and limits of one run.
@@ -109,26 +98,6 @@ impl Run {
         }
         topics
     }
-}
-
-pub(super) fn is_one_of(error: ErrorCode, errors: &[ResponseError]) -> bool {
-    errors.iter().any(|other| other.code() == error.0)
-}
-
-fn is_retriable(error: ErrorCode) -> bool {
-    TRANSIENT.contains(&error.0)
-        || RETRIABLE.contains(&error.0)
-        || is_one_of(error, &STALE_TOPIC_ID)
-}
-
-/// The first of a response's error codes that is not NONE. OPERATION_NOT_ATTEMPTED only accompanies another.
-pub(super) fn first_error(codes: impl IntoIterator<Item = i16>) -> ErrorCode {
-    let errors = codes.into_iter().filter(|code| *code != 0);
-    ErrorCode(
-        errors
-            .min_by_key(|code| *code == OperationNotAttempted.code())
-            .unwrap_or(0),
-    )
 }
 
 /// A client with its own connections and random numbers.
@@ -250,7 +219,7 @@ impl<'a> Client<'a> {
                 }
                 Err(stop) => return Err(Stop::Unclear(format!("{api}: {}", stop.reason()))),
             };
-            if !is_one_of(error, &BUSY) {
+            if !is_busy(error) {
                 self.router.reset();
                 self.leaders.clear();
             }

@@ -10,9 +10,9 @@ use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic, Forgot
 use kafka_protocol::messages::fetch_response::PartitionData;
 
 use super::batches;
-use super::client::{BACKOFF, Client, first_error};
+use super::client::{BACKOFF, Client};
 use super::history::{Fact, PARTITIONS, Subject, sentinel};
-use crate::suite::context::{Outcome, Stop};
+use crate::suite::context::{Outcome, Stop, first_error};
 use crate::suite::steps::observe::delivered;
 
 const MAX_WAIT_MS: i32 = 200;

@@ -9,9 +9,9 @@ use offset_fetch_request::{
 };
 use txn_offset_commit_request::{TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic};
 
-use super::client::{BACKOFF, Client, first_error};
+use super::client::{BACKOFF, Client};
 use super::history::{Fact, PARTITIONS, Subject};
-use crate::suite::context::{Outcome, Stop};
+use crate::suite::context::{Outcome, Stop, first_error};
 
 /// Adds a new offset for each of the partitions to the transaction, for every group.
 pub(super) fn commit(

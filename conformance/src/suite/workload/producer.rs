@@ -13,10 +13,10 @@ use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProdu
 use kafka_protocol::messages::{self, ProduceRequest, TransactionalId};
 
 use super::batches::Batch;
-use super::client::{Client, first_error, is_one_of};
+use super::client::Client;
 use super::history::{ABANDONED_TEXT, Fact, PARTITIONS, Subject, sentinel};
 use super::offsets;
-use crate::suite::context::{Outcome, Stop, TestContext};
+use crate::suite::context::{Outcome, Stop, TestContext, first_error, is_one_of};
 use crate::suite::steps::coordinator::DEFAULT_TIMEOUT_MS;
 
 /// Each producer takes these in turn. `None` is a crash, after which the successor's InitProducerId aborts. An idempotent

@@ -5,6 +5,7 @@ mod bad_responses;
 mod faults;
 mod hostile;
 mod journal;
+mod passing_errors;
 mod proxy;
 mod variants;
 

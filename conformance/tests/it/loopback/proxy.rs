@@ -6,7 +6,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 
 use fencepost_harness::relay;
-use kafka_protocol::messages::{RequestHeader, ResponseHeader};
+use kafka_protocol::messages::{ApiKey, RequestHeader, ResponseHeader};
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request};
 
 /// May alter the response to a request with this API key. Returns `false` to drop it.
@@ -99,6 +99,16 @@ impl Hop<'_> {
         });
     }
 
+    /// Sends the request on, and then closes the client's connection instead of responding.
+    pub(super) fn lose_response(&self) {
+        (self.next)(self.request);
+        self.response.set(Some(Vec::new()));
+    }
+
+    pub(super) fn key(&self) -> ApiKey {
+        ApiKey::try_from(i16::from_be_bytes([self.request[0], self.request[1]])).unwrap()
+    }
+
     /// Selects every `n`th request of a connection, by its correlation ID.
     pub(super) fn is_nth(&self, n: u8) -> bool {
         self.request[7].is_multiple_of(n)
@@ -109,8 +119,13 @@ impl Hop<'_> {
 pub(super) fn layered(broker: SocketAddr, layers: Vec<Layer>) -> SocketAddr {
     let serve = move |client: TcpStream| {
         let server = TcpStream::connect(broker).unwrap();
+        // Pipelined responses would otherwise wait for the client's delayed acknowledgement.
+        client.set_nodelay(true).unwrap();
         while let Ok(request) = relay::read_frame(&client) {
             let mut response = forward(&layers, &server, &request);
+            if response.is_empty() {
+                return;
+            }
             rename(&mut response, broker, client.local_addr().unwrap());
             let _ = relay::write_frame(&client, &response);
         }

@@ -375,7 +375,7 @@ const ROTATION_BUGS: [(&str, Guarantee, Layer); 2] = [
 /// A response lists only the aborted transactions that overlap its batches, so with one batch no client loses an earlier commit.
 const MASKED: [&str; 2] = ["Fetch returns one batch", "aborts begin at offset 0"];
 
-fn recode(code: &mut i16, from: i16, to: i16) {
+pub(super) fn recode(code: &mut i16, from: i16, to: i16) {
     *code = if *code == from { to } else { *code };
 }
 
@@ -387,14 +387,14 @@ fn produce_error(response: &mut ProduceResponse) -> &mut i16 {
     &mut response.responses[0].partition_responses[0].error_code
 }
 
-fn fetched(response: &mut FetchResponse) -> impl Iterator<Item = &mut PartitionData> {
+pub(super) fn fetched(response: &mut FetchResponse) -> impl Iterator<Item = &mut PartitionData> {
     response
         .responses
         .iter_mut()
         .flat_map(|it| &mut it.partitions)
 }
 
-fn produced(request: &mut ProduceRequest) -> impl Iterator<Item = &mut Bytes> {
+pub(super) fn produced(request: &mut ProduceRequest) -> impl Iterator<Item = &mut Bytes> {
     let partitions = request
         .topic_data
         .iter_mut()
@@ -434,7 +434,7 @@ fn current(broker: SocketAddr, id: &str) -> Producer {
 }
 
 /// Without patterns, runs the full level. Only a bug makes a case wait for the limit.
-fn assessed(
+pub(super) fn assessed(
     version: TransactionVersion,
     layers: Vec<Layer>,
     globs: &[&str],
@@ -449,14 +449,18 @@ fn assessed(
     assessed_with(version, layers, &options)
 }
 
-fn assessed_with(version: TransactionVersion, layers: Vec<Layer>, options: &Options) -> Assessment {
+pub(super) fn assessed_with(
+    version: TransactionVersion,
+    layers: Vec<Layer>,
+    options: &Options,
+) -> Assessment {
     let broker = broker(version);
     let address = proxy::layered(broker.address(), layers);
     assess(&address.into(), options, 4, |_| {}).expect("a broker")
 }
 
 /// The exit code, with which the text, the JSON and the JUnit report must agree.
-fn exit_code(found: &Assessment) -> u8 {
+pub(super) fn exit_code(found: &Assessment) -> u8 {
     let code = found.outcome().exit_code();
     let [text, json, junit] =
         [Format::Text, Format::Json, Format::Junit].map(|it| found.render(it));
