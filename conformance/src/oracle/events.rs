@@ -131,6 +131,16 @@ impl Oracle {
         }
     }
 
+    /// The topic is deleted, and another of the same name is created.
+    pub(crate) fn recreate_topic(&mut self) {
+        self.delete_topic();
+        for state in &mut self.states {
+            for partition in state.partitions.iter_mut() {
+                partition.deleted = false;
+            }
+        }
+    }
+
     /// A second member joins, and the group waits for the first one.
     pub(crate) fn begin_rebalance(&mut self) {
         for state in &mut self.states {

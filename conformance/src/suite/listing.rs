@@ -92,9 +92,9 @@ mod tests {
     use crate::suite::{Level, all};
 
     /// The areas that IDs may have.
-    const AREAS: [&str; 15] = [
+    const AREAS: [&str; 18] = [
         "init", "seq", "parts", "offsets", "end", "markers", "fence", "visible", "lso", "tv2",
-        "client", "epoch", "admin", "2pc", "tour",
+        "client", "epoch", "admin", "2pc", "tour", "member", "fetch", "topic",
     ];
 
     #[test]

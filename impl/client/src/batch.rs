@@ -51,6 +51,17 @@ impl Batch {
     #[doc(hidden)]
     #[must_use]
     pub fn encode_at(&self, time: SystemTime) -> Bytes {
+        self.encode_with_headers(time, &[])
+    }
+
+    /// The batch's bytes with this timestamp, and with these headers on every record.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn encode_with_headers(
+        &self,
+        time: SystemTime,
+        headers: &[(Bytes, Option<Bytes>)],
+    ) -> Bytes {
         let elapsed = time.duration_since(UNIX_EPOCH).unwrap_or_default();
         let count = i32::try_from(self.records.len()).unwrap_or(i32::MAX);
         let mut body = BytesMut::new();
@@ -63,7 +74,13 @@ impl Batch {
         body.put_i32(self.base_sequence);
         body.put_i32(count);
         for (index, (key, value)) in self.records.iter().enumerate() {
-            put_record(&mut body, index as i64, key.as_ref(), value.as_ref());
+            put_record(
+                &mut body,
+                index as i64,
+                key.as_ref(),
+                value.as_ref(),
+                headers,
+            );
         }
         let mut batch = BytesMut::with_capacity(CRC_FROM + body.len());
         batch.put_i64(0);
@@ -81,6 +98,7 @@ fn put_record(
     offset_delta: i64,
     key: Option<&Bytes>,
     value: Option<&Bytes>,
+    headers: &[(Bytes, Option<Bytes>)],
 ) {
     let mut record = BytesMut::new();
     record.put_i8(0);
@@ -88,7 +106,11 @@ fn put_record(
     put_varint(&mut record, offset_delta);
     put_nullable(&mut record, key);
     put_nullable(&mut record, value);
-    put_varint(&mut record, 0);
+    put_varint(&mut record, headers.len() as i64);
+    for (key, value) in headers {
+        put_nullable(&mut record, Some(key));
+        put_nullable(&mut record, value.as_ref());
+    }
     put_varint(buffer, record.len() as i64);
     buffer.extend_from_slice(&record);
 }

@@ -163,7 +163,10 @@ impl Connection {
     }
 
     /// Sends one of the protocol crate's requests, whose response [`Self::take`] reads.
-    pub(super) fn put<R: Request>(&mut self, version: i16, request: &R) -> Result<(), WireError> {
+    ///
+    /// # Errors
+    /// [`WireError::Unencodable`] for a field or version that the crate rejects, else as [`Self::send`].
+    pub fn put<R: Request>(&mut self, version: i16, request: &R) -> Result<(), WireError> {
         let mut body = BytesMut::new();
         request
             .encode(&mut body, version)
@@ -172,7 +175,10 @@ impl Connection {
     }
 
     /// Waits for the response to the oldest request, which [`Self::put`] has sent.
-    pub(super) fn take<R: Request>(&mut self, version: i16) -> Result<R::Response, WireError> {
+    ///
+    /// # Errors
+    /// As [`Self::receive`].
+    pub fn take<R: Request>(&mut self, version: i16) -> Result<R::Response, WireError> {
         let response = self.receive(frame_of::<R>(version))?;
         read::<R>(version, response)
     }

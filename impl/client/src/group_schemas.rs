@@ -31,7 +31,8 @@ static OFFSET_FETCH: Shape = Shape {
         Field::always(Array(&[
             TEXT,
             Field::always(Array(&[
-                TEXT,
+                Field::between(8, 9, Text),
+                Field::since(10, Fixed(16)),
                 Field::always(Array(&[INT32, INT64, INT32, TEXT, INT16])),
             ])),
             INT16,

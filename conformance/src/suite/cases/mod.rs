@@ -7,12 +7,15 @@ mod end;
 mod epoch;
 mod fence;
 pub(super) mod fencepost_only;
+mod fetch;
 mod init;
 mod lso;
 mod markers;
+mod member;
 mod offsets;
 mod parts;
 mod seq;
+mod topic;
 mod tv2;
 mod two_phase;
 mod visible;
@@ -28,11 +31,14 @@ pub(super) fn all() -> Vec<Case> {
         seq::CASES,
         parts::CASES,
         offsets::CASES,
+        member::CASES,
         end::CASES,
         markers::CASES,
         fence::CASES,
         visible::CASES,
         lso::CASES,
+        fetch::CASES,
+        topic::CASES,
         tv2::CASES,
         client::CASES,
         epoch::CASES,

@@ -5,6 +5,7 @@ use fencepost_spec::types::TransactionResult;
 
 use super::*;
 use crate::suite::context::{Abort, Commit, Outcome, TestContext};
+use crate::suite::steps::offset_query::expect_offsets;
 use crate::suite::steps::{compare, coordinator, group, setup};
 
 const KIP_447: &str = "KIP-447: group metadata in TxnOffsetCommit";
@@ -330,4 +331,74 @@ pub(super) const CASES: &[Case] = &[
             group::fetch_offset(s, true)
         },
     ),
+    core(
+        "offsets/19",
+        "pending-offset-in-every-offset-fetch",
+        CLASSIC,
+        "KIP-447: require_stable",
+        "In every version and form of OffsetFetch, a pending offset is hidden, and makes only its own partition unstable.",
+        |s| {
+            setup::empty(s, 0)?;
+            group::offset_commit_both(s, 3, 4)?;
+            for (result, outcome) in [(Abort, "NONE 3, NONE 4"), (Commit, "NONE 7, NONE 4")] {
+                coordinator::add_offsets(s, 3, s.me())?;
+                group::txn_offset_commit(s, 3, s.me(), 7)?;
+                expect_offsets(s, true, None, "UNSTABLE_OFFSET_COMMIT -1, NONE 4")?;
+                expect_offsets(s, false, None, "NONE 3, NONE 4")?;
+                coordinator::end(s, 4, s.me(), result)?;
+                setup::settle(s)?;
+                expect_offsets(s, true, None, outcome)?;
+                expect_offsets(s, false, None, outcome)?;
+            }
+            Ok(())
+        },
+    ),
+    core(
+        "offsets/20",
+        "two-pending-offsets",
+        CLASSIC,
+        "KIP-98: TxnOffsetCommit",
+        "The end of a transaction leaves another transaction's offset for the same partition pending.",
+        |s| {
+            for results in [[Abort, Commit], [Commit, Abort]] {
+                for _ in results {
+                    s.producers.switch();
+                    setup::empty(s, 0)?;
+                    coordinator::add_offsets(s, 3, s.me())?;
+                    let offset = s.producers.next_payload();
+                    group::txn_offset_commit(s, 3, s.me(), offset)?;
+                }
+                for result in results {
+                    s.producers.switch();
+                    coordinator::end(s, 4, s.me(), result)?;
+                    setup::settle(s)?;
+                    group::fetch_offset(s, true)?;
+                    group::fetch_offset(s, false)?;
+                }
+            }
+            Ok(())
+        },
+    ),
+    core(
+        "offsets/21",
+        "plain-commit-during-a-transaction",
+        CLASSIC,
+        OBSERVED,
+        "An OffsetCommit leaves a pending offset pending, and is kept whether that earlier offset is aborted or committed.",
+        |s| {
+            setup::empty(s, 0)?;
+            for (result, plain) in [(Abort, 3), (Commit, 5)] {
+                coordinator::add_offsets(s, 3, s.me())?;
+                group::txn_offset_commit(s, 3, s.me(), 7)?;
+                group::offset_commit_both(s, plain, 4)?;
+                group::fetch_offset(s, true)?;
+                coordinator::end(s, 4, s.me(), result)?;
+                setup::settle(s)?;
+                expect_offsets(s, true, None, &format!("NONE {plain}, NONE 4"))?;
+            }
+            Ok(())
+        },
+    )
+    .should()
+    .at(Level::Full),
 ];

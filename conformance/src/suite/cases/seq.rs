@@ -301,4 +301,25 @@ pub(super) const CASES: &[Case] = &[
     )
     .should()
     .at(Level::Full),
+    core(
+        "seq/23",
+        "pipelined-batches",
+        ONE_TRANSACTION,
+        KIP_98,
+        "Five batches that are sent without waiting for responses are appended in order, and their retries are recognised.",
+        |s| {
+            let plain = coordinator::init_idempotent(s)?;
+            partition::produce_plain(s, 11, plain, 0)?;
+            for _ in 0..2 {
+                partition::produce_pipelined(s, 11, plain, 1, false)?;
+            }
+            // The first batch of the second transaction must be verified, and the others must not overtake it.
+            setup::complete(s, 0, Commit, 4)?;
+            coordinator::add(s, 3, s.me())?;
+            partition::produce_pipelined(s, 11, s.me(), 1, true)?;
+            coordinator::end(s, 4, s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::log(s)
+        },
+    ),
 ];

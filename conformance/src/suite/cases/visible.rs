@@ -2,8 +2,9 @@
 
 use super::*;
 use crate::suite::context::{Abort, Commit, Outcome, TestContext};
-use crate::suite::steps::{compare, coordinator, partition, setup};
+use crate::suite::steps::{compare, coordinator, group, partition, setup};
 use fencepost_spec::types::TransactionResult;
+use kafka_protocol::messages::ApiKey;
 
 const KIP_98: &str = "KIP-98: read_committed";
 
@@ -53,6 +54,32 @@ fn in_a_row(s: &mut TestContext, results: [TransactionResult; 3]) -> Outcome {
         sequence = if version >= 5 { 0 } else { sequence + 1 };
     }
     Ok(())
+}
+
+/// Aborts a transaction and commits the next, in the `nth` version of each request that the broker supports.
+fn in_versions(s: &mut TestContext, nth: usize) -> Outcome {
+    let version = |key, versions| {
+        let supported = s.features.supported(key, versions);
+        supported[nth % supported.len()]
+    };
+    let init = version(ApiKey::InitProducerId, 0..=5);
+    let add = version(ApiKey::AddPartitionsToTxn, 0..=3);
+    let produce = version(ApiKey::Produce, 3..=11);
+    let add_offsets = version(ApiKey::AddOffsetsToTxn, 0..=4);
+    let commit_offset = version(ApiKey::TxnOffsetCommit, 0..=4);
+    let end = version(ApiKey::EndTxn, 0..=4);
+    coordinator::init_version(s, init, None)?;
+    for (sequence, result) in (0..).zip([Abort, Commit]) {
+        coordinator::add(s, add, s.me())?;
+        partition::produce(s, produce, s.me(), sequence)?;
+        coordinator::add_offsets(s, add_offsets, s.me())?;
+        let offset = s.producers.next_payload();
+        group::txn_offset_commit(s, commit_offset, s.me(), offset)?;
+        coordinator::end(s, end, s.me(), result)?;
+        setup::settle(s)?;
+        group::fetch_offset(s, true)?;
+    }
+    compare::log(s)
 }
 
 pub(super) const CASES: &[Case] = &[
@@ -151,4 +178,13 @@ pub(super) const CASES: &[Case] = &[
             compare::log(s)
         },
     ),
+    core(
+        "visible/12",
+        "every-version",
+        &[INIT_4, ADD_3, api!(Produce, 10), OFFSETS_3, STAGE_3, END_4],
+        KIP_98,
+        "Records and offsets commit and abort in every version of the requests before transaction version 2.",
+        |s| (0..=8).try_for_each(|nth| in_versions(s, nth)),
+    )
+    .at(Level::Full),
 ];

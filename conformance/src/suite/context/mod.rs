@@ -247,6 +247,24 @@ impl TestContext {
         })
     }
 
+    /// Repeats `read` for a while until it returns `expected`, because a broker may apply a change asynchronously.
+    pub(super) fn expect_soon(
+        &mut self,
+        request: &str,
+        expected: &str,
+        source: &str,
+        mut read: impl FnMut(&mut Self) -> Result<String, Stop>,
+    ) -> Outcome {
+        self.comparing(|s| {
+            let mut rereads = s.rereads();
+            let mut response = read(s)?;
+            while response != expected && rereads.wait() {
+                response = read(s)?;
+            }
+            s.expect(request, &response, &[expected], source)
+        })
+    }
+
     /// Adds an event without a response to the transcript.
     pub(super) fn note(&mut self, event: String) {
         self.transcript.push(Exchange {

@@ -44,6 +44,9 @@ const MAX_RETRY_DELAY: Duration = Duration::from_millis(320);
 pub(crate) const MAX_DISCONNECTS: u32 = 6;
 /// A request is repeated this often even after the case's deadline, so that one error never decides a verdict.
 const MIN_RETRIES: u32 = 3;
+/// A read that is still behind after three seconds is a difference from Kafka.
+const MAX_REREADS: u32 = 60;
+const REREAD_INTERVAL: Duration = Duration::from_millis(50);
 
 pub(crate) fn is_one_of(error: ErrorCode, errors: &[ResponseError]) -> bool {
     errors.iter().any(|other| other.code() == error.0)
@@ -176,7 +179,31 @@ pub(super) fn still_failing(error: ErrorCode) -> ResponseFailure {
     timed_out(&format!("a response other than {error}")).into()
 }
 
+/// The remaining repetitions of a read that may be behind. They are counted, so that a suspended process loses none.
+pub(crate) struct Rereads(u32);
+
+impl Rereads {
+    /// Waits for the next repetition, if one remains.
+    pub(crate) fn wait(&mut self) -> bool {
+        if self.0 == 0 {
+            return false;
+        }
+        self.0 -= 1;
+        std::thread::sleep(REREAD_INTERVAL);
+        true
+    }
+}
+
 impl TestContext {
+    /// The broker in this process is never behind, so it gets no repetition.
+    pub(crate) fn rereads(&self) -> Rereads {
+        Rereads(if self.faults.is_in_process() {
+            0
+        } else {
+            MAX_REREADS
+        })
+    }
+
     /// Repeats `send` after retriable errors and closed connections, and returns the last response. The request must be one that
     /// may be applied twice.
     pub(crate) fn retry<R: Response>(

@@ -137,6 +137,20 @@ impl History {
         }
     }
 
+    /// Records a TxnOffsetCommit of a member that no longer owns the partition.
+    pub(crate) fn stale_offset_commit(&mut self, text: String, value: i64, error: ErrorCode) {
+        if let Some(step) = self.step(text, false) {
+            let write = Write {
+                step,
+                partition: OFFSETS,
+                value,
+                batch: None,
+                is_acknowledged: error == ErrorCode::NONE,
+            };
+            self.transactions.write_alone(write, Fate::StaleGeneration);
+        }
+    }
+
     pub(crate) fn fetch(&mut self, text: String, partition: PartitionIndex, read: Read) {
         let Some(step) = self.step(text, true) else {
             return;

@@ -1,6 +1,6 @@
 //! Compares Fetch and describe responses with the model's state.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use fencepost_client::{CoordinatorKey, TransactionDescription};
 use fencepost_spec::actors::consumer::read_committed_view;
@@ -16,9 +16,6 @@ use crate::suite::context::format::{letter, producer_text};
 use crate::suite::context::{Outcome, Stop, TestContext};
 
 const TOPIC_AUTHORIZATION_FAILED: i16 = 29;
-/// A last stable offset that is behind for longer is a difference from Kafka.
-const MAX_STABLE_OFFSET_LAG: Duration = Duration::from_secs(3);
-const LAG_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Fetches the active partition at both levels and compares the log, its bounds, the aborted
 /// list and what a read_committed consumer delivers.
@@ -36,13 +33,14 @@ pub(crate) fn read_log(s: &mut TestContext) -> Result<PartitionLog, Stop> {
     let at = usize::from(s.topics.index());
     let start = Offset(s.topics.log_start() as u8);
     let shows = |state: &State| partition_text(state, at, start);
-    let limit = Instant::now() + MAX_STABLE_OFFSET_LAG;
+    let mut rereads = s.rereads();
     loop {
-        let is_last = Instant::now() >= limit || s.faults.is_in_process();
         let log = PartitionLog::read(s)?;
         let response = log.text(|id| name_of(s, id));
-        if !is_last && may_catch_up(s, &log, |state| shows(state) == response) {
-            std::thread::sleep(LAG_POLL_INTERVAL);
+        if !s.faults.is_in_process()
+            && may_catch_up(s, &log, |state| shows(state) == response)
+            && rereads.wait()
+        {
             continue;
         }
         let request = format!("Fetch and ListOffsets, both levels, partition {at}");

@@ -12,6 +12,7 @@ use kafka_protocol::messages::ApiKey;
 const KIP: &str = "KIP-848";
 /// The timeout for convergence. Kafka computes at most one assignment per second.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A member, with its last epoch and assignment.
 #[derive(Clone, Debug)]
@@ -116,6 +117,14 @@ impl Consumer {
             instance_id: None,
         }
     }
+
+    /// The member as it commits offsets now.
+    pub(crate) fn current(&self) -> GroupMember {
+        GroupMember {
+            instance_id: self.instance_id.map(str::to_owned),
+            ..self.at(self.epoch)
+        }
+    }
 }
 
 /// A client that has not joined yet.
@@ -176,6 +185,44 @@ pub(crate) fn converges_to_any(
         if allowed.contains(&found.as_str()) || is_over || !await_next_assignment(s)? {
             let request = format!("heartbeats of {}", of.name);
             return s.expect(&request, &found, allowed, KIP);
+        }
+    }
+}
+
+/// Sends `first`, and then acknowledges assignments until the member owns this many partitions at another epoch. Brokers may
+/// number their epochs as they like.
+pub(crate) fn await_partitions(
+    s: &mut TestContext,
+    of: &mut Consumer,
+    first: Heartbeat,
+    count: usize,
+) -> Outcome {
+    // The loop also waits for a coordinator that does not know the topic yet.
+    s.topics.take_unpropagated();
+    let (before, mut beat) = (of.epoch, first);
+    loop {
+        let response = send_heartbeat(s, of, beat)?;
+        if response == ErrorCode::UNSUPPORTED_VERSION.to_string() {
+            return Err(Stop::Skip(
+                "the consumer group protocol is disabled".to_owned(),
+            ));
+        }
+        if !response.starts_with("epoch") {
+            return Err(Stop::Wrong(format!(
+                "{}: {response}",
+                request_text(of, beat)
+            )));
+        }
+        if of.epoch < 0 || of.epoch != before && of.held.values().flatten().count() == count {
+            s.note(format!(
+                "member {} owns {count} partitions at epoch {}",
+                of.name, of.epoch
+            ));
+            return Ok(());
+        }
+        beat = HAS;
+        if !await_next_assignment(s)? || !s.router.pause(HEARTBEAT_INTERVAL) {
+            return Err(timed_out("an assignment").into());
         }
     }
 }

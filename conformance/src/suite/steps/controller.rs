@@ -9,7 +9,7 @@ const NOT_CONTROLLER: ErrorCode = ErrorCode(41);
 
 /// Sends a request that only the controller handles. Kafka's brokers forward it, but those of kfake return NOT_CONTROLLER.
 /// `already_applied` is the error of a retry whose first attempt has taken effect.
-pub(crate) fn administer(
+pub(super) fn administer(
     s: &mut TestContext,
     already_applied: ResponseError,
     send: impl Fn(&mut Connection) -> Result<ErrorCode, WireError>,

@@ -17,6 +17,16 @@ const SECOND_MEMBER: std::time::Duration = std::time::Duration::from_millis(300)
 
 /// The case's client joins or rejoins the group as its only member; the generation it is given.
 pub(crate) fn join(s: &mut TestContext) -> Result<u8, Stop> {
+    join_with(s, None).map(|(generation, _)| generation)
+}
+
+/// A new process joins as the group's only member, and replaces any earlier one with this instance ID.
+pub(crate) fn join_static(s: &mut TestContext, instance_id: &str) -> Result<GroupMember, Stop> {
+    s.group.replace_member(None);
+    join_with(s, Some(instance_id)).map(|(_, member)| member)
+}
+
+fn join_with(s: &mut TestContext, instance_id: Option<&str>) -> Result<(u8, GroupMember), Stop> {
     let group = s.group.id();
     let key = CoordinatorKey::Group(&group);
     let known = s.group.member().map(|member| member.member_id.clone());
@@ -25,7 +35,7 @@ pub(crate) fn join(s: &mut TestContext) -> Result<u8, Stop> {
         let response = s.retry(|router| {
             router
                 .coordinator(key)?
-                .join_group(&group, &member_id, None)
+                .join_group(&group, &member_id, instance_id)
         })?;
         if response.error == ErrorCode::NONE {
             break response.member;
@@ -50,8 +60,8 @@ pub(crate) fn join(s: &mut TestContext) -> Result<u8, Stop> {
         .map_err(|_| Stop::Unclear(format!("generation {}", member.generation_id)))?;
     s.oracle.set_generation(generation);
     s.history.joined(generation);
-    s.group.replace_member(Some(member));
-    Ok(generation)
+    s.group.replace_member(Some(member.clone()));
+    Ok((generation, member))
 }
 
 /// A second member joins, and the rebalance waits for the first.
@@ -91,7 +101,7 @@ pub(crate) fn txn_offset_commit(
     who: Identity,
     offset: u8,
 ) -> Outcome {
-    txn_offset_commit_as(s, version, who, offset, None)
+    txn_offset_commit_as(s, version, who, offset, Committer::Anonymous)
 }
 
 /// TxnOffsetCommit of the member, in a generation.
@@ -102,7 +112,57 @@ pub(crate) fn txn_offset_commit_in(
     offset: u8,
     generation: u8,
 ) -> Outcome {
-    txn_offset_commit_as(s, version, who, offset, Some(generation))
+    txn_offset_commit_as(s, version, who, offset, Committer::InGeneration(generation))
+}
+
+/// TxnOffsetCommit of a current member, in every version that has group metadata. The group must be in the transaction.
+pub(crate) fn txn_offset_commit_of(
+    s: &mut TestContext,
+    member: &GroupMember,
+    offset: u8,
+) -> Outcome {
+    let newest = if s.features.is_tv2() { 6 } else { 4 };
+    for version in s.features.supported(ApiKey::TxnOffsetCommit, 3..=newest) {
+        txn_offset_commit_as(s, version, s.me(), offset, Committer::Current(member))?;
+    }
+    Ok(())
+}
+
+/// TxnOffsetCommit of a member that has lost its partitions, in every version that has group metadata and names topics. The group
+/// must be in the transaction.
+pub(crate) fn txn_offset_commit_stale(
+    s: &mut TestContext,
+    member: &GroupMember,
+    expected: &str,
+) -> Outcome {
+    let (id, group) = (s.producers.id(), s.group.id());
+    let commit = unmodelled(s, &id, &group, member.clone());
+    let newest = if s.features.is_tv2() { 5 } else { 4 };
+    for version in s.features.supported(ApiKey::TxnOffsetCommit, 3..=newest) {
+        let key = CoordinatorKey::Group(&group);
+        let error =
+            s.retry(|router| router.coordinator(key)?.txn_offset_commit(version, &commit))?;
+        let request = format!(
+            "TxnOffsetCommit v{version} {} offset {} of a former owner",
+            pair(s.me()),
+            commit.offset
+        );
+        s.history
+            .stale_offset_commit(format!("{request} -> {error}"), commit.offset, error);
+        s.expect(&request, &error.to_string(), &[expected], "KIP-447")?;
+    }
+    Ok(())
+}
+
+/// On whose behalf an offset is committed.
+#[derive(Clone, Copy)]
+enum Committer<'a> {
+    /// The request has no group metadata.
+    Anonymous,
+    /// The classic member that the model knows.
+    InGeneration(u8),
+    /// A member that the model does not know. Its offset must be accepted whenever an anonymous one would be.
+    Current(&'a GroupMember),
 }
 
 fn txn_offset_commit_as(
@@ -110,13 +170,37 @@ fn txn_offset_commit_as(
     version: i16,
     who: Identity,
     offset: u8,
-    generation: Option<u8>,
+    committer: Committer<'_>,
 ) -> Outcome {
     s.features.require(ApiKey::TxnOffsetCommit, version)?;
     if version >= 5 && !s.features.accepts_tv2() {
         return Err(Stop::Skip(
             "TxnOffsetCommit v5 cannot add its partition at transaction.version 0".to_owned(),
         ));
+    }
+    let (generation, member, origin) = match committer {
+        Committer::Anonymous => (None, GroupMember::unknown(), String::new()),
+        Committer::InGeneration(generation) => {
+            let member = GroupMember {
+                generation_id: generation.into(),
+                ..s.group
+                    .member()
+                    .cloned()
+                    .unwrap_or_else(GroupMember::unknown)
+            };
+            (
+                Some(generation),
+                member,
+                format!(" generation {generation}"),
+            )
+        }
+        Committer::Current(member) => {
+            (None, member.clone(), " of the partition's owner".to_owned())
+        }
+    };
+    let mut by_id = None;
+    if version >= 6 {
+        by_id = Some(topic_id(s)?);
     }
     let message = Message::TxnOffsetCommit(message::TxnOffsetCommit {
         correlation: s.oracle.correlation(),
@@ -134,17 +218,8 @@ fn txn_offset_commit_as(
         },
         ghost: Ghost::NONE,
     });
-    let member = GroupMember {
-        generation_id: generation.map_or(-1, i32::from),
-        member_id: match (s.group.member(), generation) {
-            (Some(member), Some(_)) => member.member_id.clone(),
-            (Some(_) | None, _) => String::new(),
-        },
-        instance_id: None,
-    };
-    let in_generation = generation.map_or(String::new(), |it| format!(" generation {it}"));
     let request = format!(
-        "TxnOffsetCommit v{version} {} offset {offset}{in_generation}",
+        "TxnOffsetCommit v{version} {} offset {offset}{origin}",
         pair(who)
     );
     let (id, group, producer) = (s.producers.id(), s.group.id(), s.wire(who));
@@ -159,9 +234,11 @@ fn txn_offset_commit_as(
             offset: i64::from(offset),
         };
         let coordinator = router.coordinator(CoordinatorKey::Group(&group))?;
-        coordinator
-            .txn_offset_commit(version, &commit)
-            .map(Observed::error)
+        let error = match by_id {
+            Some(id) => coordinator.txn_offset_commit_by_id(&commit, id)?,
+            None => coordinator.txn_offset_commit(version, &commit)?,
+        };
+        Ok(Observed::error(error))
     })?;
     Ok(())
 }
@@ -203,7 +280,7 @@ fn unmodelled_commit(
     source: &'static str,
 ) -> Outcome {
     s.features.require(ApiKey::TxnOffsetCommit, version)?;
-    let (id, group, producer) = (s.producers.id(), s.group.id(), s.wire(s.me()));
+    let (id, group) = (s.producers.id(), s.group.id());
     let words = format!(
         "TxnOffsetCommit v{version} {} generation {} member {:?} instance {:?}",
         pair(s.me()),
@@ -211,14 +288,7 @@ fn unmodelled_commit(
         member.member_id,
         member.instance_id
     );
-    let commit = TxnOffsetCommit {
-        transactional_id: &id,
-        producer,
-        group_id: &group,
-        member,
-        partition: s.topics.partition(),
-        offset: 99,
-    };
+    let commit = unmodelled(s, &id, &group, member);
     let is_allowed = |error: ErrorCode| allowed.contains(&&*error.to_string());
     let error = s.retry_unless(is_allowed, |router| {
         let coordinator = router.coordinator(CoordinatorKey::Group(&group))?;
@@ -229,6 +299,31 @@ fn unmodelled_commit(
     })?;
     s.history.waive();
     s.expect(&words, &error.to_string(), allowed, source)
+}
+
+/// The active producer's request for an offset that no modelled request has.
+fn unmodelled<'a>(
+    s: &TestContext,
+    id: &'a str,
+    group: &'a str,
+    member: GroupMember,
+) -> TxnOffsetCommit<'a> {
+    TxnOffsetCommit {
+        transactional_id: id,
+        producer: s.wire(s.me()),
+        group_id: group,
+        member,
+        partition: s.topics.partition(),
+        offset: 99,
+    }
+}
+
+/// Commits an offset for partitions 0 and 1 outside any transaction. The model keeps only that of partition 0.
+pub(crate) fn offset_commit_both(s: &mut TestContext, first: u8, second: u8) -> Outcome {
+    s.topics.select(1);
+    offset_commit(s, second)?;
+    s.topics.select(0);
+    offset_commit(s, first)
 }
 
 /// OffsetCommit outside any transaction, without group metadata.

@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 use std::time::SystemTime;
 
+use bytes::Bytes;
 use fencepost_client::{Batch, ErrorCode, IsolationLevel, Marker, TopicPartition, timed_out};
 use fencepost_spec::error_code::ErrorCode as ModelError;
 use fencepost_spec::message::{self, Message};
@@ -13,8 +14,10 @@ use super::controller;
 use super::coordinator::on_wire;
 use crate::oracle::OUR_ROUND;
 use crate::suite::context::format::pair;
-use crate::suite::context::{Observed, Outcome, Stop, TestContext};
+use crate::suite::context::{Observed, Outcome, Stop, TestContext, is_retriable};
 
+/// Clients have up to five requests in flight, and a broker must recognize a retry of each.
+pub(crate) const MAX_IN_FLIGHT: i32 = 5;
 /// A coordinator epoch that no real coordinator reaches, and its name.
 const FAR: (i32, u8) = (1_000_000, FAR_EPOCH);
 /// The name in the model of a coordinator epoch that no real coordinator reaches.
@@ -47,6 +50,43 @@ pub(crate) fn produce_plain(
     produce_batch(s, version, who, sequence, false)
 }
 
+/// Sends as many batches as a client has in flight, from this sequence number on, before it reads their responses.
+pub(crate) fn produce_pipelined(
+    s: &mut TestContext,
+    version: i16,
+    who: Identity,
+    first: i32,
+    transactional: bool,
+) -> Outcome {
+    let version = produce_version(s, version)?;
+    let sequences = first..first + MAX_IN_FLIGHT;
+    let writes = Vec::from_iter(
+        sequences.map(|sequence| Write::new(s, version, who, sequence, transactional)),
+    );
+    let records = Vec::from_iter(writes.iter().map(|write| write.records(s)));
+    let (id, partition) = (writes[0].transactional_id(s), s.topics.partition());
+    s.note(format!("the next {MAX_IN_FLIGHT} requests are pipelined"));
+    let responses = s.reconnecting(|router| {
+        let leader = router.leader(&partition)?;
+        for records in &records {
+            leader.send_produce(version, id.as_deref(), &partition, records.clone())?;
+        }
+        let responses = records.iter().map(|_| leader.receive_produce(version));
+        responses.collect::<Result<Vec<_>, _>>()
+    })?;
+    // A retriable error is resolved by a retry, so the later responses no longer apply. Those batches are sent again too.
+    let mut is_current = true;
+    for (write, response) in writes.iter().zip(responses) {
+        let observed = Observed {
+            offset: response.base_offset,
+            ..Observed::error(response.error)
+        };
+        write.check(s, if is_current { Some(observed) } else { None })?;
+        is_current &= !is_retriable(response.error);
+    }
+    Ok(())
+}
+
 fn produce_batch(
     s: &mut TestContext,
     version: i16,
@@ -54,13 +94,19 @@ fn produce_batch(
     sequence: i32,
     transactional: bool,
 ) -> Outcome {
+    let version = produce_version(s, version)?;
+    Write::new(s, version, who, sequence, transactional).check(s, None)
+}
+
+/// The version to send. The case is skipped if the cluster has none with the same rules.
+fn produce_version(s: &TestContext, version: i16) -> Result<i16, Stop> {
     let version = s.features.require(ApiKey::Produce, version)?;
     if version >= 12 && !s.features.accepts_tv2() {
         return Err(Stop::Skip(
             "Produce v12 cannot add its partition at transaction.version 0".to_owned(),
         ));
     }
-    Write::new(s, version, who, sequence, transactional).check(s, None)
+    Ok(version)
 }
 
 /// A batch of one record, for the broker and for the model.
@@ -121,17 +167,25 @@ impl Write {
         }
     }
 
-    /// Sends the batch, unless a batched request has already returned its result. A retry is sent alone.
-    pub(crate) fn check(&self, s: &mut TestContext, mut received: Option<Observed>) -> Outcome {
-        let id = self.batch.transactional.then(|| s.producers.id());
-        // Version 13 differs only in its topic IDs.
-        let version = self.version.min(12);
+    fn transactional_id(&self, s: &TestContext) -> Option<String> {
+        self.batch.transactional.then(|| s.producers.id())
+    }
+
+    fn records(&self, s: &TestContext) -> Bytes {
         // A record that retention has deleted would look like a lost commit. A retry must have its original's timestamp.
         static CREATE_TIME: LazyLock<SystemTime> = LazyLock::new(SystemTime::now);
-        let records = match s.history.is_judged() {
+        match s.history.is_judged() {
             true => self.batch.encode_at(*CREATE_TIME),
             false => self.batch.encode(),
-        };
+        }
+    }
+
+    /// Sends the batch, unless a batched request has already returned its result. A retry is sent alone.
+    pub(crate) fn check(&self, s: &mut TestContext, mut received: Option<Observed>) -> Outcome {
+        let id = self.transactional_id(s);
+        // Version 13 differs only in its topic IDs.
+        let version = self.version.min(12);
+        let records = self.records(s);
         s.check(
             &self.description,
             &self.message,

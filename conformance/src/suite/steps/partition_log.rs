@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use fencepost_client::{BatchView, ErrorCode, IsolationLevel, read_batches};
+use fencepost_client::{BatchView, ErrorCode, IsolationLevel, TopicPartition, read_batches};
 use kafka_protocol::ResponseError::OffsetOutOfRange;
 use kafka_protocol::messages::fetch_response::PartitionData;
 
@@ -22,29 +22,29 @@ pub(crate) struct PartitionLog {
 }
 
 /// The Fetch responses of one isolation level, up to the end of the log.
-struct Fetched {
+pub(super) struct Fetched {
     high_watermark: i64,
     last_stable_offset: i64,
     /// Producer IDs and first offsets, in ascending order.
-    aborted: Vec<(i64, i64)>,
-    batches: Vec<BatchView>,
+    pub aborted: Vec<(i64, i64)>,
+    pub batches: Vec<BatchView>,
 }
 
 impl PartitionLog {
     /// Reads the active partition.
     pub(super) fn read(s: &mut TestContext) -> Result<Self, Stop> {
-        let partition = s.topics.partition();
+        let (partition, start) = (s.topics.partition(), s.topics.log_start());
         let (_, stable) = s.retry(|router| {
             let leader = router.leader(&partition)?;
             leader.latest_offset(&partition, IsolationLevel::ReadCommitted)
         })?;
-        let all = fetch_all(s, IsolationLevel::ReadUncommitted)?;
+        let all = fetch_all(s, &partition, start, IsolationLevel::ReadUncommitted)?;
         Ok(Self {
-            start: s.topics.log_start(),
+            start,
             stable,
             end: all.high_watermark,
             batches: all.batches,
-            committed: fetch_all(s, IsolationLevel::ReadCommitted)?,
+            committed: fetch_all(s, &partition, start, IsolationLevel::ReadCommitted)?,
         })
     }
 
@@ -180,15 +180,19 @@ impl PartitionLog {
     }
 }
 
-/// Fetches the active partition to its end: a broker may stop a response at any batch.
-fn fetch_all(s: &mut TestContext, level: IsolationLevel) -> Result<Fetched, Stop> {
-    let (partition, start) = (s.topics.partition(), s.topics.log_start());
+/// Fetches a partition from `start` to its end: a broker may stop a response at any batch.
+pub(super) fn fetch_all(
+    s: &mut TestContext,
+    partition: &TopicPartition,
+    start: i64,
+    level: IsolationLevel,
+) -> Result<Fetched, Stop> {
     let mut batches: Vec<BatchView> = Vec::new();
     let mut aborted = BTreeSet::new();
     for _ in 0..MAX_FETCHES {
         let from = batches.last().map_or(start, |batch| batch.last_offset + 1);
         let mut response =
-            s.retry(|router| router.leader(&partition)?.fetch(&partition, from, level))?;
+            s.retry(|router| router.leader(partition)?.fetch(partition, from, level))?;
         if response.error != ErrorCode::NONE {
             return Err(Stop::Wrong(format!("Fetch returns {}", response.error)));
         }

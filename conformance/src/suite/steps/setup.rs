@@ -25,11 +25,19 @@ pub(crate) const LAST_EPOCH: i16 = i16::MAX - 1;
 /// Creates the case's own topic.
 pub(crate) fn create_topic(s: &mut TestContext) -> Outcome {
     let name = s.topics.name().to_owned();
-    create_named_topic(s, &name)
+    if s.faults.configuration().is_some() && s.router.any()?.brokers()?.len() > 1 {
+        s.producers
+            .rename(|stem| id_on_first_broker(&mut s.router, stem))?;
+    }
+    create_named_topic(s, &name, &[])
 }
 
-/// Creates a topic with two partitions, and waits until they are led.
-pub(crate) fn create_named_topic(s: &mut TestContext, name: &str) -> Outcome {
+/// Creates a topic with two partitions, and waits until they are led. The case is skipped if the broker rejects `configs`.
+pub(crate) fn create_named_topic(
+    s: &mut TestContext,
+    name: &str,
+    configs: &[(&str, &str)],
+) -> Outcome {
     let brokers = s.reconnecting(|router| router.any()?.brokers())?;
     // To block markers, the broker that will be paused must lead the partitions.
     let configuration = s.faults.configuration();
@@ -43,11 +51,12 @@ pub(crate) fn create_named_topic(s: &mut TestContext, name: &str) -> Outcome {
         return Err(Stop::Wrong("Metadata lists no broker".to_owned()));
     };
     let error = if brokers.len() > 1 && configuration.is_some() {
-        s.producers
-            .rename(|stem| id_on_first_broker(&mut s.router, stem))?;
+        let configs = configs.iter().chain([&RETENTION]);
         s.router.any()?.create_topic(&TopicSpec {
             replicas: vec![first.id; 2],
-            configs: vec![(RETENTION.0.to_owned(), RETENTION.1.to_owned())],
+            configs: configs
+                .map(|&(key, value)| (key.to_owned(), value.to_owned()))
+                .collect(),
             ..TopicSpec::one_partition(name)
         })?
     } else if s.features.supported(ApiKey::CreateTopics, 2..=5).is_empty() {
@@ -55,8 +64,13 @@ pub(crate) fn create_named_topic(s: &mut TestContext, name: &str) -> Outcome {
         s.reconnecting(|router| router.any()?.ask_for_topic(name))?;
         ErrorCode::NONE
     } else {
-        create_with_defaults(s, name)?
+        create_with_defaults(s, name, configs)?
     };
+    if error != ErrorCode::NONE && !configs.is_empty() {
+        return Err(Stop::Skip(format!(
+            "CreateTopics with {configs:?}: {error}"
+        )));
+    }
     if error != ErrorCode::NONE {
         return Err(Stop::Unclear(format!("CreateTopics: {error}")));
     }
@@ -81,18 +95,24 @@ pub(super) fn await_leader(s: &mut TestContext, partition: &TopicPartition) -> O
 }
 
 /// Prefers the default replication factor and long retention, but a broker's policy may reject either.
-fn create_with_defaults(s: &mut TestContext, name: &str) -> Result<ErrorCode, Stop> {
-    let retention = CreatableTopicConfig::default()
-        .with_name(RETENTION.0.into())
-        .with_value(Some(RETENTION.1.into()));
+fn create_with_defaults(
+    s: &mut TestContext,
+    name: &str,
+    required: &[(&str, &str)],
+) -> Result<ErrorCode, Stop> {
+    let config = |&(key, value): &(&str, &str)| {
+        CreatableTopicConfig::default()
+            .with_name(key.to_owned().into())
+            .with_value(Some(value.to_owned().into()))
+    };
     let mut first_error = None;
-    for configs in [vec![retention], Vec::new()] {
+    for optional in [&[RETENTION][..], &[]] {
         for replication_factor in [-1, 3, 1] {
             let topic = CreatableTopic::default()
                 .with_name(TopicName(name.to_owned().into()))
                 .with_num_partitions(2)
                 .with_replication_factor(replication_factor)
-                .with_configs(configs.clone());
+                .with_configs(required.iter().chain(optional).map(config).collect());
             let request = CreateTopicsRequest::default().with_topics(vec![topic]);
             let error = administer(s, TopicAlreadyExists, |broker| {
                 let results = broker.call_within(2..=5, &request)?.topics;

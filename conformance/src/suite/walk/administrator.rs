@@ -1,20 +1,15 @@
 //! Administration between a walk's requests. The broker must have no internal step left.
 
-use fencepost_client::{CoordinatorKey, ErrorCode};
+use fencepost_client::CoordinatorKey;
 use fencepost_spec::types::Payload;
 use fencepost_storage::Random;
-use kafka_protocol::ResponseError::{GroupIdNotFound, InvalidPartitions};
+use kafka_protocol::ResponseError::GroupIdNotFound;
 use kafka_protocol::messages::ApiKey;
-use kafka_protocol::messages::DeleteRecordsRequest;
-use kafka_protocol::messages::delete_records_request::{
-    DeleteRecordsPartition, DeleteRecordsTopic,
-};
 
 use super::client::Client;
-use super::{shuffled, topic_name};
-use crate::suite::context::{Outcome, TestContext, first_error};
-use crate::suite::steps::controller::administer;
-use crate::suite::steps::group;
+use super::shuffled;
+use crate::suite::context::{Outcome, TestContext};
+use crate::suite::steps::{group, topics};
 
 pub(super) struct Administrator {
     partitions: i32,
@@ -48,12 +43,7 @@ impl Administrator {
             return Ok(());
         }
         self.partitions += 1;
-        let topic = s.topics.name().to_owned();
-        let error = administer(s, InvalidPartitions, |broker| {
-            broker.grow_topic(&topic, self.partitions)
-        })?;
-        let request = format!("CreatePartitions v3 to {}", self.partitions);
-        s.expect(&request, &error.to_string(), &["NONE"], "KIP-195")
+        topics::grow(s, self.partitions).map(drop)
     }
 }
 
@@ -70,41 +60,7 @@ fn delete_records(s: &mut TestContext, client: &mut Client, random: &mut Random)
     let Some(version) = client.version(s, ApiKey::DeleteRecords, 0..=2) else {
         return Ok(());
     };
-    let partitions = parts.iter().map(|(index, offset)| {
-        DeleteRecordsPartition::default()
-            .with_partition_index((*index).into())
-            .with_offset(*offset)
-    });
-    let topic = DeleteRecordsTopic::default()
-        .with_name(topic_name(s))
-        .with_partitions(partitions.collect());
-    let request = DeleteRecordsRequest::default()
-        .with_topics(vec![topic])
-        .with_timeout_ms(10_000);
-    let partition = s.topics.partition();
-    let (_, results) = s.retry(|router| {
-        let topics = router.leader(&partition)?.call(version, &request)?.topics;
-        let results = Vec::from_iter(topics.into_iter().flat_map(|it| it.partitions));
-        Ok((first_error(results.iter().map(|it| it.error_code)), results))
-    })?;
-    for (index, offset) in parts {
-        let result = results
-            .iter()
-            .find(|it| it.partition_index == i32::from(index));
-        s.topics.select(index);
-        s.topics.delete_below(offset);
-        let response = result.map_or("no result".to_owned(), |it| {
-            format!(
-                "{} low watermark {}",
-                ErrorCode(it.error_code),
-                it.low_watermark
-            )
-        });
-        let expected = format!("NONE low watermark {}", s.topics.log_start());
-        let request = format!("DeleteRecords v{version} partition {index} below {offset}");
-        s.expect(&request, &response, &[&expected], "KIP-107")?;
-    }
-    Ok(())
+    topics::delete_records(s, version, &parts)
 }
 
 /// Resets or deletes the group's offset, unless one is pending: the model does not order the two.

@@ -16,11 +16,10 @@ use fencepost_spec::types::TransactionVersion::{Tv1, Tv2};
 use fencepost_spec::types::*;
 use fencepost_storage::Random;
 use kafka_protocol::messages::ApiKey;
-use kafka_protocol::messages::TopicName;
 
 use super::case::{Body, Case, Level, Need, Requirement, api};
 use super::context::{Abort, Commit, Outcome, SendMode, Stop, TestContext};
-use super::steps::{broker, compare, coordinator, group, partition, setup};
+use super::steps::{broker, compare, coordinator, group, partition, setup, topic_name};
 use administrator::Administrator;
 use client::Client;
 use consumer::Consumer;
@@ -115,6 +114,7 @@ fn execute(s: &mut TestContext, seed: u64) -> Outcome {
             walk.compare(s)?;
         }
     }
+    walk.pipeline(s)?;
     setup::settle_if_busy(s)?;
     compare::all(s)?;
     walk.consumer.map_or(Ok(()), |it| it.close(s))
@@ -276,6 +276,20 @@ impl Walk {
         }
     }
 
+    /// Sends several batches without waiting for responses, in whatever state the walk has left the producer.
+    fn pipeline(&mut self, s: &mut TestContext) -> Outcome {
+        setup::settle_if_busy(s)?;
+        self.verified(s, |walk, s| {
+            let who = s.stored();
+            let first = sequence(s, who, s.topics.index(), &mut walk.random);
+            let version = match walk.produces {
+                Tv1 => walk.client.produce(s),
+                Tv2 => 12,
+            };
+            partition::produce_pipelined(s, version, who, first, true)
+        })
+    }
+
     fn commit_offset(&mut self, s: &mut TestContext, who: Identity) -> Outcome {
         let version = match self.produces {
             Tv1 => self.client.txn_offset_commit(s),
@@ -299,10 +313,6 @@ fn pick<T: Copy>(random: &mut Random, choices: &[T]) -> T {
 fn shuffled<T>(random: &mut Random, mut items: Vec<T>) -> Vec<T> {
     items.sort_by_cached_key(|_| random.number());
     items
-}
-
-fn topic_name(s: &TestContext) -> TopicName {
-    TopicName(s.topics.name().to_owned().into())
 }
 
 /// Usually the stored producer ID and epoch, otherwise a neighbouring epoch or an unassigned ID.

@@ -16,6 +16,11 @@ pub(super) const CODECS: [Compression; 5] = {
     use Compression::{Gzip, Lz4, None, Snappy, Zstd};
     [None, Gzip, Snappy, Lz4, Zstd]
 };
+/// Every record has these headers, as in applications that trace their requests.
+static HEADERS: [(Bytes, Option<Bytes>); 2] = [
+    (Bytes::from_static(b"trace"), Some(Bytes::from_static(b"1"))),
+    (Bytes::from_static(b"empty"), None),
+];
 /// One record in this many is large.
 const LARGE_EVERY: u64 = 64;
 const LARGE_BYTES: usize = 40 << 10;
@@ -64,7 +69,7 @@ impl Batch {
             transactional,
             records: self.values.clone().map(record).collect(),
         };
-        let plain = batch.encode_at(self.created);
+        let plain = batch.encode_with_headers(self.created, &HEADERS);
         let mut records = Vec::new();
         let mut encoder = KafkaCodecs::for_log().encoder(self.codec, &mut records)?;
         encoder.write_all(&plain[HEADER..])?;

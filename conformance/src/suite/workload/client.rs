@@ -35,8 +35,8 @@ pub(super) struct Run {
     /// How long a consumer may stay blocked after the last request.
     pub hang_limit: Duration,
     pub history: History,
-    /// The first response to a valid request that a real client would not have survived.
-    pub fatal_error: OnceLock<String>,
+    /// The first response that a real client would not have survived, or that has lost a part of a committed offset.
+    pub difference: OnceLock<String>,
     numbers: AtomicU64,
 }
 
@@ -47,7 +47,7 @@ impl Run {
         for suffix in ["b", "c"] {
             let name = format!("{}-{suffix}", s.topics.name());
             s.topics.add(name.clone(), false);
-            setup::create_named_topic(s, &name)?;
+            setup::create_named_topic(s, &name, &[])?;
             topics.push(name);
         }
         let partition = |index: usize| TopicPartition::new(&topics[index / 2], index as i32 % 2);
@@ -57,9 +57,9 @@ impl Run {
         if !supports(ApiKey::Fetch, 10..=12) {
             codecs.retain(|codec| *codec != Compression::Zstd);
         }
-        if supports(ApiKey::OffsetFetch, 7..=8)
+        if supports(ApiKey::OffsetFetch, 7..=7)
             && supports(ApiKey::AddOffsetsToTxn, 0..=3)
-            && supports(ApiKey::TxnOffsetCommit, 0..=4)
+            && supports(ApiKey::TxnOffsetCommit, 2..=4)
         {
             s.group.others = vec![s.group.id() + "-0", s.group.id() + "-1"];
         }
@@ -71,7 +71,7 @@ impl Run {
             retry_limit: s.outcome_limit,
             hang_limit: s.hang_limit(),
             history: History::default(),
-            fatal_error: OnceLock::new(),
+            difference: OnceLock::new(),
             numbers: AtomicU64::new(FIRST_ORDINARY_VALUE),
         })
     }
@@ -113,7 +113,7 @@ pub(super) struct Client<'a> {
     /// The broker ID of each partition's leader, once it has been looked up.
     leaders: BTreeMap<usize, i32>,
     /// The topics' IDs, as far as the broker has reported them.
-    pub topic_ids: BTreeMap<TopicName, Uuid>,
+    topic_ids: BTreeMap<TopicName, Uuid>,
 }
 
 impl<'a> Client<'a> {
@@ -145,7 +145,7 @@ impl<'a> Client<'a> {
         let is_valid = self.valid_until.is_none_or(|end| Instant::now() < end);
         if is_valid && !is_retriable(error) && !is_one_of(error, &RECOVERABLE) {
             let text = format!("a valid {request} fails with {error}, which is fatal");
-            self.run.fatal_error.get_or_init(|| text);
+            self.run.difference.get_or_init(|| text);
         }
     }
 
@@ -153,6 +153,22 @@ impl<'a> Client<'a> {
     pub(super) fn rejected(&self, request: &str, error: ErrorCode) -> Stop {
         self.check_rejection(request, error);
         Stop::Wrong(format!("{request}: {error}"))
+    }
+
+    /// Whether Metadata has returned every topic's ID.
+    pub(super) fn has_topic_ids(&self) -> bool {
+        self.topic_ids.len() == PARTITIONS / 2
+    }
+
+    /// A topic's ID, which is nil if it is unknown.
+    pub(super) fn topic_id(&self, name: &TopicName) -> Uuid {
+        self.topic_ids.get(name).copied().unwrap_or_default()
+    }
+
+    /// The topic that a response identifies by its name or, in later versions, by its ID.
+    pub(super) fn topic_name(&self, name: TopicName, id: Uuid) -> TopicName {
+        let known = self.topic_ids.iter().find(|(_, known)| **known == id);
+        known.map_or(name, |(name, _)| name.clone())
     }
 
     /// Divides the partitions into one list per leader.

@@ -16,8 +16,6 @@ use crate::suite::context::{Outcome, Stop, first_error};
 use crate::suite::steps::observe::delivered;
 
 const MAX_WAIT_MS: i32 = 200;
-/// The first version of Fetch that identifies topics by ID (KIP-516).
-const TOPIC_ID_VERSION: i16 = 13;
 /// Limits per partition. The small one holds a few batches.
 const SMALL_BYTES: i32 = 1024;
 const LARGE_BYTES: i32 = 1 << 20;
@@ -49,7 +47,7 @@ impl Session {
         let old = std::mem::replace(&mut self.partitions, wanted);
         let changed = (0..PARTITIONS).filter(|index| old.get(index) != self.partitions.get(index));
         for (name, partitions) in client.run.by_topic(&Vec::from_iter(changed)) {
-            let id = client.topic_ids.get(&name).copied().unwrap_or_default();
+            let id = client.topic_id(&name);
             let mut topic = FetchTopic::default().with_topic(name.clone());
             let mut forgotten = ForgottenTopic::default().with_topic(name);
             topic.topic_id = id;
@@ -172,12 +170,12 @@ impl Consumer {
             if !self.uses_sessions {
                 request.session_epoch = -1;
             }
+            let has_ids = client.has_topic_ids();
             let leader = client
                 .router
                 .leader(&client.run.partitions[partitions[0]])?;
-            let has_ids = client.topic_ids.len() == PARTITIONS / 2;
             let newest = if self.prefers_topic_ids && has_ids {
-                17
+                18
             } else {
                 12
             };
@@ -195,18 +193,12 @@ impl Consumer {
                 .iter()
                 .map(|topic| topic.partitions.len())
                 .sum();
-            for mut topic in response.responses {
-                if version >= TOPIC_ID_VERSION {
-                    let known = client
-                        .topic_ids
-                        .iter()
-                        .find(|(_, id)| **id == topic.topic_id);
-                    topic.topic = known.map(|(name, _)| name.clone()).unwrap_or_default();
-                }
+            for topic in response.responses {
+                let name = client.topic_name(topic.topic, topic.topic_id);
                 for data in topic.partitions {
                     let nth = errors.len();
                     errors.push(data.error_code);
-                    let index = client.run.index(&topic.topic, data.partition_index);
+                    let index = client.run.index(&name, data.partition_index);
                     if let (Some(index), 0) = (index, data.error_code) {
                         let part = format!("{api} {} ({nth} of {count})", Subject::Records(index));
                         self.receive(client, &part, index, data, is_small)?;

@@ -1,4 +1,4 @@
-//! A seeded workload with the traffic of real clients: concurrent producers, batched and compressed requests, retries, waiting
+//! A seeded workload with the traffic of real clients: concurrent producers, batched, compressed and pipelined requests, retries, waiting
 //! consumers and abandoned transactions. The model plays no part. What the clients observe is judged as a [`history`].
 //!
 //! The seed determines what each producer sends. How the clients interleave depends on the broker.
@@ -9,6 +9,7 @@ mod consumer;
 mod history;
 mod offsets;
 mod producer;
+mod writes;
 
 use std::sync::OnceLock;
 use std::thread::{self, ScopedJoinHandle};
@@ -31,6 +32,8 @@ pub(super) const AREA: &str = "workload";
 const SENTINEL_PRODUCER: u32 = 6;
 const FIRST_CONSUMER: u32 = 7;
 const ADMIN_CLIENT: u32 = 11;
+const PLAIN_PRODUCER: u32 = 12;
+const FIRST_RECORDLESS_PRODUCER: u32 = 13;
 
 /// The workload that an ID names, as in `workload/7`.
 pub(super) fn named(id: &str) -> Option<Case> {
@@ -60,7 +63,7 @@ fn execute(s: &mut TestContext, seed: u64) -> Outcome {
         s.history.add_violation(*guarantee, reason, lines);
     }
     if outcome.is_ok() {
-        // Every producer has committed, two transactions were abandoned, and all of that has been read.
+        // Every producer has committed, four transactions were abandoned, and all of that has been read.
         let mut tested = vec![NoLostCommit, NoAbortedRead, Atomicity, NoHangingTransaction];
         if !run.groups.is_empty() {
             tested.push(Offsets);
@@ -71,7 +74,7 @@ fn execute(s: &mut TestContext, seed: u64) -> Outcome {
     if let Some((_, reason, _)) = findings.first() {
         return Err(Stop::Wrong(reason.clone()));
     }
-    if let Some(error) = run.fatal_error.get() {
+    if let Some(error) = run.difference.get() {
         return Err(Stop::Wrong(error.clone()));
     }
     outcome?;
@@ -97,15 +100,26 @@ fn drive(s: &mut TestContext, run: &Run) -> Outcome {
         producer(s, 4),
         producer(s, 5),
     ];
+    let mut plain = producer(s, PLAIN_PRODUCER);
+    let mut recordless = [
+        producer(s, FIRST_RECORDLESS_PRODUCER).transactional(s, false, 0..0),
+        producer(s, FIRST_RECORDLESS_PRODUCER + 1).transactional(s, is_tv2, 2..4),
+    ];
     let mut can_commit = Vec::new();
+    let mut is_idling = false;
     consume_during(s, run, 0, || {
         thread::scope(|scope| {
-            join(
-                producers
-                    .each_mut()
-                    .map(|producer| scope.spawn(|| producer.produce())),
-            )
+            let plain = scope.spawn(|| plain.produce_without_id());
+            let others = producers
+                .each_mut()
+                .map(|producer| scope.spawn(|| producer.produce()));
+            join(others).and(join([plain]))
         })?;
+        // These come first, so that their timeouts have passed when consumers get past the next two transactions.
+        is_idling = producers[2].commit_before_idling()?;
+        for producer in &mut recordless {
+            producer.abandon_without_records()?;
+        }
         // The first two each leave a transaction open, with records and offsets.
         for producer in &mut producers[..2] {
             can_commit.push(producer.abandon()?);
@@ -119,6 +133,9 @@ fn drive(s: &mut TestContext, run: &Run) -> Outcome {
             if can_commit && !run.history.has_delivered(producer.client.txn) {
                 producer.commit_late();
             }
+        }
+        if is_idling {
+            producers[2].commit_after_idling()?;
         }
         Ok(())
     })?;

@@ -3,15 +3,28 @@
 use std::time::Instant;
 
 use fencepost_client::{CoordinatorKey, ErrorCode, Producer, WireError};
-use kafka_protocol::messages::{self, GroupId, offset_fetch_request, txn_offset_commit_request};
-use offset_fetch_request::{
-    OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
+use kafka_protocol::messages;
+use kafka_protocol::messages::txn_offset_commit_request::{
+    TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
-use txn_offset_commit_request::{TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic};
 
 use super::client::{BACKOFF, Client};
 use super::history::{Fact, PARTITIONS, Subject};
 use crate::suite::context::{Outcome, Stop, first_error};
+use crate::suite::steps::offset_query::{
+    FIRST_STABLE_VERSION, FIRST_TOPIC_ID_VERSION, FetchedOffset, OffsetQuery,
+};
+
+/// The first versions of TxnOffsetCommit that have a leader epoch, and that identify topics by ID (KIP-1319).
+const LEADER_EPOCH_VERSION: i16 = 2;
+const TOPIC_ID_VERSION: i16 = 6;
+/// An offset counts as blocked only after this many fetches, however much time has passed.
+const MIN_FETCHES: u32 = 3;
+
+/// The leader epoch and the metadata that are committed with an offset. Kafka Streams restores its stream time from the metadata.
+fn details(offset: i64) -> (i32, String) {
+    ((offset % 3) as i32, format!("metadata of {offset}"))
+}
 
 /// Adds a new offset for each of the partitions to the transaction, for every group.
 pub(super) fn commit(
@@ -37,7 +50,9 @@ pub(super) fn commit(
         let mut nth = 0;
         let count = partitions.len();
         for (name, partitions) in run.by_topic(partitions) {
-            let mut topic = TxnOffsetCommitRequestTopic::default().with_name(name);
+            let mut topic = TxnOffsetCommitRequestTopic::default()
+                .with_topic_id(client.topic_id(&name))
+                .with_name(name);
             for (index, number) in partitions {
                 let subject = Subject::Offset(group, index);
                 let offset = run.numbers(1).start as i64;
@@ -47,13 +62,21 @@ pub(super) fn commit(
                 let mut partition = TxnOffsetCommitRequestPartition::default();
                 partition.partition_index = number;
                 partition.committed_offset = offset;
+                let (leader_epoch, metadata) = details(offset);
+                partition.committed_leader_epoch = leader_epoch;
+                partition.committed_metadata = Some(metadata.into());
                 topic.partitions.push(partition);
             }
             request.topics.push(topic);
         }
+        let versions = match is_tv2 {
+            true if client.has_topic_ids() && client.txn.is_multiple_of(2) => 5..=TOPIC_ID_VERSION,
+            true => 5..=5,
+            false => LEADER_EPOCH_VERSION..=4,
+        };
         client.retry("TxnOffsetCommit", |client| {
             let coordinator = client.router.coordinator(CoordinatorKey::Group(name))?;
-            let response = coordinator.call_within(if is_tv2 { 5..=5 } else { 0..=4 }, &request)?;
+            let response = coordinator.call_within(versions.clone(), &request)?;
             let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
             Ok(first_error(
                 partitions.map(|partition| partition.error_code),
@@ -103,9 +126,11 @@ pub(super) fn find_coordinators(client: &mut Client<'_>) -> Outcome {
 /// Fetches until every offset is stable, after all transactions have ended.
 pub(super) fn await_stable(client: &mut Client<'_>) -> Outcome {
     let deadline = Instant::now() + client.run.hang_limit;
+    let mut fetches = 0;
     loop {
         // Only a request that begins after the deadline counts, however long this thread was suspended.
-        let is_last = Instant::now() >= deadline;
+        let is_last = fetches >= MIN_FETCHES && Instant::now() >= deadline;
+        fetches += 1;
         let Some(&(group, partition)) = fetch(client)?.first() else {
             return Ok(());
         };
@@ -128,74 +153,69 @@ fn fetch(client: &mut Client<'_>) -> Result<Vec<(usize, usize)>, Stop> {
         client.record(Subject::All, Fact::Fetching, String::new());
         let mut offsets = Vec::new();
         client.retry("OffsetFetch", |client| {
-            offsets = offset_fetch(client, group)?;
-            let errors = offsets.iter().map(|(_, error, _)| *error);
-            let pending = ErrorCode::UNSTABLE_OFFSET_COMMIT.0;
-            Ok(first_error(errors.filter(|code| *code != pending)))
+            let error;
+            (error, offsets) = offset_fetch(client, group)?;
+            Ok(error)
         })?;
-        for (partition, error, offset) in offsets {
-            if let (Some(partition), 0) = (partition, error) {
-                let subject = Subject::Offset(group, partition);
-                let text = format!("OffsetFetch {subject}, require_stable -> {offset}");
-                client.record(subject, Fact::Fetched { offset }, text);
-                unstable.retain(|pair| *pair != (group, partition));
+        for fetched in offsets {
+            let partition = run.index(&fetched.partition.topic, fetched.partition.partition);
+            let (Some(partition), ErrorCode::NONE) = (partition, fetched.error) else {
+                continue;
+            };
+            let (subject, offset) = (Subject::Offset(group, partition), fetched.offset);
+            let text = format!("OffsetFetch {subject}, require_stable -> {offset}");
+            let found = (fetched.leader_epoch, fetched.metadata);
+            if offset >= 0 && found != details(offset) {
+                let committed = details(offset);
+                run.difference.get_or_init(|| {
+                    format!("{text} with leader epoch and metadata {found:?}, not {committed:?}")
+                });
             }
+            client.record(subject, Fact::Fetched { offset }, text);
+            unstable.retain(|pair| *pair != (group, partition));
         }
     }
     Ok(unstable)
 }
 
-/// A partition, its error and its offset. An error of the whole group has no partition.
-type Fetched = (Option<usize>, i16, i64);
-
-fn offset_fetch(client: &mut Client<'_>, group: usize) -> Result<Vec<Fetched>, WireError> {
+/// Fetches a group's stable offsets, in any version that can.
+fn offset_fetch(
+    client: &mut Client<'_>,
+    group: usize,
+) -> Result<(ErrorCode, Vec<FetchedOffset>), WireError> {
     let run = client.run;
-    let name = &client.run.groups[group];
-    let coordinator = client.router.coordinator(CoordinatorKey::Group(name))?;
-    let version = coordinator.version::<messages::OffsetFetchRequest>(7..=8)?;
-    let mut request = messages::OffsetFetchRequest::default().with_require_stable(true);
-    let topics = run.by_topic(&Vec::from_iter(0..PARTITIONS)).into_keys();
-    if version == 7 {
-        let topic = OffsetFetchRequestTopic::default().with_partition_indexes(vec![0, 1]);
-        request.group_id = GroupId(name.clone().into());
-        request.topics = Some(topics.map(|name| topic.clone().with_name(name)).collect());
-    } else {
-        // The request names both groups. The other one may have another coordinator, so its results are ignored.
-        let topic = OffsetFetchRequestTopics::default().with_partition_indexes(vec![0, 1]);
-        let mut group = OffsetFetchRequestGroup::default();
-        group.topics = Some(topics.map(|name| topic.clone().with_name(name)).collect());
-        for name in &run.groups {
-            group.group_id = GroupId(name.clone().into());
-            request.groups.push(group.clone());
-        }
+    let names = run.by_topic(&Vec::from_iter(0..PARTITIONS)).into_keys();
+    let query = OffsetQuery {
+        group: &run.groups[group],
+        batch: &run.groups,
+        topics: names
+            .map(|name| (name.clone(), client.topic_id(&name)))
+            .collect(),
+        is_for_all: false,
+        require_stable: true,
+        member: None,
+    };
+    // The number of fetches depends on the broker, so the version must not take one of the producer's random numbers.
+    let mut newest = FIRST_STABLE_VERSION + (client.txn % 4) as i16;
+    if !client.has_topic_ids() {
+        newest = newest.min(FIRST_TOPIC_ID_VERSION - 1);
     }
-    let mut response = coordinator.call(version, &request)?;
-    let mut results = vec![(None, response.error_code, -1)];
-    for topic in &response.topics {
-        for entry in &topic.partitions {
-            let partition = run.index(&topic.name, entry.partition_index);
-            results.push((partition, entry.error_code, entry.committed_offset));
-        }
-    }
-    response
-        .groups
-        .retain(|group| group.group_id.as_str() == name);
-    results.extend(
-        response
-            .groups
-            .iter()
-            .map(|group| (None, group.error_code, -1)),
-    );
-    for topic in response.groups.iter().flat_map(|group| &group.topics) {
-        for entry in &topic.partitions {
-            let partition = run.index(&topic.name, entry.partition_index);
-            results.push((partition, entry.error_code, entry.committed_offset));
-        }
+    let coordinator = client
+        .router
+        .coordinator(CoordinatorKey::Group(query.group))?;
+    let version =
+        coordinator.version::<messages::OffsetFetchRequest>(FIRST_STABLE_VERSION..=newest)?;
+    let (error, offsets) = query.send(coordinator, version)?;
+    if error != ErrorCode::GROUP_ID_NOT_FOUND {
+        return Ok((error, offsets));
     }
     // For a new group, kfake returns this error where Kafka returns no offsets.
-    let unknown = ErrorCode::GROUP_ID_NOT_FOUND.0;
-    if results.iter().any(|(_, error, _)| *error == unknown) {
-        return Ok((0..PARTITIONS).map(|index| (Some(index), 0, -1)).collect());
-    }
-    Ok(results)
+    let absent = run.partitions.iter().map(|partition| FetchedOffset {
+        partition: partition.clone(),
+        error: ErrorCode::NONE,
+        offset: -1,
+        leader_epoch: -1,
+        metadata: String::new(),
+    });
+    Ok((ErrorCode::NONE, absent.collect()))
 }

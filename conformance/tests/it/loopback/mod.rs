@@ -2,6 +2,8 @@
 //! crashes the broker.
 
 mod bad_responses;
+mod client_features;
+mod coverage;
 mod faults;
 mod hostile;
 mod journal;

@@ -242,10 +242,11 @@ fn a_request_that_was_applied_despite_its_error_may_be_applied_twice() {
         });
     };
     let applies_twice: Layer = |hop| {
-        hop.on::<InitProducerIdRequest>(|request, send| match send(&request) {
-            response if response.error_code == 0 => send(&request),
-            response => response,
-        })
+        hop.on::<InitProducerIdRequest>(|request, send| {
+            // A coordinator's error while it loads would excuse the higher epoch.
+            while send(&request).error_code != 0 {}
+            send(&request)
+        });
     };
     for (layer, code) in [(fails_first, 0), (applies_twice, 1)] {
         let found = assessed(V2, vec![layer], &["init/01"], 30);

@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::io;
 use std::net::{SocketAddr, TcpStream};
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use std::time::Duration;
 
 use fencepost_harness::relay;
 use kafka_protocol::messages::{ApiKey, RequestHeader, ResponseHeader};
@@ -109,6 +110,20 @@ impl Hop<'_> {
         ApiKey::try_from(i16::from_be_bytes([self.request[0], self.request[1]])).unwrap()
     }
 
+    pub(super) fn version(&self) -> i16 {
+        i16::from_be_bytes([self.request[2], self.request[3]])
+    }
+
+    /// The request, if it has this type.
+    pub(super) fn decode<R: Request>(&self) -> Option<R> {
+        if self.key() as i16 != R::KEY {
+            return None;
+        }
+        let mut body = self.request;
+        RequestHeader::decode(&mut body, R::header_version(self.version())).unwrap();
+        Some(R::decode(&mut body, self.version()).unwrap())
+    }
+
     /// Selects every `n`th request of a connection, by its correlation ID.
     pub(super) fn is_nth(&self, n: u8) -> bool {
         self.request[7].is_multiple_of(n)
@@ -131,6 +146,36 @@ pub(super) fn layered(broker: SocketAddr, layers: Vec<Layer>) -> SocketAddr {
         }
     };
     relay::listen(serve).expect("a free port of 127.0.0.1")
+}
+
+/// A proxy that swaps each Produce request with the next, if the client sends that without waiting for a response.
+pub(super) fn swapping(broker: SocketAddr) -> SocketAddr {
+    /// Every Produce request that is not pipelined is delayed by this long.
+    const WAIT: Duration = Duration::from_millis(30);
+    let serve = move |client: TcpStream| -> io::Result<()> {
+        let server = TcpStream::connect(broker)?;
+        client.set_nodelay(true)?;
+        loop {
+            let mut requests = vec![relay::read_frame(&client)?];
+            client.set_read_timeout(Some(WAIT))?;
+            let is_produce = requests[0].starts_with(&(ApiKey::Produce as i16).to_be_bytes());
+            let is_pipelined = is_produce && client.peek(&mut [0]).is_ok();
+            client.set_read_timeout(None)?;
+            if is_pipelined {
+                requests.insert(0, relay::read_frame(&client)?);
+            }
+            let responses = Vec::from_iter(
+                requests
+                    .iter()
+                    .map(|request| forward(&[], &server, request)),
+            );
+            for mut response in responses.into_iter().rev() {
+                rename(&mut response, broker, client.local_addr()?);
+                relay::write_frame(&client, &response)?;
+            }
+        }
+    };
+    relay::listen(move |client| drop(serve(client))).expect("a free port of 127.0.0.1")
 }
 
 fn forward(layers: &[Layer], server: &TcpStream, request: &[u8]) -> Vec<u8> {

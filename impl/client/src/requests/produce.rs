@@ -44,6 +44,21 @@ impl Connection {
         partition: &TopicPartition,
         records: Bytes,
     ) -> Result<ProduceResponse, WireError> {
+        self.send_produce(version, id, partition, records)?;
+        self.receive_produce(version)
+    }
+
+    /// Sends an encoded batch without waiting for the response, which [`Connection::receive_produce`] reads.
+    ///
+    /// # Errors
+    /// As [`Connection::put`]; [`WireError::Unencodable`] for v13 and later.
+    pub fn send_produce(
+        &mut self,
+        version: i16,
+        id: Option<&str>,
+        partition: &TopicPartition,
+        records: Bytes,
+    ) -> Result<(), WireError> {
         if version > 12 {
             return Err(WireError::Unencodable("Produce by topic ID".to_owned()));
         }
@@ -58,7 +73,15 @@ impl Connection {
             .with_acks(-1)
             .with_timeout_ms(10_000)
             .with_topic_data(vec![topic]);
-        let topic = only(self.call(version, &request)?.responses, "topics")?;
+        self.put(version, &request)
+    }
+
+    /// Waits for the response to the oldest Produce request.
+    ///
+    /// # Errors
+    /// As [`Connection::take`].
+    pub fn receive_produce(&mut self, version: i16) -> Result<ProduceResponse, WireError> {
+        let topic = only(self.take::<ProduceRequest>(version)?.responses, "topics")?;
         let response = only(topic.partition_responses, "partitions")?;
         Ok(ProduceResponse {
             error: ErrorCode(response.error_code),

@@ -1,23 +1,25 @@
 //! A transactional or idempotent producer.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::{Duration, Instant, SystemTime};
 
 use fencepost::batch::Compression;
 use fencepost_client::TransactionResult::{self, Abort, Commit};
-use fencepost_client::{self as wire, CoordinatorKey, ErrorCode, InitProducerId, WireError};
+use fencepost_client::{self as wire, CoordinatorKey, ErrorCode, InitProducerId};
 use fencepost_simulation::history::Kind;
-use kafka_protocol::ResponseError;
-use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
-use kafka_protocol::messages::{self, ProduceRequest, TransactionalId};
+use kafka_protocol::messages;
 
 use super::batches::Batch;
 use super::client::Client;
-use super::history::{ABANDONED_TEXT, Fact, PARTITIONS, Subject, sentinel};
+use super::history::{Fact, PARTITIONS, Subject, sentinel};
 use super::offsets;
-use crate::suite::context::{Outcome, Stop, TestContext, first_error, is_one_of};
+use super::writes::{self, Request, Sender};
+use crate::suite::context::{Outcome, Stop, TestContext, first_error};
 use crate::suite::steps::coordinator::DEFAULT_TIMEOUT_MS;
+use crate::suite::steps::partition::MAX_IN_FLIGHT;
+
+mod timeouts;
 
 /// Each producer takes these in turn. `None` is a crash, after which the successor's InitProducerId aborts. An idempotent
 /// producer bumps its epoch in place of an abort.
@@ -28,28 +30,9 @@ const ENDINGS: [Option<TransactionResult>; 8] = {
 };
 /// A producer gives up if none of this many transactions commits.
 const MAX_TRANSACTIONS: usize = 40;
-const ABANDONED_TIMEOUT_MS: i32 = 3000;
-/// Clients have up to five requests in flight, and a broker must recognize a retry of each.
-const MAX_IN_FLIGHT: u64 = 5;
 const MAX_RECORDS: u64 = 16;
 /// The size of the batches that cross an idempotent producer's boundaries.
 const BOUNDARY_RECORDS: u64 = 3;
-/// What brokers return for a codec that they lack.
-const LACKS_CODEC: [ResponseError; 5] = [
-    ResponseError::UnknownServerError,
-    ResponseError::CorruptMessage,
-    ResponseError::UnsupportedForMessageFormat,
-    ResponseError::UnsupportedCompressionType,
-    ResponseError::InvalidRecord,
-];
-
-/// Any retriable error makes [`Client::retry`] send the pending batches again.
-const RESEND: ErrorCode = ErrorCode::NETWORK_EXCEPTION;
-/// An offset that no log reaches.
-const BEYOND_LOG: i64 = i64::MAX / 2;
-
-/// The batches of one Produce request, by partition.
-type Request = BTreeMap<usize, Batch>;
 
 pub(super) struct Producer<'a> {
     pub client: Client<'a>,
@@ -62,6 +45,8 @@ pub(super) struct Producer<'a> {
     /// The transaction timeout of `identity`.
     timeout: Duration,
     sequences: [i32; PARTITIONS],
+    /// The producer IDs and partitions of its acknowledged batches.
+    written: BTreeSet<(i64, usize)>,
 }
 
 impl<'a> Producer<'a> {
@@ -74,6 +59,7 @@ impl<'a> Producer<'a> {
             identity: wire::Producer::NONE,
             timeout: Duration::ZERO,
             sequences: [0; PARTITIONS],
+            written: BTreeSet::new(),
         }
     }
 
@@ -103,6 +89,13 @@ impl<'a> Producer<'a> {
             }
         }
         self.init(DEFAULT_TIMEOUT_MS)?;
+        // Under TV2, only a write adds a partition.
+        if self.id.is_some() && !self.is_tv2 {
+            match self.transact_without_records() {
+                Err(Stop::Wrong(_)) => self.init(DEFAULT_TIMEOUT_MS)?,
+                other => other?,
+            }
+        }
         let deadline = Instant::now() + self.client.run.retry_limit / 3;
         let first = self.client.random.below(ENDINGS.len() as u64) as usize;
         let mut has_committed = false;
@@ -176,27 +169,33 @@ impl<'a> Producer<'a> {
         }
     }
 
-    /// Leaves a transaction to time out. Returns whether all of its writes were acknowledged.
-    pub(super) fn abandon(&mut self) -> Result<bool, Stop> {
-        self.init(ABANDONED_TIMEOUT_MS)?;
-        let written = self.write();
-        self.record_end(Kind::Fail, ABANDONED_TEXT);
-        match written {
-            Ok(()) => Ok(true),
-            // On a slow broker, the timeout can expire between two writes.
-            Err(Stop::Wrong(_)) if self.client.run.history.has_written(self.client.txn) => {
-                Ok(false)
-            }
-            Err(stop) => Err(Stop::Unclear(stop.reason())),
+    /// Ends two transactions that have added partitions but written nothing, as when a producer fails before its first batch.
+    fn transact_without_records(&mut self) -> Outcome {
+        for result in [Abort, Commit] {
+            self.begin();
+            self.add_partitions(Vec::from_iter(0..PARTITIONS))?;
+            self.end_txn(self.identity, result)?;
         }
+        Ok(())
     }
 
-    /// Tries to commit the abandoned transaction. If the broker acknowledges that, it owes the records.
-    pub(super) fn commit_late(&mut self) {
-        self.client.valid_until = Some(Instant::now());
-        if self.end_txn(self.identity, Commit).is_ok() {
-            self.record_end(Kind::Ok, "EndTxn Commit -> NONE");
+    /// Writes batches that have no producer ID, between those of the other producers. They are never retried, because a broker
+    /// could not recognize the retry.
+    pub(super) fn produce_without_id(&mut self) -> Outcome {
+        let sender = Sender {
+            id: None,
+            is_tv2: false,
+        };
+        for _ in 0..ENDINGS.len() {
+            self.begin();
+            let mut request = self.request();
+            request.values_mut().for_each(|batch| batch.sequence = -1);
+            let written = writes::pipeline(&mut self.client, sender, &mut [request]);
+            self.record_end(Kind::Ok, "");
+            written?;
+            self.pause();
         }
+        Ok(())
     }
 
     /// Appends a last record to each partition, by the simplest request.
@@ -244,27 +243,44 @@ impl<'a> Producer<'a> {
         ended
     }
 
-    /// Begins a transaction, and writes its records and offsets.
-    fn write(&mut self) -> Outcome {
+    /// Numbers the next transaction, and starts its timeout.
+    fn begin(&mut self) {
         self.client.txn = self.client.run.numbers(1).start;
         // Only a transaction can time out.
         self.client.valid_until = None;
         if self.id.is_some() {
             self.client.valid_until = Some(Instant::now() + self.timeout);
         }
+    }
+
+    /// On a fast broker, transactions would rarely overlap without pauses.
+    fn pause(&mut self) {
+        std::thread::sleep(Duration::from_millis(self.client.random.below(10)));
+    }
+
+    /// Begins a transaction, and writes its records and offsets.
+    fn write(&mut self) -> Outcome {
+        self.begin();
+        let count = 1 + self.client.random.below(MAX_IN_FLIGHT as u64) as usize;
+        let in_flight = Vec::from_iter((0..count).map(|_| self.request()));
+        let at_once = if self.client.random.chance(70) {
+            count
+        } else {
+            1
+        };
         let mut added = BTreeSet::new();
-        let mut in_flight = Vec::new();
-        for _ in 0..=self.client.random.below(MAX_IN_FLIGHT) {
-            let request = self.request();
-            let new = request
-                .keys()
-                .copied()
-                .filter(|partition| added.insert(*partition));
-            self.add_partitions(new.collect())?;
-            self.send(request.clone(), "Produce")?;
-            in_flight.push(request);
-            // On a fast broker, transactions would otherwise rarely overlap.
-            std::thread::sleep(Duration::from_millis(self.client.random.below(10)));
+        for requests in in_flight.chunks(at_once) {
+            let partitions = requests.iter().flat_map(Request::keys).copied();
+            self.add_partitions(
+                partitions
+                    .filter(|partition| added.insert(*partition))
+                    .collect(),
+            )?;
+            match requests {
+                [only] => self.send(only.clone(), "Produce")?,
+                _ => self.send_pipelined(requests)?,
+            }
+            self.pause();
         }
         // As if the connection had closed before any of the responses arrived.
         if self.client.random.chance(50) {
@@ -273,6 +289,10 @@ impl<'a> Producer<'a> {
                 self.send(request, "Produce again")?;
             }
         }
+        self.commit_offsets()
+    }
+
+    fn commit_offsets(&mut self) -> Outcome {
         if self.inputs.is_empty() {
             return Ok(());
         }
@@ -309,65 +329,44 @@ impl<'a> Producer<'a> {
     }
 
     /// Sends the batches until each is acknowledged.
-    fn send(&mut self, mut pending: Request, api: &str) -> Outcome {
-        let id = self.id.as_deref();
-        let is_tv2 = self.is_tv2;
-        let mut outcome = Ok(());
-        self.client.retry(api, |client| {
-            let mut errors = Vec::new();
-            for partitions in client.by_leader(pending.keys().copied())? {
-                let responses = produce(client, id, is_tv2, &partitions, &pending);
-                for (nth, &partition) in (1..).zip(&partitions) {
-                    let response = responses.as_ref().ok().and_then(|all| all.get(&partition));
-                    let (error, base) = response
-                        .copied()
-                        .unwrap_or((ErrorCode::NETWORK_EXCEPTION, None));
-                    let mut batch = pending[&partition].clone();
-                    let is_acknowledged =
-                        [ErrorCode::NONE, ErrorCode::DUPLICATE_SEQUENCE_NUMBER].contains(&error);
-                    let subject = Subject::Records(partition);
-                    let part = format!("{api} {subject} ({nth} of {})", partitions.len());
-                    for (value, nth) in batch.values.clone().zip(0..) {
-                        let position =
-                            base.map_or("no offset".to_owned(), |first| format!("{}", first + nth));
-                        let text =
-                            format!("{part}, record {value} {batch} -> {error} at {position}");
-                        // A record without an offset must not seem to have taken another's place.
-                        let offset = base.map_or(BEYOND_LOG + value as i64, |first| first + nth);
-                        let offset = is_acknowledged.then_some(offset);
-                        client.record(subject, Fact::Sent { value, offset }, text);
-                    }
-                    let may_lack_codec = is_one_of(error, &LACKS_CODEC) || responses.is_err();
-                    if is_acknowledged {
-                        pending.remove(&partition);
-                        continue;
-                    }
-                    let request = format!("{api} {}", batch.numbering());
-                    if error == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
-                        && id.is_none()
-                        && outcome.is_ok()
-                        && batch.producer.epoch < i16::MAX
-                    {
-                        // The broker denies having the batch, so Kafka's producer sends it again under a new epoch (KIP-360).
-                        batch.producer.epoch += 1;
-                        batch.sequence = 0;
-                        outcome = Err(client.rejected(&request, error));
-                        errors.push(RESEND.0);
-                    } else if batch.codec != Compression::None && may_lack_codec {
-                        // Compression is optional, so the batch is sent again without it.
-                        batch.codec = Compression::None;
-                        errors.push(RESEND.0);
-                    } else {
-                        client.check_rejection(&request, error);
-                        errors.push(error.0);
-                    }
-                    pending.insert(partition, batch);
-                }
-                responses?;
-            }
-            Ok(first_error(errors))
-        })?;
-        outcome
+    fn send(&mut self, request: Request, api: &str) -> Outcome {
+        let sender = Sender {
+            id: self.id.as_deref(),
+            is_tv2: self.is_tv2,
+        };
+        let targets = Vec::from_iter(
+            request
+                .keys()
+                .map(|partition| (self.identity.id, *partition)),
+        );
+        writes::send(&mut self.client, sender, request, api)?;
+        self.written.extend(targets);
+        Ok(())
+    }
+
+    /// Sends the requests without waiting for responses, and then retries the batches that have failed, in order.
+    fn send_pipelined(&mut self, mut requests: &[Request]) -> Outcome {
+        // A partition accepts any first sequence number from a producer that it does not know. If it rejected the first batch with
+        // a retriable error, the second would take its place, and the broker would be accused of the protocol's defect.
+        while let [first, rest @ ..] = requests
+            && requests
+                .iter()
+                .flat_map(Request::keys)
+                .any(|partition| !self.written.contains(&(self.identity.id, *partition)))
+        {
+            self.send(first.clone(), "Produce")?;
+            requests = rest;
+        }
+        let sender = Sender {
+            id: self.id.as_deref(),
+            is_tv2: self.is_tv2,
+        };
+        let mut pending = requests.to_vec();
+        writes::pipeline(&mut self.client, sender, &mut pending)?;
+        pending.retain(|request| !request.is_empty());
+        pending
+            .into_iter()
+            .try_for_each(|request| self.send(request, "Produce again"))
     }
 
     fn init(&mut self, timeout_ms: i32) -> Outcome {
@@ -428,42 +427,4 @@ impl<'a> Producer<'a> {
         let fact = Fact::Ended { kind, is_atomic };
         self.client.record(Subject::All, fact, text.to_owned());
     }
-}
-
-/// Sends one leader its batches. Returns each partition's error, and its base offset if it has one.
-fn produce(
-    client: &mut Client<'_>,
-    id: Option<&str>,
-    is_tv2: bool,
-    partitions: &[usize],
-    batches: &Request,
-) -> Result<BTreeMap<usize, (ErrorCode, Option<i64>)>, WireError> {
-    let run = client.run;
-    let mut request = ProduceRequest::default().with_acks(-1);
-    request.timeout_ms = 10_000;
-    request.transactional_id = id.map(|id| TransactionalId(id.to_owned().into()));
-    for (name, partitions) in run.by_topic(partitions) {
-        let mut topic = TopicProduceData::default().with_name(name);
-        for (index, number) in partitions {
-            let mut data = PartitionProduceData::default().with_index(number);
-            data.records = Some(batches[&index].encode(index, id.is_some())?);
-            topic.partition_data.push(data);
-        }
-        request.topic_data.push(topic);
-    }
-    let leader = client.router.leader(&run.partitions[partitions[0]])?;
-    let newest = if is_tv2 { 12 } else { 11 };
-    let mut results = BTreeMap::new();
-    for topic in leader.call_within(3..=newest, &request)?.responses {
-        for response in topic.partition_responses {
-            if let Some(index) = run.index(&topic.name, response.index) {
-                let mut base = None;
-                if (0..BEYOND_LOG).contains(&response.base_offset) {
-                    base = Some(response.base_offset);
-                }
-                results.insert(index, (ErrorCode(response.error_code), base));
-            }
-        }
-    }
-    Ok(results)
 }
