@@ -25,7 +25,7 @@ pub(crate) enum ConformProfile {
 #[command(mut_args = help::grouped(&[
     ("Compare our state machines with the model", "scenario rules profile traces verbose"),
     ("Compare Kafka's coordinator with the model", "kafka-classes rule"),
-    ("Test a broker over the wire", "bootstrap command-config kafka serve transaction-version probe"),
+    ("Test a broker over the wire", "bootstrap command-config restart kafka serve transaction-version probe"),
     ("Select a broker's cases", "walk seed parallel level list"),
     ("A broker's verdict and reports", "known-failures write-known-failures guarantees report"),
 ]))]
@@ -70,6 +70,9 @@ pub(crate) struct Conform {
     /// TLS and SASL.
     #[command(flatten)]
     pub client: ClientArgs,
+    /// With --bootstrap: also run the recovery cases. This shell command must kill that broker, start it again on its data, and exit.
+    #[arg(long, value_name = "COMMAND", requires = "bootstrap", conflicts_with_all = ["kafka", "serve", "list", "probe", "kafka_classes"])]
+    pub restart: Option<String>,
     /// Start Apache Kafka (needs Java and Maven) and test it: one-node, two-brokers or replicated-log.
     #[arg(long, value_name = "CONFIGURATION", value_parser = configuration, group = "broker",
           conflicts_with_all = ["bootstrap", "list", "probe"])]

@@ -7,7 +7,7 @@ use fencepost_admin::check_sasl_is_not_required;
 use fencepost_client::{ApiVersionsResponse, Connection, Endpoint};
 use fencepost_conformance::suite::{
     self as cases, Assessment, CaseResult, Configuration, Format, KnownFailures, Level,
-    ManagedBroker, Options, Report, SuiteError, Walks,
+    ManagedBroker, Options, Report, RestartCommand, SuiteError, Walks,
 };
 use fencepost_model::args::RulesArg;
 use fencepost_model::exit::{Exit, Failure};
@@ -16,11 +16,14 @@ use fencepost_model::{input, interrupt, progress, traces};
 use std::env;
 use std::fmt::Write;
 use std::path::Path;
+use std::time::Duration;
 
 /// The default number of concurrent random walks.
 const WALKS_AT_ONCE: usize = 4;
 /// The default `transaction.version` of a broker that the suite starts.
 const TRANSACTION_VERSION: i16 = 2;
+/// What `--restart` adds to the run's time limit: two minutes for each of its cases.
+const TIME_FOR_RESTARTS: Duration = Duration::from_mins(20);
 
 /// Lists the cases.
 pub(crate) fn list(args: &Conform, json: bool) -> Result<Exit, Failure> {
@@ -170,6 +173,7 @@ fn options(args: &Conform, broker: Option<ManagedBroker>) -> Result<Options, Fai
         level: args.level,
         known_failures,
         judge: broker,
+        restart: args.restart.clone().map(RestartCommand),
         walks: Walks {
             steps: args.walk.map_or(0, |steps| steps as usize),
             seed: args.seed,
@@ -177,6 +181,9 @@ fn options(args: &Conform, broker: Option<ManagedBroker>) -> Result<Options, Fai
         },
         ..Options::default()
     };
+    if options.restart.is_some() {
+        options.total_limit += TIME_FOR_RESTARTS;
+    }
     if let Some(shard) = args.shard {
         options.globs = shard.select(cases::assessed_ids(&options).map_err(failure)?)?;
     }

@@ -1,8 +1,12 @@
-//! The suite starts the broker itself, so it can inject faults that no client can, and skips no case.
+//! The wire suite on a broker process, which the suite or a command restarts.
+
+use std::process::Command;
+use std::time::Duration;
 
 use fencepost_conformance::suite::{CaseResult, Options, run_on_program};
 use fencepost_tests::cpu;
 use fencepost_tests::program::program;
+use fencepost_tests::serve::restartable;
 
 use crate::passing_report;
 
@@ -44,4 +48,56 @@ fn cases_that_crash_the_broker_or_block_its_log_pass() {
         assert!(report.ok, "{}\n{bad}", report.summary());
         assert_eq!(report.skipped, 0, "{}", report.summary());
     }
+}
+
+/// The command asks this test to restart the broker, so that the test owns every process.
+#[test]
+fn a_command_restarts_an_external_broker() {
+    let _cores = cpu::reserve(1);
+    let check_often = "transaction.abort.timed.out.transaction.cleanup.interval.ms=200";
+    let mut broker = restartable(&["--set", check_often]);
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let request = folder.path().join("restart");
+    let command = format!(
+        "cd '{}'; touch restart; while [ -e restart ]; do sleep 0.02; done",
+        folder.path().display()
+    );
+    let cases = [
+        "parts/24",
+        "seq/24",
+        "offsets/22",
+        "fence/14",
+        "end/37",
+        "end/38",
+    ];
+    let mut conform = Command::new(program());
+    conform
+        .args([
+            "conform",
+            "--json",
+            "--bootstrap",
+            &broker.address().to_string(),
+            "--restart",
+            &command,
+        ])
+        .args(cases);
+    let run = std::thread::spawn(move || conform.output().expect("the program starts"));
+    let mut restarts = 0;
+    while !run.is_finished() {
+        if !request.exists() {
+            std::thread::sleep(Duration::from_millis(20));
+            continue;
+        }
+        broker.kill().expect("the broker is running");
+        broker.restart().expect("the broker starts again");
+        std::fs::remove_file(&request).expect("the command has created it");
+        restarts += 1;
+    }
+    let output = run.join().expect("no panic");
+    let report: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    assert!(output.status.success(), "{report}");
+    assert_eq!(
+        (&report["passed"], restarts),
+        (&cases.len().into(), cases.len())
+    );
 }

@@ -100,6 +100,8 @@ pub enum Need {
     SecondBroker,
     /// A broker that we started in this configuration, and may pause or restart.
     Judge(Configuration),
+    /// A broker that we started as one node, or that a command restarts.
+    Restart,
 }
 
 /// The need for one version of a request, as in `api!(EndTxn, 5)`.
@@ -120,6 +122,9 @@ impl std::fmt::Display for Need {
             Self::Api { name, version, .. } => write!(f, "{name} v{version}"),
             Self::TransactionVersion(level) => write!(f, "transaction.version {level}"),
             Self::SecondBroker => f.write_str("a second broker"),
+            Self::Restart => {
+                f.write_str("a way to restart it (--restart, --serve, --kafka one-node)")
+            }
             Self::Judge(configuration) => {
                 let kafka = configuration.name();
                 write!(
@@ -180,6 +185,11 @@ pub struct Case {
 }
 
 impl Case {
+    /// Whether it kills and restarts the broker.
+    pub(super) fn restarts(&self) -> bool {
+        self.needs.contains(&Need::Restart)
+    }
+
     /// The part of the ID before the slash.
     #[must_use]
     pub fn area(&self) -> &'static str {

@@ -27,6 +27,7 @@ mod prefix;
 mod probe;
 mod program;
 mod report;
+mod restart_command;
 mod result;
 mod run_case;
 mod runner;
@@ -56,6 +57,7 @@ pub use probe::{
 };
 pub use program::{assess_program, run_on_program};
 pub use report::{Format, UnknownFormat};
+pub use restart_command::RestartCommand;
 pub use result::{Assessment, CaseResult, Report, Verdict};
 pub use runner::{
     Options, assess, assessed_ids, other_levels, run, run_concurrently, run_on, selected_ids,
@@ -66,12 +68,13 @@ pub use walk::Walks;
 #[doc(hidden)]
 pub use {leftovers::leftovers_at_exit, observation::Observation, trace_replay::observe_replay};
 
-/// The fixed cases in order: handwritten ones, the tour, then those that restart the broker.
+/// The fixed cases in order: handwritten ones, the tour, then those that pause or restart the broker.
 #[must_use]
 pub fn all() -> Vec<Case> {
     let mut cases = cases::all();
     cases.extend(tour::cases());
     cases.extend(cases::broker_faults::CASES);
+    cases.extend(cases::restart::CASES);
     cases
 }
 

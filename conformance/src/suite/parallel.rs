@@ -14,7 +14,7 @@ use super::walk::{self, Walks};
 /// (docs/results/kafka-violations.md).
 fn is_alone(case: &Case) -> bool {
     case.needs.iter().any(|need| match need {
-        Need::Judge(_) | Need::SecondBroker => true,
+        Need::Judge(_) | Need::Restart | Need::SecondBroker => true,
         Need::Api { key, version, .. } => matches!(
             (ApiKey::try_from(*key), version),
             (Ok(ApiKey::Produce), ..=10) | (Ok(ApiKey::TxnOffsetCommit), ..=3)

@@ -174,7 +174,7 @@ impl Found {
         let second = Need::SecondBroker;
         let alone = self.brokers < 2 && case.needs.contains(&second);
         let of_two_phase = case.level == Level::TwoPhase;
-        lacks(case, &self.answer, None)
+        lacks(case, &self.answer, None, false)
             .or(alone.then_some(second))
             .map(|need| need.to_string())
             .or_else(|| self.no_two_phase.filter(|_| of_two_phase).map(needed))
@@ -253,12 +253,14 @@ pub(super) fn lacks(
     case: &Case,
     response: &ApiVersionsResponse,
     managed: Option<Configuration>,
+    has_restart_command: bool,
 ) -> Option<Need> {
     case.needs.iter().copied().find(|need| match need {
         Need::Api { key, version, .. } => lacks_request(response, *key, *version),
         Need::TransactionVersion(level) => response.transaction_version() < *level,
         // Only the case itself can see how many brokers there are, and skips where there is one.
         Need::SecondBroker => false,
+        Need::Restart => !has_restart_command && managed != Some(Configuration::OneNode),
         Need::Judge(configuration) => managed != Some(*configuration),
     })
 }

@@ -88,7 +88,7 @@ pub fn assess_program(
 fn required_configuration(case: &Case) -> Configuration {
     let needed = case.needs.iter().find_map(|need| match need {
         Need::Judge(configuration) => Some(*configuration),
-        Need::SecondBroker | Need::Api { .. } | Need::TransactionVersion(_) => None,
+        Need::Restart | Need::SecondBroker | Need::Api { .. } | Need::TransactionVersion(_) => None,
     });
     needed.unwrap_or(Configuration::OneNode)
 }

@@ -109,6 +109,12 @@ fn judge(
     {
         verdicts.could_not_read(case.id, stop.clone().reason());
     }
+    // The same holds for a recovery, which a failed restart has not tested.
+    if let Some(stop @ (Stop::Unclear(_) | Stop::ResponseFailure(_))) = stop
+        && case.restarts()
+    {
+        verdicts.could_not_read(case.id, stop.clone().reason());
+    }
     let violation = s.history.report(case.id, overdue, verdicts);
     if violation.is_some() && !is_listed {
         verdicts.add_unlisted_violation();
@@ -149,7 +155,7 @@ fn run_once(case: Case, is_listed: bool, setting: &RunConfig, time: Duration) ->
         Level::Slow => (20, false),
         Level::Fault if case.area() == "epoch" => (20, false),
         // A restart can take half a minute on a loaded machine.
-        Level::Fault if setting.judge.is_some() => (4, true),
+        Level::Fault if setting.judge.is_some() || case.restarts() => (4, true),
         Level::Core | Level::Full | Level::Admin | Level::Fault | Level::TwoPhase => (1, false),
     };
     let case_limit = (setting.case_limit * timeout).min(time);

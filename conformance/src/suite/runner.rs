@@ -17,6 +17,7 @@ use super::managed_broker::ManagedBroker;
 use super::parallel::{self, Schedule};
 use super::prefix::fresh_prefix;
 use super::probe::{api_versions, lacks};
+use super::restart_command::RestartCommand;
 use super::result::{Assessment, CaseResult, Report, Verdict};
 use super::run_case::{CaseRun, run_case};
 use super::walk::Walks;
@@ -43,6 +44,9 @@ pub struct Options {
     pub rules: Option<ProtocolRules>,
     /// Process control, if the suite started the broker.
     pub judge: Option<ManagedBroker>,
+    /// Restarts a broker that the suite has not started. A run of a whole level then also has the cases that restart the broker,
+    /// except those that overflow an epoch.
+    pub restart: Option<RestartCommand>,
     /// Random walks, after the cases; none where their steps are 0.
     pub walks: Walks,
     /// Whether to stop at the first failed or inconclusive case.
@@ -60,6 +64,7 @@ impl Default for Options {
             total_limit: Duration::from_secs(600),
             rules: None,
             judge: None,
+            restart: None,
             walks: Walks::default(),
             to_the_first: false,
         }
@@ -155,6 +160,7 @@ pub(super) fn run_cases(
         transaction_version: response.transaction_version(),
         rules,
         judge: options.judge.clone(),
+        restart: options.restart.clone(),
         verifications: Default::default(),
         verdicts: None,
     };
@@ -194,7 +200,8 @@ pub fn other_levels(options: &Options) -> Option<String> {
         return None;
     }
     let ran = options.level.unwrap_or(Level::Core);
-    let all = super::all();
+    let mut all = super::all();
+    all.retain(|case| !is_added_by_restart(case, options));
     let others = Level::ALL.into_iter().filter(|it| !ran.includes(*it));
     let others = others.map(|level| {
         let cases = all.iter().filter(|case| case.level == level).count();
@@ -252,7 +259,9 @@ pub(super) fn chosen(options: &Options) -> Result<Vec<Case>, SuiteError> {
     if !unlisted.is_empty() {
         cases.extend(matching(fencepost_only::all(), &unlisted));
     }
-    cases.retain(|case| level.is_none_or(|level| level.includes(case.level)));
+    cases.retain(|case| {
+        level.is_none_or(|level| level.includes(case.level)) || is_added_by_restart(case, options)
+    });
     // A mistyped pattern must not pass because another one matches.
     let mut unmatched = options.globs.clone();
     unmatched.retain(|glob| !matches_any(glob, &cases) && seeded(glob).is_none());
@@ -265,6 +274,14 @@ pub(super) fn chosen(options: &Options) -> Result<Vec<Case>, SuiteError> {
     }
     cases.extend(options.globs.iter().filter_map(|id| seeded(id)));
     Ok(cases)
+}
+
+/// Whether a restart command adds the case to a run of a whole level.
+fn is_added_by_restart(case: &Case, options: &Options) -> bool {
+    options.restart.is_some()
+        && options.globs.is_empty()
+        && case.restarts()
+        && case.area() != "epoch"
 }
 
 /// Those of the cases that the patterns name; all of them where there is no pattern.
@@ -283,15 +300,16 @@ fn one(
     let begun = Instant::now();
     let configuration = options.judge.as_ref().map(ManagedBroker::configuration);
     let known = options.known_failures.reason(case.id);
-    let outcome = if let Some(need) = lacks(&case, response, configuration) {
-        CaseRun::not(Stop::Skip(format!("the broker lacks {need}")))
-    } else if time.is_zero() {
-        CaseRun::not(Stop::Skip(OUT_OF_TIME.to_owned()))
-    } else if watchdog.is_over() {
-        CaseRun::not(Stop::Skip(GIVEN_UP.to_owned()))
-    } else {
-        run_case(case, known.is_some(), setting, time)
-    };
+    let outcome =
+        if let Some(need) = lacks(&case, response, configuration, options.restart.is_some()) {
+            CaseRun::not(Stop::Skip(format!("the broker lacks {need}")))
+        } else if time.is_zero() {
+            CaseRun::not(Stop::Skip(OUT_OF_TIME.to_owned()))
+        } else if watchdog.is_over() {
+            CaseRun::not(Stop::Skip(GIVEN_UP.to_owned()))
+        } else {
+            run_case(case, known.is_some(), setting, time)
+        };
     watchdog.record(outcome.stop.as_ref());
     // A broker that dies closes its connections, and so does a proxy in front of it. That is no response to compare.
     let is_gone = outcome.stop.as_ref().is_some_and(Stop::lacks_response)
@@ -339,7 +357,7 @@ fn one(
         steps,
         exchanges: kept,
         left: outcome.left,
-        reproduce: reproduce(setting, case.id),
+        reproduce: reproduce(setting, &case),
     }
 }
 
@@ -348,14 +366,16 @@ fn responds(setting: &RunConfig) -> bool {
     api_versions(&setting.bootstrap, setting.timeout).is_ok()
 }
 
-fn reproduce(setting: &RunConfig, id: &str) -> String {
-    match &setting.judge {
-        Some(broker) => {
-            let arguments = broker.arguments(setting.transaction_version, id);
-            format!("fencepost conform {arguments}")
+fn reproduce(setting: &RunConfig, case: &Case) -> String {
+    let (bootstrap, id) = (&setting.bootstrap, case.id);
+    let arguments = match (&setting.judge, &setting.restart) {
+        (Some(broker), _) => broker.arguments(setting.transaction_version, id),
+        (None, Some(command)) if case.restarts() => {
+            format!("--bootstrap {bootstrap} {} {id}", command.option())
         }
-        None => format!("fencepost conform --bootstrap {} {id}", setting.bootstrap),
-    }
+        (None, _) => format!("--bootstrap {bootstrap} {id}"),
+    };
+    format!("fencepost conform {arguments}")
 }
 
 /// A violation fails a case whatever else has happened, even one for optional behaviour. The reason is the first difference, if
@@ -500,6 +520,22 @@ mod tests {
             ..globs
         };
         assert!(matches!(chosen(&both), Err(SuiteError::NoCase(_))));
+    }
+
+    #[test]
+    fn a_restart_command_adds_the_recovery_cases_to_a_level_but_not_to_patterns() {
+        let ids = |globs: &[&str]| {
+            let options = Options {
+                globs: globs.iter().map(|glob| (*glob).to_owned()).collect(),
+                restart: Some(RestartCommand("restart".to_owned())),
+                ..Options::default()
+            };
+            selected_ids(&options).expect("cases")
+        };
+        let has = |id: &str| ids(&[]).iter().any(|selected| selected == id);
+        assert!(has("init/01") && has("parts/24"));
+        assert!(!has("epoch/07") && !has("parts/19"));
+        assert_eq!(ids(&["init/01"]), ["init/01"]);
     }
 
     #[test]

@@ -14,6 +14,7 @@ mod markers;
 mod member;
 mod offsets;
 mod parts;
+pub(super) mod restart;
 mod seq;
 mod topic;
 mod tv2;

@@ -10,6 +10,7 @@ use fencepost_spec::types::TransactionVersion;
 
 use crate::suite::guarantees::Verdicts;
 use crate::suite::managed_broker::ManagedBroker;
+use crate::suite::restart_command::RestartCommand;
 
 /// What every case of a run has in common.
 #[derive(Clone, Debug)]
@@ -32,6 +33,8 @@ pub(crate) struct RunConfig {
     pub rules: ProtocolRules,
     /// Process control, if the suite started the broker.
     pub judge: Option<ManagedBroker>,
+    /// Restarts a broker that the suite has not started.
+    pub restart: Option<RestartCommand>,
     /// Concurrent walks hold it during requests that a leader may verify.
     pub verifications: Arc<RwLock<()>>,
     /// Present if the guarantees are judged.

@@ -2,16 +2,16 @@
 
 use fencepost_client::Router;
 
+use super::config::RunConfig;
 use super::outcome::{Outcome, Stop};
 use crate::oracle::{Held, Oracle};
 use crate::suite::loopback::FaultCommand;
 use crate::suite::managed_broker::{Configuration, ManagedBroker};
 
-/// Controls a broker that the suite started, and remembers what [`Self::heal`] must undo.
+/// Controls the broker as far as the suite can, and remembers what [`Self::heal`] must undo.
 #[derive(Debug)]
 pub(crate) struct Faults {
-    /// `None` for an external broker.
-    broker: Option<ManagedBroker>,
+    config: RunConfig,
     is_second_broker_paused: bool,
     is_coordinator_unloaded: bool,
     are_markers_blocked: bool,
@@ -21,9 +21,9 @@ pub(crate) struct Faults {
 }
 
 impl Faults {
-    pub(super) const fn new(broker: Option<ManagedBroker>) -> Self {
+    pub(super) fn new(config: &RunConfig) -> Self {
         Self {
-            broker,
+            config: config.clone(),
             is_second_broker_paused: false,
             is_coordinator_unloaded: false,
             are_markers_blocked: false,
@@ -34,19 +34,20 @@ impl Faults {
 
     /// The topology, if the suite started the broker.
     pub(crate) fn configuration(&self) -> Option<Configuration> {
-        self.broker.as_ref().map(ManagedBroker::configuration)
+        self.config.judge.as_ref().map(ManagedBroker::configuration)
     }
 
     /// Whether the broker runs in this process, and so accepts every command.
     pub(crate) fn is_in_process(&self) -> bool {
-        self.broker
+        self.config
+            .judge
             .as_ref()
             .is_some_and(ManagedBroker::takes_orders)
     }
 
     /// The broker. Skips the case unless it has this topology.
     pub(crate) fn require(&self, configuration: Configuration) -> Result<ManagedBroker, Stop> {
-        match &self.broker {
+        match &self.config.judge {
             Some(broker) if broker.configuration() == configuration => Ok(broker.clone()),
             Some(_) | None => Err(Stop::Skip(format!(
                 "needs Apache Kafka in the configuration {}",
@@ -55,9 +56,24 @@ impl Faults {
         }
     }
 
+    /// Restarts the only broker on its data. A user's command always kills it, even if `gently` asks for a clean shutdown.
+    pub(crate) fn restart(&self, gently: bool) -> Outcome {
+        let config = &self.config;
+        if let Some(command) = &config.restart {
+            let restarted = command.run(&config.bootstrap, config.timeout, config.case_limit);
+            return restarted.map_err(Stop::broker_control);
+        }
+        let broker = self.require(Configuration::OneNode)?;
+        broker.restart(gently).map_err(Stop::broker_control)
+    }
+
     /// Applies a command to the in-process broker. On any other broker the case is skipped.
     pub(crate) fn apply(&self, command: FaultCommand) -> Outcome {
-        let done = self.broker.as_ref().map(|broker| broker.operate(command));
+        let done = self
+            .config
+            .judge
+            .as_ref()
+            .map(|broker| broker.operate(command));
         match done.transpose().map_err(Stop::broker_control)? {
             Some(true) => Ok(()),
             Some(false) | None => Err(Stop::Skip(format!(
@@ -69,7 +85,7 @@ impl Faults {
     /// The number of pending requests, if the broker reports it. Skips the case on an external broker.
     pub(crate) fn pending_requests(&self) -> Result<Option<usize>, Stop> {
         let external = || Stop::Skip("needs a broker that the suite started".to_owned());
-        let broker = self.broker.as_ref().ok_or_else(external)?;
+        let broker = self.config.judge.as_ref().ok_or_else(external)?;
         broker.unanswered().map_err(Stop::broker_control)
     }
 
@@ -84,7 +100,11 @@ impl Faults {
 
     /// Unloads the only broker's transaction coordinator. Returns false if that is not possible.
     pub(crate) fn unload_coordinator(&mut self) -> Result<bool, Stop> {
-        let unloaded = self.broker.as_ref().map(|broker| broker.coordinate(false));
+        let unloaded = self
+            .config
+            .judge
+            .as_ref()
+            .map(|broker| broker.coordinate(false));
         self.is_coordinator_unloaded = unloaded
             .transpose()
             .map_err(Stop::broker_control)?
@@ -122,7 +142,7 @@ impl Faults {
 
     /// Reloads the coordinator, resumes the second broker, and waits for the requests that it blocked.
     pub(crate) fn heal(&mut self, oracle: &mut Oracle) -> Outcome {
-        let Some(broker) = &self.broker else {
+        let Some(broker) = &self.config.judge else {
             return Ok(());
         };
         if std::mem::take(&mut self.is_coordinator_unloaded) {

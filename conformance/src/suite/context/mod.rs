@@ -106,7 +106,7 @@ impl TestContext {
             producers: Producers::new(&name),
             topics: Topics::new(&name),
             group: Group::new(&name),
-            faults: Faults::new(config.judge.clone()),
+            faults: Faults::new(config),
             transcript: Transcript::default(),
             verifications: Arc::clone(&config.verifications),
             history,

@@ -76,6 +76,10 @@ impl History {
         self.transactions.unfinished.remove(&id);
     }
 
+    pub(crate) fn restarted(&mut self) {
+        self.step("the broker restarts".to_owned(), false);
+    }
+
     pub(crate) fn joined(&mut self, generation: u8) {
         self.step(format!("JoinGroup -> generation {generation}"), false);
         self.transactions.generation = generation;

@@ -1,8 +1,9 @@
-//! Pauses, resumes, kills and restarts a broker that the suite started.
+//! Pauses, resumes, kills and restarts the broker.
 
 use std::time::Duration;
 
-use fencepost_client::{CoordinatorKey, timed_out};
+use fencepost_client::{CoordinatorKey, ErrorCode, TopicPartition, timed_out};
+use kafka_protocol::messages::ApiKey;
 
 use super::setup;
 use crate::oracle::{Elapsed, Held};
@@ -48,12 +49,22 @@ pub(crate) fn resume(s: &mut TestContext) -> Outcome {
 
 /// Restarts the broker, cleanly or not. The coordinator reloads its log, and partitions rebuild their producer state.
 pub(crate) fn restart(s: &mut TestContext, gently: bool) -> Outcome {
-    let broker = s.faults.require(Configuration::OneNode)?;
     setup::settle(s)?;
-    broker.restart(gently).map_err(Stop::broker_control)?;
+    restart_without_settling(s, gently)
+}
+
+/// Restarts the broker without waiting for it to complete the decided transactions.
+pub(crate) fn restart_without_settling(s: &mut TestContext, gently: bool) -> Outcome {
+    s.faults.restart(gently)?;
+    s.history.restarted();
     s.router.reset();
     s.oracle.restart();
-    await_coordinator(s)
+    await_coordinator(s)?;
+    if s.faults.is_in_process() {
+        return Ok(());
+    }
+    let topic = s.topics.name().to_owned();
+    (0..2).try_for_each(|index| setup::await_leader(s, &TopicPartition::new(&topic, index)))
 }
 
 /// Advances the clock and runs all periodic tasks.
@@ -144,9 +155,12 @@ pub(crate) fn restart_for_members(s: &mut TestContext, how: RestartKind) -> Outc
 /// Waits until the active ID's coordinator has loaded.
 fn await_coordinator(s: &mut TestContext) -> Outcome {
     let id = s.producers.id();
+    let can_describe = s.features.supports(ApiKey::DescribeTransactions, 0);
     loop {
         let key = CoordinatorKey::Transaction(&id);
         let found = match s.router.coordinator(key) {
+            // The next request is retried until the coordinator has loaded.
+            Ok(_) if !can_describe => Ok(ErrorCode::NONE),
             Ok(coordinator) => coordinator.describe_transaction(&id).map(|it| it.error),
             Err(error) => Err(error),
         };

@@ -25,6 +25,7 @@ fn in_process(level: TransactionVersion) -> RunConfig {
         transaction_version: level.level(),
         rules: rules_of(level.level()),
         judge: Some(broker),
+        restart: None,
         verdicts: None,
         verifications: Default::default(),
     }

@@ -9,6 +9,7 @@ mod hostile;
 mod journal;
 mod passing_errors;
 mod proxy;
+mod restart;
 mod variants;
 
 use std::net::SocketAddr;
@@ -41,7 +42,7 @@ fn all_pass(bootstrap: SocketAddr, level: Level) -> Report {
 
 /// The skip reasons for a single broker that the suite does not control.
 const ALONE: &str = "the cluster has one broker";
-const NOBODY_HALTS: &str = "a process that the suite can pause and kill";
+const NOBODY_HALTS: &str = "--serve, --kafka";
 
 fn skips_only_for(report: &Report, reasons: &[&str]) {
     let skipped = report.cases.iter().filter(|it| it.verdict == Verdict::Skip);
