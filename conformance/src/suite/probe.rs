@@ -1,5 +1,6 @@
 //! Which levels a broker can run, and why not.
 
+use std::io::ErrorKind::{ConnectionReset, UnexpectedEof};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
@@ -233,11 +234,16 @@ pub(super) fn api_versions(
     bootstrap: &Endpoint,
     timeout: Duration,
 ) -> Result<ApiVersionsResponse, SuiteError> {
-    let mut connection = Connection::connect(bootstrap, timeout)
-        .map_err(|error| SuiteError::unreachable(bootstrap, &error))?;
-    let response = connection
-        .api_versions()
-        .map_err(|error| SuiteError::unreachable(bootstrap, &error))?;
+    let request = || Connection::connect(bootstrap, timeout)?.api_versions();
+    let mut response = request();
+    // A broker that closes one connection is still there.
+    for _ in 0..2 {
+        if matches!(&response, Err(WireError::Io(error)) if matches!(error.kind(), UnexpectedEof | ConnectionReset))
+        {
+            response = request();
+        }
+    }
+    let response = response.map_err(|error| SuiteError::unreachable(bootstrap, &error))?;
     if response.error == ErrorCode::NONE {
         Ok(response)
     } else {

@@ -339,7 +339,11 @@ fn one(
         None if is_gone => (Verdict::Inconclusive, BROKER_GONE.to_owned()),
         None => verdict_of(&case, stop, known),
     };
-    let steps = outcome.exchanges.len();
+    let steps = outcome
+        .exchanges
+        .iter()
+        .filter(|exchange| !exchange.is_retried())
+        .count();
     let kept = match verdict {
         Verdict::Fail | Verdict::Known | Verdict::Inconclusive => outcome.exchanges,
         Verdict::Pass | Verdict::Skip | Verdict::UnexpectedPass => Vec::new(),

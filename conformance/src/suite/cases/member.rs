@@ -5,7 +5,7 @@ use fencepost_client::GroupMember;
 use super::*;
 use crate::suite::context::{Commit, Stop};
 use crate::suite::steps::consumer::{self, Consumer, HAS, Heartbeat, JOIN, LEAVE};
-use crate::suite::steps::{coordinator, group, offset_query, setup};
+use crate::suite::steps::{coordinator, group, membership, offset_query, setup};
 
 const CLASSIC: &[Need] = &[INIT_4, OFFSETS_3, STAGE_3, END_4];
 const KIP_848: &[Need] = &[
@@ -43,8 +43,8 @@ pub(super) const CASES: &[Case] = &[
         "KIP-345, KIP-447",
         "A static member commits offsets. The instance that it has replaced gets FENCED_INSTANCE_ID.",
         |s| {
-            let replaced = group::join_static(s, "instance")?;
-            let member = group::join_static(s, "instance")?;
+            let replaced = membership::join_static(s, "instance")?;
+            let member = membership::join_static(s, "instance")?;
             begin_as(s, &member)?;
             group::txn_offset_commit_stale(s, &replaced, "FENCED_INSTANCE_ID")?;
             commit(s)
@@ -58,12 +58,12 @@ pub(super) const CASES: &[Case] = &[
         "A pending offset is committed although the group has rebalanced, and its member has left.",
         |s| {
             setup::empty(s, 0)?;
-            let generation = group::join(s)?;
+            let generation = membership::join(s)?;
             coordinator::add_offsets(s, 3, s.me())?;
             group::txn_offset_commit_in(s, 3, s.me(), 7, generation)?;
-            group::join(s)?;
+            membership::join(s)?;
             group::fetch_offset(s, true)?;
-            group::leave(s)?;
+            membership::leave(s)?;
             commit(s)
         },
     ),
@@ -123,4 +123,18 @@ pub(super) const CASES: &[Case] = &[
             offset_query::expect_offsets(s, true, Some(&member), "NONE 7, NONE 4")
         },
     ),
+    core(
+        "member/06",
+        "commit-before-the-assignment",
+        CLASSIC,
+        OBSERVED,
+        "A member commits offsets in a transaction while its group waits for SyncGroup.",
+        |s| {
+            let (_, member) = membership::join_without_sync(s, None)?;
+            begin_as(s, &member)?;
+            commit(s)
+        },
+    )
+    .should()
+    .at(Level::Full),
 ];

@@ -6,7 +6,7 @@ use fencepost_spec::types::TransactionResult;
 use super::*;
 use crate::suite::context::{Abort, Commit, Outcome, TestContext};
 use crate::suite::steps::offset_query::expect_offsets;
-use crate::suite::steps::{compare, coordinator, group, setup};
+use crate::suite::steps::{compare, coordinator, group, membership, setup};
 
 const KIP_447: &str = "KIP-447: group metadata in TxnOffsetCommit";
 
@@ -38,7 +38,7 @@ fn member(generation_id: i32, member_id: &str, instance_id: Option<&str>) -> Gro
 fn generations(s: &mut TestContext, version: i16) -> Outcome {
     setup::empty(s, 1)?;
     coordinator::add_offsets(s, 3, s.me())?;
-    let generation = group::join(s)?;
+    let generation = membership::join(s)?;
     group::txn_offset_commit_in(s, version, s.me(), 7, generation)?;
     group::txn_offset_commit_in(s, version, s.me(), 8, generation.wrapping_sub(1))?;
     group::txn_offset_commit_in(s, version, s.me(), 9, generation.wrapping_add(1))?;
@@ -165,7 +165,7 @@ pub(super) const CASES: &[Case] = &[
         |s| {
             setup::empty(s, 1)?;
             coordinator::add_offsets(s, 3, s.me())?;
-            group::join(s)?;
+            membership::join(s)?;
             group::txn_offset_commit(s, 0, s.me(), 7)?;
             coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
             setup::settle(s)?;
@@ -181,7 +181,7 @@ pub(super) const CASES: &[Case] = &[
         |s| {
             setup::empty(s, 1)?;
             coordinator::add_offsets(s, 3, s.me())?;
-            let generation = i32::from(group::join(s)?);
+            let generation = i32::from(membership::join(s)?);
             group::txn_offset_commit_rejected(
                 s,
                 3,
@@ -208,7 +208,7 @@ pub(super) const CASES: &[Case] = &[
         |s| {
             setup::empty(s, 1)?;
             coordinator::add_offsets(s, 3, s.me())?;
-            let generation = i32::from(group::join(s)?);
+            let generation = i32::from(membership::join(s)?);
             let nobody = member(generation, "nobody", Some("nobody"));
             group::txn_offset_commit_rejected(
                 s,
@@ -253,8 +253,8 @@ pub(super) const CASES: &[Case] = &[
         |s| {
             setup::empty(s, 1)?;
             coordinator::add_offsets(s, 3, s.me())?;
-            group::join(s)?;
-            group::leave(s)?;
+            membership::join(s)?;
+            membership::leave(s)?;
             group::txn_offset_commit(s, 3, s.me(), 8)?;
             coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
             setup::settle(s)?;
@@ -322,8 +322,8 @@ pub(super) const CASES: &[Case] = &[
         "An offset from the generation before a rebalance is never committed.",
         |s| {
             setup::empty(s, 0)?;
-            let generation = group::join(s)?;
-            group::join(s)?;
+            let generation = membership::join(s)?;
+            membership::join(s)?;
             coordinator::add_offsets(s, 3, s.me())?;
             group::txn_offset_commit_in(s, 3, s.me(), 7, generation)?;
             coordinator::end(s, 4, s.me(), Commit)?;
@@ -339,12 +339,14 @@ pub(super) const CASES: &[Case] = &[
         "In every version and form of OffsetFetch, a pending offset is hidden, and makes only its own partition unstable.",
         |s| {
             setup::empty(s, 0)?;
-            group::offset_commit_both(s, 3, 4)?;
-            for (result, outcome) in [(Abort, "NONE 3, NONE 4"), (Commit, "NONE 7, NONE 4")] {
+            // Each offset is lower than the one that it replaces, as after a consumer has rewound.
+            group::offset_commit_both(s, 9, 4)?;
+            for (result, outcome) in [(Abort, "NONE 9, NONE 4"), (Commit, "NONE 7, NONE 4")] {
                 coordinator::add_offsets(s, 3, s.me())?;
+                group::txn_offset_commit(s, 3, s.me(), 8)?;
                 group::txn_offset_commit(s, 3, s.me(), 7)?;
                 expect_offsets(s, true, None, "UNSTABLE_OFFSET_COMMIT -1, NONE 4")?;
-                expect_offsets(s, false, None, "NONE 3, NONE 4")?;
+                expect_offsets(s, false, None, "NONE 9, NONE 4")?;
                 coordinator::end(s, 4, s.me(), result)?;
                 setup::settle(s)?;
                 expect_offsets(s, true, None, outcome)?;

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::suite::context::{Abort, Commit};
-use crate::suite::steps::{compare, coordinator, fetch, partition, setup, topics};
+use crate::suite::steps::{compare, coordinator, fetch, group, partition, setup, topics};
 
 const DELETES: &[Need] = &[INIT_4, ADD_3, PRODUCE_11, END_4, api!(DeleteTopics, 4)];
 const GROWS: &[Need] = &[
@@ -140,6 +140,9 @@ pub(super) const CASES: &[Case] = &[
             setup::complete(s, 0, Abort, 4)?;
             compare::log(s)?;
             topics::delete_records(s, 1, &[(0, 2)])?;
+            for timestamp in [fetch::EARLIEST, fetch::LATEST] {
+                fetch::list_offsets(s, &[], timestamp, [2, 2])?;
+            }
             fetch::from_every_offset(s)?;
             commit_next(s, 1)
         },
@@ -157,5 +160,26 @@ pub(super) const CASES: &[Case] = &[
             abort_then_commit(s, &other)
         },
     )
+    .at(Level::Full),
+    core(
+        "topic/09",
+        "pending-offset-of-a-deleted-topic",
+        &[INIT_4, OFFSETS_3, STAGE_3, END_4, api!(DeleteTopics, 4)],
+        OBSERVED,
+        "A transaction commits although the topic of its offset was deleted, and a new topic of that name has no offset.",
+        |s| {
+            setup::empty(s, 0)?;
+            group::offset_commit(s, 3)?;
+            coordinator::add_offsets(s, 3, s.me())?;
+            group::txn_offset_commit(s, 3, s.me(), 7)?;
+            topics::recreate(s)?;
+            // The group coordinator learns of the deletion asynchronously.
+            group::await_no_offset(s)?;
+            coordinator::end(s, 4, s.me(), Commit)?;
+            setup::settle(s)?;
+            group::await_no_offset(s)
+        },
+    )
+    .should()
     .at(Level::Full),
 ];

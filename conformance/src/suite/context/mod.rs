@@ -39,7 +39,7 @@ pub(super) use fencepost_spec::types::TransactionResult::{Abort, Commit};
 pub(super) use observed::Observed;
 pub(super) use outcome::{Outcome, Stop};
 pub(super) use retry::{
-    MAX_DISCONNECTS, RETRY_DELAY, TRANSIENT, first_error, is_busy, is_one_of, is_retriable,
+    MAX_DISCONNECTS, MAX_LAG, RETRY_DELAY, TRANSIENT, first_error, is_busy, is_one_of, is_retriable,
 };
 pub use transcript::Exchange;
 
@@ -256,7 +256,7 @@ impl TestContext {
         mut read: impl FnMut(&mut Self) -> Result<String, Stop>,
     ) -> Outcome {
         self.comparing(|s| {
-            let mut rereads = s.rereads();
+            let mut rereads = s.rereads(MAX_LAG);
             let mut response = read(s)?;
             while response != expected && rereads.wait() {
                 response = read(s)?;

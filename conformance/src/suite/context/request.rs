@@ -175,11 +175,8 @@ impl TestContext {
         allowed: &[Allowed],
         failure: impl std::fmt::Display,
     ) {
-        self.transcript.push_unless_repeated(Exchange {
-            request: request.to_owned(),
-            answer: format!("{failure}, retried"),
-            ..Exchange::default()
-        });
+        self.transcript
+            .push_unless_repeated(Exchange::retried(request, failure));
         if self.faults.is_in_process() {
             return;
         }

@@ -44,8 +44,8 @@ const MAX_RETRY_DELAY: Duration = Duration::from_millis(320);
 pub(crate) const MAX_DISCONNECTS: u32 = 6;
 /// A request is repeated this often even after the case's deadline, so that one error never decides a verdict.
 const MIN_RETRIES: u32 = 3;
-/// A read that is still behind after three seconds is a difference from Kafka.
-const MAX_REREADS: u32 = 60;
+/// A read that is behind for longer is a difference from Kafka.
+pub(crate) const MAX_LAG: Duration = Duration::from_secs(3);
 const REREAD_INTERVAL: Duration = Duration::from_millis(50);
 
 pub(crate) fn is_one_of(error: ErrorCode, errors: &[ResponseError]) -> bool {
@@ -180,7 +180,7 @@ pub(super) fn still_failing(error: ErrorCode) -> ResponseFailure {
 }
 
 /// The remaining repetitions of a read that may be behind. They are counted, so that a suspended process loses none.
-pub(crate) struct Rereads(u32);
+pub(crate) struct Rereads(u128);
 
 impl Rereads {
     /// Waits for the next repetition, if one remains.
@@ -195,13 +195,12 @@ impl Rereads {
 }
 
 impl TestContext {
-    /// The broker in this process is never behind, so it gets no repetition.
-    pub(crate) fn rereads(&self) -> Rereads {
-        Rereads(if self.faults.is_in_process() {
-            0
-        } else {
-            MAX_REREADS
-        })
+    /// The repetitions that fill `lag`. The broker in this process is never behind, so it gets none.
+    pub(crate) fn rereads(&self, lag: Duration) -> Rereads {
+        if self.faults.is_in_process() {
+            return Rereads(0);
+        }
+        Rereads(lag.as_millis() / REREAD_INTERVAL.as_millis())
     }
 
     /// Repeats `send` after retriable errors and closed connections, and returns the last response. The request must be one that

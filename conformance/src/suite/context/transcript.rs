@@ -1,9 +1,13 @@
 //! The requests and responses of a case, for its report.
 
+use std::fmt;
+
 use fencepost_client::Router;
 use serde::Serialize;
 
 use super::outcome::ResponseFailure;
+
+const RETRIED: &str = ", retried";
 
 /// A request, its response, and what was allowed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -16,6 +20,22 @@ pub struct Exchange {
     pub allowed: Vec<String>,
     /// The decision-table cells of the model behind them, or the observation.
     pub rule: String,
+}
+
+impl Exchange {
+    /// An attempt that has failed for a reason that the model does not explain, and is repeated.
+    pub(super) fn retried(request: &str, failure: impl fmt::Display) -> Self {
+        Self {
+            request: request.to_owned(),
+            answer: format!("{failure}{RETRIED}"),
+            ..Self::default()
+        }
+    }
+
+    /// Whether it is such an attempt, whose response was not checked.
+    pub(crate) fn is_retried(&self) -> bool {
+        self.answer.ends_with(RETRIED)
+    }
 }
 
 /// The exchanges of one case, in order.

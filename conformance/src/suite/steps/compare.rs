@@ -13,9 +13,11 @@ use super::observe;
 use super::partition_log::PartitionLog;
 use crate::oracle::OFFSETS;
 use crate::suite::context::format::{letter, producer_text};
-use crate::suite::context::{Outcome, Stop, TestContext};
+use crate::suite::context::{MAX_LAG, Outcome, Stop, TestContext};
 
 const TOPIC_AUTHORIZATION_FAILED: i16 = 29;
+/// It is short, because a broker whose markers take no offset would wait this long in most cases.
+const MAX_HIGH_WATERMARK_LAG: Duration = Duration::from_secs(1);
 
 /// Fetches the active partition at both levels and compares the log, its bounds, the aborted
 /// list and what a read_committed consumer delivers.
@@ -27,20 +29,23 @@ pub(crate) fn log(s: &mut TestContext) -> Outcome {
     s.comparing(|s| read_log(s).map(drop))
 }
 
-/// Compares the active partition's log with the model's, and returns it. A last stable offset that is behind the model's is read
-/// again for a while, because a broker may advance it asynchronously.
+/// Compares the active partition's log with the model's, and returns it. A log that is behind the model's is read again for a
+/// while, because a broker may advance its offsets asynchronously.
 pub(crate) fn read_log(s: &mut TestContext) -> Result<PartitionLog, Stop> {
     let at = usize::from(s.topics.index());
     let start = Offset(s.topics.log_start() as u8);
     let shows = |state: &State| partition_text(state, at, start);
-    let mut rereads = s.rereads();
+    let mut stable_rereads = s.rereads(MAX_LAG);
+    let mut end_rereads = s.rereads(MAX_HIGH_WATERMARK_LAG);
     loop {
         let log = PartitionLog::read(s)?;
         let response = log.text(|id| name_of(s, id));
-        if !s.faults.is_in_process()
-            && may_catch_up(s, &log, |state| shows(state) == response)
-            && rereads.wait()
-        {
+        let reads_again = match lag(s, &log, |state| shows(state) == response) {
+            Some(Lag::StableOffset) => stable_rereads.wait(),
+            Some(Lag::HighWatermark) => end_rereads.wait(),
+            None => false,
+        };
+        if reads_again {
             continue;
         }
         let request = format!("Fetch and ListOffsets, both levels, partition {at}");
@@ -50,14 +55,37 @@ pub(crate) fn read_log(s: &mut TestContext) -> Result<PartitionLog, Stop> {
     }
 }
 
-/// Whether no state `fits` the log, but one has a later last stable offset.
-fn may_catch_up(s: &TestContext, log: &PartitionLog, fits: impl Fn(&State) -> bool) -> bool {
+/// The offset of a partition that is behind the model's.
+enum Lag {
+    StableOffset,
+    HighWatermark,
+}
+
+/// What is behind, if no state `fits` the log.
+fn lag(s: &TestContext, log: &PartitionLog, fits: impl Fn(&State) -> bool) -> Option<Lag> {
+    // The broker in this process is never behind, and its many cases are spared the search.
+    if s.faults.is_in_process() {
+        return None;
+    }
     let states = s.oracle.reachable();
-    let is_ahead = |state: &State| {
-        let stable = state.partitions[usize::from(s.topics.index())].last_stable_offset();
-        log.lowest_stable() < log.end.min(stable.0.into())
-    };
-    states.iter().any(is_ahead) && !states.iter().any(fits)
+    if states.iter().any(fits) {
+        return None;
+    }
+    let partitions = states
+        .iter()
+        .map(|state| &state.partitions[usize::from(s.topics.index())]);
+    let stable = partitions
+        .clone()
+        .map(|partition| partition.last_stable_offset())
+        .max()?;
+    let end = partitions.map(|partition| partition.high_watermark).max()?;
+    if log.lowest_stable() < log.end.min(stable.0.into()) {
+        Some(Lag::StableOffset)
+    } else if log.end < end.0.into() {
+        Some(Lag::HighWatermark)
+    } else {
+        None
+    }
 }
 
 /// DescribeTransactions, retried. The broker in this process never returns a retriable error by chance.

@@ -16,8 +16,9 @@ use super::partition_log::PartitionLog;
 use super::{compare, group, setup, topic_name};
 use crate::suite::context::{Outcome, Stop, TestContext, first_error};
 
-/// The timestamps with which ListOffsets asks for the end of the log, and for the record with the highest timestamp.
+/// The timestamps with which ListOffsets asks for the end of the log, its start, and the record with the highest timestamp.
 pub(crate) const LATEST: i64 = -1;
+pub(crate) const EARLIEST: i64 = -2;
 pub(crate) const MAX_TIMESTAMP: i64 = -3;
 const FIRST_MAX_TIMESTAMP_VERSION: i16 = 7;
 /// The first version of ListOffsets that has a timeout.
@@ -147,7 +148,11 @@ pub(crate) fn list_offsets(
             .with_name(TopicName(name.to_owned().into()))
             .with_partitions(partitions)
     });
-    let in_empty = if timestamp == LATEST { 0 } else { -1 };
+    let in_empty = if matches!(timestamp, LATEST | EARLIEST) {
+        0
+    } else {
+        -1
+    };
     let mut request = ListOffsetsRequest::default()
         .with_replica_id((-1).into())
         .with_topics(topics.collect());

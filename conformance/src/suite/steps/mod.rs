@@ -10,6 +10,7 @@ pub(super) mod coordinator;
 pub(super) mod fetch;
 pub(super) mod group;
 pub(super) mod group_admin;
+pub(super) mod membership;
 pub(super) mod migration;
 pub(super) mod multi_member;
 pub(super) mod observe;

@@ -5,7 +5,7 @@ use fencepost_spec::types::{TransactionResult, TransactionVersion};
 use super::command::{Command, Target};
 use crate::suite::context::{Outcome, SendMode, TestContext};
 use crate::suite::steps::{
-    broker, coordinator, group,
+    broker, coordinator, group, membership,
     partition::{self, MarkerForm},
     setup,
 };
@@ -47,8 +47,8 @@ pub(crate) fn drive(s: &mut TestContext, command: Command) -> Outcome {
             group::fetch_offset(s, true)
         }
         Command::Marker(version, result, at, epoch) => send_marker(s, version, result, at, epoch),
-        Command::Join => group::join(s).map(|_| ()),
-        Command::Rebalance => group::begin_rebalance(s),
+        Command::Join => membership::join(s).map(|_| ()),
+        Command::Rebalance => membership::begin_rebalance(s),
         Command::Switch => {
             s.producers.switch();
             Ok(())

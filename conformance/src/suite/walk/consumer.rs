@@ -15,6 +15,7 @@ use uuid::Uuid;
 use super::client::Client;
 use super::{pick, shuffled, topic_name};
 use crate::suite::context::{Outcome, Stop, TestContext, is_retriable};
+use crate::suite::steps::fetch::{EARLIEST, LATEST};
 use crate::suite::steps::partition_log::PartitionLog;
 use crate::suite::steps::{compare, group};
 
@@ -279,8 +280,6 @@ impl Consumer {
         logs: &[PartitionLog],
         random: &mut Random,
     ) -> Outcome {
-        const LATEST: i64 = -1;
-        const EARLIEST: i64 = -2;
         let order = shuffled(random, vec![0, 1]).into_iter();
         let parts = Vec::from_iter(order.map(|it| (it, pick(random, &[LATEST, LATEST, EARLIEST]))));
         let first_version = 1 + i16::from(self.level.code());

@@ -281,12 +281,14 @@ impl Walk {
         setup::settle_if_busy(s)?;
         self.verified(s, |walk, s| {
             let who = s.stored();
-            let first = sequence(s, who, s.topics.index(), &mut walk.random);
             let version = match walk.produces {
                 Tv1 => walk.client.produce(s),
                 Tv2 => 12,
             };
-            partition::produce_pipelined(s, version, who, first, true)
+            // A partition that does not know the producer would accept the second batch if it rejected the first by chance.
+            let index = s.topics.index();
+            partition::produce(s, version, who, next_sequence(s, who, index))?;
+            partition::produce_pipelined(s, version, who, next_sequence(s, who, index), true)
         })
     }
 
@@ -333,17 +335,20 @@ fn identity(s: &TestContext, random: &mut Random) -> Identity {
 
 /// The next sequence most of the time, else a copy, a gap or the first one.
 fn sequence(s: &TestContext, who: Identity, partition: u8, random: &mut Random) -> i32 {
-    let next = s
-        .oracle
-        .any_state()
-        .and_then(|state| state.partitions[usize::from(partition)].producer(who.producer_id))
-        .filter(|entry| entry.epoch == who.producer_epoch)
-        .and_then(|entry| entry.batches.last())
-        .map_or(0, |batch| batch.sequence.0 + 1);
+    let next = next_sequence(s, who, partition);
     match random.below(10) {
         0..7 => next,
         7 => (next - 1).max(0),
         8 => next + 3,
         _ => 0,
     }
+}
+
+fn next_sequence(s: &TestContext, who: Identity, partition: u8) -> i32 {
+    s.oracle
+        .any_state()
+        .and_then(|state| state.partitions[usize::from(partition)].producer(who.producer_id))
+        .filter(|entry| entry.epoch == who.producer_epoch)
+        .and_then(|entry| entry.batches.last())
+        .map_or(0, |batch| batch.sequence.0 + 1)
 }

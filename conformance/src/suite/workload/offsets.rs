@@ -22,8 +22,11 @@ const TOPIC_ID_VERSION: i16 = 6;
 const MIN_FETCHES: u32 = 3;
 
 /// The leader epoch and the metadata that are committed with an offset. Kafka Streams restores its stream time from the metadata.
-fn details(offset: i64) -> (i32, String) {
-    ((offset % 3) as i32, format!("metadata of {offset}"))
+fn details(offset: i64) -> (i32, Option<String>) {
+    match offset % 4 {
+        0 => (-1, None),
+        rest => (rest as i32 - 1, Some(format!("metadata of {offset}"))),
+    }
 }
 
 /// Adds a new offset for each of the partitions to the transaction, for every group.
@@ -55,7 +58,8 @@ pub(super) fn commit(
                 .with_name(name);
             for (index, number) in partitions {
                 let subject = Subject::Offset(group, index);
-                let offset = run.numbers(1).start as i64;
+                // The second group's offsets do not fit in 32 bits.
+                let offset = run.numbers(1).start as i64 + group as i64 * 10_000_000_000;
                 nth += 1;
                 let text = format!("TxnOffsetCommit {subject} ({nth} of {count}), offset {offset}");
                 client.record(subject, Fact::Committing { offset }, text);
@@ -64,7 +68,7 @@ pub(super) fn commit(
                 partition.committed_offset = offset;
                 let (leader_epoch, metadata) = details(offset);
                 partition.committed_leader_epoch = leader_epoch;
-                partition.committed_metadata = Some(metadata.into());
+                partition.committed_metadata = metadata.map(Into::into);
                 topic.partitions.push(partition);
             }
             request.topics.push(topic);
@@ -165,8 +169,9 @@ fn fetch(client: &mut Client<'_>) -> Result<Vec<(usize, usize)>, Stop> {
             let (subject, offset) = (Subject::Offset(group, partition), fetched.offset);
             let text = format!("OffsetFetch {subject}, require_stable -> {offset}");
             let found = (fetched.leader_epoch, fetched.metadata);
-            if offset >= 0 && found != details(offset) {
-                let committed = details(offset);
+            let (leader_epoch, metadata) = details(offset);
+            let committed = (leader_epoch, metadata.unwrap_or_default());
+            if offset >= 0 && found != committed {
                 run.difference.get_or_init(|| {
                     format!("{text} with leader epoch and metadata {found:?}, not {committed:?}")
                 });

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 
 use bytes::Buf;
@@ -227,6 +228,20 @@ fn the_full_level_and_walks_pass_behind_each_passing_error() {
             assert_passes(version, behaviours, &options);
         }
     }
+}
+
+#[test]
+fn a_late_high_watermark_is_read_again() {
+    let lags: Layer = |hop| {
+        static FETCHES: AtomicU32 = AtomicU32::new(0);
+        hop.after::<FetchRequest>(|request, response| {
+            if request.isolation_level == 0 && FETCHES.fetch_add(1, SeqCst) < 3 {
+                fetched(response).for_each(|data| (data.high_watermark, data.records) = (0, None));
+            }
+        });
+    };
+    let found = assessed(V2, vec![lags], &["seq/11"], 30);
+    assert_eq!(exit_code(&found), 0, "{}", found.text(true));
 }
 
 /// Each epoch that the broker returns is one higher than if the first attempt had not been applied.

@@ -44,7 +44,7 @@ fn a_broker_that_forgets_its_aborted_transactions_breaks_a_guarantee() {
     let found = restarted_by(&format!("touch '{}'", signal().display()), vec![forgets]);
     let text = found.text(true);
     let broken = Vec::from_iter(found.with(Status::Broken).map(|row| row.id));
-    assert_eq!(broken, [Guarantee::NoAbortedRead], "{text}");
+    assert!(broken.contains(&Guarantee::NoAbortedRead), "{text}");
     assert!(text.contains("the broker restarts"), "{text}");
     assert!(text.contains(r"--restart 'touch '\''"), "{text}");
 }

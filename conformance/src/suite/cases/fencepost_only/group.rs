@@ -5,7 +5,7 @@ use fencepost_client::GroupMember;
 use super::{Case, fencepost_case, of_generation};
 use crate::suite::context::Commit;
 use crate::suite::loopback::FaultCommand;
-use crate::suite::steps::{broker, classic, coordinator, group, setup};
+use crate::suite::steps::{broker, classic, coordinator, group, membership, setup};
 
 pub(super) const CASES: &[Case] = &[
     fencepost_case(
@@ -58,7 +58,7 @@ pub(super) const CASES: &[Case] = &[
         |s| {
             s.faults.apply(FaultCommand::StopClock)?;
             let member = classic::join_as(s, None)?;
-            group::begin_rebalance(s)?;
+            membership::begin_rebalance(s)?;
             classic::heartbeat(s, &member, "REBALANCE_IN_PROGRESS")?;
             classic::commit_as(s, &member, 3, "NONE")?;
             let again = classic::try_join(s, &member.member_id, None, ("range", 30_000), "NONE")?;
