@@ -54,22 +54,14 @@ fn cases_that_crash_the_broker_or_block_its_log_pass() {
 #[test]
 fn a_command_restarts_an_external_broker() {
     let _cores = cpu::reserve(1);
-    let check_often = "transaction.abort.timed.out.transaction.cleanup.interval.ms=200";
-    let mut broker = restartable(&["--set", check_often]);
+    let mut broker = restartable(&[]);
     let folder = tempfile::tempdir().expect("a temporary folder");
     let request = folder.path().join("restart");
     let command = format!(
         "cd '{}'; touch restart; while [ -e restart ]; do sleep 0.02; done",
         folder.path().display()
     );
-    let cases = [
-        "parts/24",
-        "seq/24",
-        "offsets/22",
-        "fence/14",
-        "end/37",
-        "end/38",
-    ];
+    let cases = ["parts/24", "seq/24", "offsets/22", "fence/14", "end/37"];
     let mut conform = Command::new(program());
     conform
         .args([

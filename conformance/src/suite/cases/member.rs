@@ -29,9 +29,20 @@ fn commit(s: &mut TestContext) -> Outcome {
     group::fetch_offset(s, true)
 }
 
+/// Sets the subscribed topics, by their suffixes. Every optional field is present: kfake otherwise ignores the subscription, and
+/// librdkafka's mock crashes without a regular expression.
+const fn subscribe(heartbeat: Heartbeat, topics: &'static [&'static str]) -> Heartbeat {
+    Heartbeat {
+        topics: Some(topics),
+        regex: Some(""),
+        rebalance_ms: JOIN.rebalance_ms,
+        ..heartbeat
+    }
+}
+
 /// A KIP-848 member joins, and receives both partitions.
 fn join(s: &mut TestContext, mut member: Consumer) -> Result<Consumer, Stop> {
-    consumer::await_partitions(s, &mut member, JOIN, 2)?;
+    consumer::await_partitions(s, &mut member, subscribe(JOIN, &[""]), 2)?;
     Ok(member)
 }
 
@@ -92,11 +103,7 @@ pub(super) const CASES: &[Case] = &[
         |s| {
             let mut first = join(s, consumer::new_member(s, "a"))?;
             let previous_owner = first.current();
-            let unsubscribe = Heartbeat {
-                topics: Some(&[]),
-                ..HAS
-            };
-            consumer::await_partitions(s, &mut first, unsubscribe, 0)?;
+            consumer::await_partitions(s, &mut first, subscribe(HAS, &["-missing"]), 0)?;
             let second = join(s, consumer::new_static_member(s, "b", "instance"))?;
             begin_as(s, &second.current())?;
             group::txn_offset_commit_stale(s, &previous_owner, "ILLEGAL_GENERATION")?;

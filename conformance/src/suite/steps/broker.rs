@@ -50,11 +50,6 @@ pub(crate) fn resume(s: &mut TestContext) -> Outcome {
 /// Restarts the broker, cleanly or not. The coordinator reloads its log, and partitions rebuild their producer state.
 pub(crate) fn restart(s: &mut TestContext, gently: bool) -> Outcome {
     setup::settle(s)?;
-    restart_without_settling(s, gently)
-}
-
-/// Restarts the broker without waiting for it to complete the decided transactions.
-pub(crate) fn restart_without_settling(s: &mut TestContext, gently: bool) -> Outcome {
     s.faults.restart(gently)?;
     s.history.restarted();
     s.router.reset();

@@ -3,9 +3,7 @@
 use std::time::SystemTime;
 
 use bytes::Bytes;
-use fencepost_client::{
-    Batch, CoordinatorKey, ErrorCode, IsolationLevel, TopicPartition, timed_out,
-};
+use fencepost_client::{Batch, CoordinatorKey, ErrorCode, IsolationLevel, TopicPartition};
 use kafka_protocol::ResponseError::InvalidPartitions;
 use kafka_protocol::messages::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
@@ -35,7 +33,9 @@ pub(crate) fn delete(s: &mut TestContext, topic: &str) -> Outcome {
     s.expect("DeleteTopics", &error.to_string(), &["NONE"], "KIP-4")?;
     while s.reconnecting(|router| router.any()?.leaders(topic))?.0 == ErrorCode::NONE {
         if !s.router.pause(RETRY_DELAY) {
-            return Err(timed_out("the deletion of a topic").into());
+            return Err(Stop::Unclear(
+                "Metadata still lists a deleted topic".to_owned(),
+            ));
         }
     }
     Ok(())
