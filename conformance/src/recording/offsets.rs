@@ -68,6 +68,19 @@ impl Groups {
         }
     }
 
+    /// Forgets every group that has an offset of a deleted topic. Its coordinator drops that offset at an unknown time, even a pending one.
+    pub(super) fn deleted(&mut self, topic: &str) {
+        let mut groups = Vec::new();
+        for (group, offsets) in &self.offsets {
+            if offsets.keys().any(|place| place.0 == topic) {
+                groups.push(group.clone());
+            }
+        }
+        for group in groups {
+            self.forget(&group);
+        }
+    }
+
     /// The IDs that submitted offsets for these partitions; `None` means all.
     pub(super) fn stagers(&self, group: &str, places: Option<&[PartitionId]>) -> Vec<String> {
         let mut found: Vec<String> = Vec::new();

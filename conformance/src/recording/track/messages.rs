@@ -289,6 +289,7 @@ impl Track {
     /// The model's index for a partition, assigned on first use.
     pub(super) fn place(&mut self, place: &PartitionId) -> usize {
         if let Some(at) = self.known_place(place) {
+            self.allow_recreation(at);
             return at;
         }
         if place.0 == OFFSETS_TOPIC {

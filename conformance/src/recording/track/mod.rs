@@ -4,6 +4,7 @@
 //! gives that response. A recorded internal event must be the model's next step of its kind. All rules come from the model.
 
 mod compare;
+mod deletion;
 mod failures;
 mod fetches;
 mod history;
@@ -19,7 +20,7 @@ mod truncation;
 use std::collections::{HashMap, HashSet, VecDeque};
 
 use fencepost_spec::actors::coordinator::TransactionMetadata;
-use fencepost_spec::actors::partition::{ParkedRequest, Partition, RecordKind};
+use fencepost_spec::actors::partition::{ParkedRequest, RecordKind};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{GroupMember, Message};
 use fencepost_spec::system::{State, System};
@@ -515,32 +516,6 @@ impl Track {
             }
         }
         Message::TxnOffsetCommit(without_member)
-    }
-
-    /// A topic was deleted. Without internal events, the exact time is unknown.
-    pub(super) fn deleted(&mut self, topic: &str) {
-        let exact = self.shown.contains(&InternalEventKind::Partitions);
-        for at in 0..usize::from(DATA_PARTITIONS) {
-            let gone = self.places.get(at).is_some_and(|it| it.0 == topic);
-            if !gone || self.is_crowded(at) {
-                continue;
-            }
-            let mut states = self.states.clone();
-            for state in &mut states {
-                let partition = &mut state.partitions[at];
-                let fresh = Partition::new(partition.index, partition.pace);
-                **partition = fresh;
-                partition.deleted = true;
-            }
-            if !exact {
-                states.append(&mut self.states);
-            }
-            self.states = unique(states);
-        }
-        for place in self.places.iter_mut().filter(|it| it.0 == topic) {
-            // A topic that is created again under this name is another one.
-            place.0.push_str(" (deleted)");
-        }
     }
 }
 

@@ -104,7 +104,7 @@ impl Projections {
         Ok(())
     }
 
-    /// A topic that is created again under this name is another one.
+    /// Forgets what was written to a topic, since one with the same name starts empty.
     pub(crate) fn deleted(&mut self, topic: &str) {
         self.partitions.retain(|place, _| place.0 != topic);
         self.base.track.deleted(topic);

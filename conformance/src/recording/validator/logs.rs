@@ -256,6 +256,7 @@ impl Validator {
     pub(super) fn deleted(&mut self, topic: &str) {
         self.logs.retain(|place, _| place.0 != topic);
         self.transactions.deleted(topic);
+        self.groups.deleted(topic);
         for id in self.writers.remove(topic).into_iter().flatten() {
             if let Some(track) = self.ids.get_mut(&id) {
                 track.deleted(topic);
