@@ -7,11 +7,12 @@ use std::sync::Arc;
 
 type Pane<M> =
     dyn Fn(&Path<<M as Model>::State, <M as Model>::Action>, usize, &str) -> String + Send + Sync;
+type PartOf<A> = dyn Fn(&A) -> Part + Send + Sync;
 type Label<A> = dyn Fn(&A) -> Option<String> + Send + Sync;
 
 /// What stateright's own page needs, and our pages do not.
 pub(crate) struct Standalone<M: Model> {
-    pub part: Box<dyn Fn(&M::Action) -> Part + Send + Sync>,
+    pub part: Box<PartOf<M::Action>>,
     /// The action in the notation of the charts, where the model has another label for it.
     pub label: Box<Label<M::Action>>,
     /// The HTML for the end of a path, given its step's number and the model's own diagram.

@@ -116,9 +116,10 @@ mod tests {
         let saved = Saved::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests"));
         let list = saved.list();
         assert!(list.len() > 100);
-        let first = &list[0].name;
-        assert!(first.starts_with("traces/counterexample/"), "{first}");
-        assert!(saved.path(first).is_some());
+        let nested = list
+            .iter()
+            .find(|it| it.name.starts_with("traces/counterexample/"));
+        assert!(saved.path(&nested.expect("a nested trace").name).is_some());
         let empty = tempfile::tempdir().expect("a temporary folder");
         let builtin = Saved::new(empty.path().to_owned()).list();
         assert_eq!(builtin.len(), builtin_traces::names().len());

@@ -1,7 +1,6 @@
 //! The catalogue of Kafka's known defects. Most are reproduced on Kafka 4.4.0, and numbered as in docs/results/kafka-violations.md.
 
-use crate::address;
-use crate::model::Target;
+use crate::model::{self, Target};
 use fencepost_spec::condition::Condition;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
@@ -200,7 +199,8 @@ impl Defect {
 
     /// The run that shows it.
     pub fn target(&self) -> Target {
-        address::target(self.scenario, self.rules, "none").expect("a result has a valid scenario")
+        let scenario = model::scenario(self.scenario).expect("a result has a valid scenario");
+        Target::under(&scenario, self.rules).expect("a result has valid rules")
     }
 
     /// The first result of the defect with this number.

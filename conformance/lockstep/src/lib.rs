@@ -52,11 +52,12 @@ pub use models::replicas::{
 };
 pub use report::counters::Counters;
 pub use report::crash_points::{CrashPoints, WriteKind};
-pub use report::divergence::{Divergence, Side};
+pub use report::divergence::Divergence;
 pub use report::exclusion::{Exclusion, Exclusions};
 pub use report::mismatch::Mismatch;
 pub use report::properties::PropertyVerdicts;
 pub use report::run::{CrashRow, ExclusionRow, HiddenRow, Properties, Report, Run};
+pub use report::side::Side;
 pub use search::product::{Options, run, run_all, run_case};
 #[doc(hidden)]
 pub use search::product::{run_case_counted, run_case_uncached};

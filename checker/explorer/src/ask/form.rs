@@ -1,6 +1,5 @@
 //! The fields of the form, which are also the query parameters of its URL.
 
-use clap::{Args, FromArgMatches, ValueEnum};
 use fencepost_model::args::{Check, Limits, RulesArg};
 use fencepost_model::exit::Failure;
 use fencepost_model::model::{self, SCENARIOS, Target};
@@ -93,13 +92,6 @@ fn scenario_text(entry: &Entry, target: &Target, dropped: &[&str]) -> String {
 }
 
 impl Form {
-    /// The values of the field `rules`, which are those of `--rules`.
-    pub(crate) fn rule_sets() -> Vec<String> {
-        let values = RulesArg::value_variants().iter();
-        let values = values.filter_map(ValueEnum::to_possible_value);
-        values.map(|it| it.get_name().to_owned()).collect()
-    }
-
     /// The form as the query of a URL.
     pub(crate) fn query(&self) -> String {
         serde_urlencoded::to_string(self).expect("every field is a string")
@@ -107,18 +99,20 @@ impl Form {
 
     /// The arguments of the `fencepost check` that the form stands for.
     pub(super) fn arguments(&self) -> Result<Check, Failure> {
-        let defaults = Check::augment_args(clap::Command::new("check")).get_matches_from(["check"]);
-        let mut args = Check::from_arg_matches(&defaults).expect("no argument is required");
-        args.scenarios = vec![self.scenario_argument()];
-        args.rules = RulesArg::from_str(&self.rules, true).map_err(|_| {
-            let known = Self::rule_sets();
+        let rules = RulesArg::named(&self.rules).ok_or_else(|| {
+            let known = RulesArg::names();
             Failure::unknown("rule set", &self.rules, known.iter().map(String::as_str))
         })?;
         let mutant = non_empty(&self.mutant).filter(|it| !it.eq_ignore_ascii_case("none"));
-        args.mutant = mutant.map(str::to_owned);
+        let mut args = Check {
+            scenarios: vec![self.scenario_argument()],
+            rules,
+            mutant: mutant.map(str::to_owned),
+            limits: self.limits()?,
+            ..Check::default()
+        };
         let changes = self.changes.lines().filter_map(non_empty);
         args.inputs.changes = changes.map(str::to_owned).collect();
-        args.limits = self.limits()?;
         if args.is_of_all() {
             let error =
                 "this name selects a whole set of scenarios; expected one, such as `rotation`";

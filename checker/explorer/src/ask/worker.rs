@@ -90,7 +90,7 @@ mod tests {
         let change = "end_txn.cell=tv2:ongoing:commit:current:INVALID_TXN_STATE";
         let page = verdict("stale-coordinator", change, "");
         assert!(
-            page.contains("Cause: </b>The rule change") && !page.contains("[fault]"),
+            page.contains("class=\"cause\">The rule change") && !page.contains("[fault]"),
             "{page}"
         );
     }

@@ -2,6 +2,7 @@
 
 use super::page;
 use crate::ask::{Form, MAX_SECONDS, MAX_STATES};
+use fencepost_model::args::RulesArg;
 use fencepost_model::model::MUTANTS;
 use fencepost_spec::condition::EXAMPLES;
 use fencepost_spec::rules::Rule;
@@ -40,7 +41,7 @@ pub(crate) fn ask(form: &Form) -> String {
 }
 
 fn model(form: &Form) -> Markup {
-    let (rules, rule_sets) = (Rule::all(), Form::rule_sets());
+    let (rules, rule_sets) = (Rule::all(), RulesArg::names());
     // The rule set determines these two.
     let rules = rules.filter(|it| !matches!(it.key, "transaction_version" | "upgrade"));
     html! {

@@ -2,7 +2,7 @@
 
 use super::{Limits, RulesArg, Shard, UserInputs, help};
 use crate::program;
-use clap::{Args, ValueEnum};
+use clap::{Args, FromArgMatches, ValueEnum};
 use fencepost_spec::scenario::overflow;
 use std::path::PathBuf;
 
@@ -127,6 +127,14 @@ pub struct Check {
     /// Save the shortest counterexamples as traces and HTML pages.
     #[arg(long, value_name = "DIR")]
     pub traces: Option<PathBuf>,
+}
+
+impl Default for Check {
+    /// The arguments of a bare `fencepost check`.
+    fn default() -> Self {
+        let matches = Self::augment_args(clap::Command::new("check")).get_matches_from(["check"]);
+        Self::from_arg_matches(&matches).expect("no argument is required")
+    }
 }
 
 impl Check {

@@ -89,6 +89,18 @@ pub enum RulesArg {
 }
 
 impl RulesArg {
+    /// The values of `--rules`.
+    pub fn names() -> Vec<String> {
+        let values = Self::value_variants().iter();
+        let values = values.filter_map(ValueEnum::to_possible_value);
+        values.map(|it| it.get_name().to_owned()).collect()
+    }
+
+    /// The value of `--rules` with this name, in any letter case.
+    pub fn named(name: &str) -> Option<Self> {
+        Self::from_str(name, true).ok()
+    }
+
     /// The scenario under a variant of Kafka's rules, if one is selected.
     pub fn applied_to(self, entry: &Entry) -> Entry {
         match self {

@@ -1,6 +1,7 @@
 //! A step on which the two sides diverge, and the trace that leads to it.
 
 use super::mismatch::Mismatch;
+use super::side::Side;
 use crate::map::with_ghosts;
 use fencepost_spec::message::Message;
 use fencepost_spec::properties::Id;
@@ -39,17 +40,6 @@ pub struct Divergence {
     /// The request of [`Self::waiting`].
     #[serde(skip)]
     pub deferred: Option<Action>,
-}
-
-/// One fact about the state, on either or both sides.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Side {
-    /// The actor and the name of the fact.
-    pub what: String,
-    /// In the model.
-    pub model: Option<String>,
-    /// In production. `None` if it has no such fact, or its state cannot be abstracted.
-    pub production: Option<String>,
 }
 
 /// The point at which a run diverged.
@@ -193,33 +183,6 @@ impl Divergence {
         let path = directory.join(format!("{name}.trace"));
         std::fs::write(&path, self.to_string())?;
         Ok(path)
-    }
-}
-
-impl Side {
-    pub(crate) fn new(what: String, model: String, production: String) -> Self {
-        Self {
-            what,
-            model: Some(model),
-            production: Some(production),
-        }
-    }
-
-    /// The model's value and production's.
-    pub fn values(&self) -> [&str; 2] {
-        [&self.model, &self.production].map(|it| it.as_deref().unwrap_or("nothing"))
-    }
-
-    /// Whether the two sides' values differ.
-    pub fn differs(&self) -> bool {
-        self.model != self.production
-    }
-}
-
-impl fmt::Display for Side {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [model, production] = self.values();
-        write!(f, "{}: model {model}; production {production}", self.what)
     }
 }
 

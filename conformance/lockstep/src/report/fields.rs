@@ -1,6 +1,6 @@
 //! The fields in which two values differ.
 
-use super::divergence::Side;
+use super::side::Side;
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::view::{Kind, Object, Type, Value};
 use std::fmt::Debug;

@@ -1,7 +1,7 @@
 //! How the two sides differ after a step.
 
-use super::divergence::Side;
 use super::fields;
+use super::side::Side;
 use fencepost_spec::message::Message;
 use fencepost_spec::system::{Action, Actors, System};
 use fencepost_spec::trace::Line;

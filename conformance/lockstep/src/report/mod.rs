@@ -8,3 +8,4 @@ pub(crate) mod fields;
 pub(crate) mod mismatch;
 pub(crate) mod properties;
 pub(crate) mod run;
+pub(crate) mod side;
