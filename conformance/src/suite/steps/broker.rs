@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use fencepost_client::{CoordinatorKey, ErrorCode, TopicPartition, timed_out};
+use kafka_protocol::ResponseError::UnknownTopicOrPartition;
 use kafka_protocol::messages::ApiKey;
 
 use super::setup;
@@ -59,7 +60,25 @@ pub(crate) fn restart(s: &mut TestContext, gently: bool) -> Outcome {
         return Ok(());
     }
     let topic = s.topics.name().to_owned();
+    await_topic(s, &topic)?;
     (0..2).try_for_each(|index| setup::await_leader(s, &TopicPartition::new(&topic, index)))
+}
+
+/// Fails if the restarted broker does not know the topic for as long as any retriable error may last.
+fn await_topic(s: &mut TestContext, topic: &str) -> Outcome {
+    let mut rereads = s.rereads(s.router.timeout());
+    loop {
+        let (error, _) = s.reconnecting(|router| router.any()?.leaders(topic))?;
+        if error.0 != UnknownTopicOrPartition.code() {
+            return Ok(());
+        }
+        if !rereads.wait() {
+            // The final reads need a topic, and then show which acknowledged records are lost.
+            setup::create_named_topic(s, topic, &[])?;
+            let request = "Metadata of the case's topic after the restart";
+            return s.expect(request, &error.to_string(), &["NONE"], "KIP-98");
+        }
+    }
 }
 
 /// Advances the clock and runs all periodic tasks.

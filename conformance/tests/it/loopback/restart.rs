@@ -5,10 +5,11 @@ use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::Duration;
 
 use fencepost::types::TransactionVersion::V2;
+use fencepost_client::Connection;
 use fencepost_conformance::suite::{
     Assessment, Guarantee, Options, RestartCommand, Status, Verdict,
 };
-use kafka_protocol::messages::{ApiKey, FetchRequest};
+use kafka_protocol::messages::{ApiKey, FetchRequest, MetadataRequest};
 
 use super::proxy::Layer;
 use super::variants::{assessed_with, exit_code, fetched};
@@ -24,15 +25,16 @@ fn restarted_by(command: &str, layers: Vec<Layer>) -> Assessment {
 }
 
 /// The file with which the command tells the proxy to imitate a restart.
-fn signal() -> PathBuf {
-    PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("restart-{}", std::process::id()))
+fn signal(test: &str) -> PathBuf {
+    PathBuf::from(env!("CARGO_TARGET_TMPDIR"))
+        .join(format!("restart-{test}-{}", std::process::id()))
 }
 
 #[test]
 fn a_broker_that_forgets_its_aborted_transactions_breaks_a_guarantee() {
     let forgets: Layer = |hop| {
         static HAS_RESTARTED: AtomicBool = AtomicBool::new(false);
-        if hop.key() == ApiKey::ApiVersions && std::fs::remove_file(signal()).is_ok() {
+        if hop.key() == ApiKey::ApiVersions && std::fs::remove_file(signal("aborted")).is_ok() {
             HAS_RESTARTED.store(true, SeqCst);
             hop.lose_response();
         } else if HAS_RESTARTED.load(SeqCst) {
@@ -41,12 +43,41 @@ fn a_broker_that_forgets_its_aborted_transactions_breaks_a_guarantee() {
             });
         }
     };
-    let found = restarted_by(&format!("touch '{}'", signal().display()), vec![forgets]);
+    let found = restarted_by(
+        &format!("touch '{}'", signal("aborted").display()),
+        vec![forgets],
+    );
     let text = found.text(true);
     let broken = Vec::from_iter(found.with(Status::Broken).map(|row| row.id));
     assert!(broken.contains(&Guarantee::NoAbortedRead), "{text}");
     assert!(text.contains("the broker restarts"), "{text}");
     assert!(text.contains(r"--restart 'touch '\''"), "{text}");
+}
+
+#[test]
+fn a_broker_that_forgets_its_topics_loses_a_commit() {
+    let forgets: Layer = |hop| {
+        static MUST_DELETE: AtomicBool = AtomicBool::new(false);
+        if hop.key() == ApiKey::ApiVersions && std::fs::remove_file(signal("topics")).is_ok() {
+            MUST_DELETE.store(true, SeqCst);
+            hop.lose_response();
+        }
+        hop.before::<MetadataRequest>(|request| {
+            let mut topics = request.topics.iter().flatten();
+            if let Some(topic) = topics.find_map(|topic| topic.name.as_ref())
+                && MUST_DELETE.swap(false, SeqCst)
+            {
+                let broker = Connection::connect(&hop.broker.into(), Duration::from_secs(10));
+                broker.unwrap().delete_topic(topic).unwrap();
+            }
+        });
+    };
+    let command = format!("touch '{}'", signal("topics").display());
+    let found = restarted_by(&command, vec![forgets]);
+    let text = found.text(true);
+    let broken = Vec::from_iter(found.with(Status::Broken).map(|row| row.id));
+    assert!(broken.contains(&Guarantee::NoLostCommit), "{text}");
+    assert!(text.contains("topic after the restart"), "{text}");
 }
 
 #[test]
