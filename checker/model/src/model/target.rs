@@ -132,7 +132,7 @@ impl Target {
         target
     }
 
-    /// The same without the rule changes that our broker has, which a comparison with it adds.
+    /// This target without the rule changes that our broker has, which a comparison with it adds.
     pub fn without_our_rules(&self) -> Self {
         let mut settings = self.settings().to_vec();
         let is_ours = |rule: String| fencepost::DIFFERENCES.iter().any(|it| it.rule == rule);

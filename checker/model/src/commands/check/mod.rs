@@ -50,9 +50,11 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
     let outcome = outcome::of(&report)?;
     reports::publish(&outcome, Destination { json, junit }, &report, || {
         let lists_uncovered = args.verbose && args.is_of_all() && args.shard.is_none();
-        let never = report.never.as_ref().filter(|_| lists_uncovered);
         let summary = summary::of(args, &report, &outcome)?;
-        Ok(never.map_or_else(String::new, text::uncovered) + &summary)
+        if lists_uncovered && let Some(never) = &report.never {
+            return Ok(text::uncovered(never) + &summary);
+        }
+        Ok(summary)
     })
 }
 
