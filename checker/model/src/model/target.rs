@@ -122,7 +122,7 @@ impl Target {
         Ok(self.edited(|entry| entry.with_settings(settings)))
     }
 
-    /// The same scenario and rule set with exactly this mutant and these rule changes.
+    /// This target's scenario and rule set, with exactly this mutant and these rule changes.
     pub fn with_changes(&self, mutant: Option<&'static Mutant>, settings: &[Setting]) -> Self {
         let mut target = self.clone();
         if settings != self.settings() {

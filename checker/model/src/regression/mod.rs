@@ -1,7 +1,7 @@
 //! Finds the violations that a mutant or rule change causes, behind the known violations of the same property.
 //!
 //! A violation is a regression if it needs only faults under which the property held before the change. One that needs all the
-//! faults of a known violation is told apart by the known cause: it is new if it survives the removal of that cause.
+//! faults of a known violation is distinguished by the known cause: it is new if it survives the removal of that cause.
 
 use crate::defects::Defect;
 use crate::exit::Failure;

@@ -243,7 +243,7 @@ impl Cause {
     }
 }
 
-/// The same steps with the defect repaired, or else the scenario's known cause removed, if they still violate the property.
+/// The steps of `run` with the defect repaired, or else the scenario's known cause removed, if they still violate the property.
 fn with_repair(run: &Run, defect: Option<&Defect>, property: Id) -> Option<Run> {
     let target = &run.trace.target;
     target.entry()?;

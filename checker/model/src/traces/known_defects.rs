@@ -27,7 +27,7 @@ impl Defect {
     }
 }
 
-/// The same steps without the mutant and the rule changes that Kafka lacks, if they still violate the property.
+/// The steps of `run` without the mutant and the rule changes that Kafka lacks, if they still violate the property.
 pub(super) fn under_kafkas_rules(run: &Run, property: Id) -> Option<Run> {
     let kafka = kafkas_rules(&run.trace.target);
     if kafka.modification() == run.trace.target.modification() {

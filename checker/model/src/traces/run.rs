@@ -25,7 +25,7 @@ impl Run {
         }
     }
 
-    /// The same steps in another target, if they violate the property there too.
+    /// This run's steps in another target, if they violate the property there too.
     pub(super) fn counterpart(&self, target: &Target, property: Id) -> Option<Self> {
         let target = Target {
             fair: self.trace.target.fair,
@@ -67,7 +67,7 @@ impl Run {
 }
 
 impl Trace {
-    /// The same steps as a trace of another target, if they violate the property there too.
+    /// This trace's steps as a trace of another target, if they violate the property there too.
     pub fn counterpart(&self, target: &Target, property: Id) -> Option<Self> {
         Some(Run::of(self).counterpart(target, property)?.trace)
     }
