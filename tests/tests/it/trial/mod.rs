@@ -1,4 +1,4 @@
-//! The client trial: real clients commit and abort through faults. `docs/reference/compatibility.md` has the results.
+//! The client trial: real clients commit and abort through faults. `docs/reference/compatibility.md` describes it.
 
 mod application;
 mod ledger;
@@ -149,7 +149,7 @@ fn aiokafka_and_franz_go_survive_60_leadership_transfers() {
     assert_unharmed(&outcomes);
 }
 
-/// Prints the manual's table of clients under faults.
+/// Prints a table of each client's results.
 #[test]
 #[ignore = "nightly"]
 fn every_client_loses_nothing_through_faults() {
