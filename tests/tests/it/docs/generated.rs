@@ -35,6 +35,15 @@ fn generated_blocks_are_current() {
 }
 
 #[test]
+fn the_reference_names_every_scenario_key() {
+    let page = std::fs::read_to_string(root().join("docs/reference/file-formats.md")).unwrap();
+    for (key, _) in KEYS {
+        let forms = [format!("`{key}`"), format!("`{key}:"), format!("\n{key}:")];
+        assert!(forms.iter().any(|it| page.contains(it)), "{key}");
+    }
+}
+
+#[test]
 fn every_assumption_is_lifted_or_has_a_source() {
     let scenarios = stdout(&["scenarios", "--json"]);
     let report: Value = serde_json::from_str(&scenarios).expect("JSON");
@@ -115,10 +124,6 @@ fn generate(name: &str, page: &Page) -> String {
                 .map(|it| [it.id.name(), it.name, it.description, it.source].map(str::to_owned)),
         ),
         "rust-example" => fenced("rust", include_str!("example.rs")),
-        "scenario-keys" => table(
-            ["Key", "Example"],
-            KEYS.iter().map(|(key, example)| [code(key), code(example)]),
-        ),
         "settings" => settings(page),
         _ => panic!("no generator named {name}"),
     }
