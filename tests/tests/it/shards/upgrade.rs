@@ -1,6 +1,6 @@
-//! A running cluster of the first release with shards is upgraded under load.
+//! A running cluster of an earlier release with shards is upgraded under load.
 //!
-//! `.ci/nightly upgrade` builds that release, and names its binary in `FENCEPOST_PREVIOUS_SHARDED`.
+//! `.ci/nightly upgrade` builds each such release, and names its binary in `FENCEPOST_PREVIOUS_SHARDED`.
 
 use std::os::unix::fs::symlink;
 
