@@ -7,13 +7,12 @@
 
 use std::collections::BTreeMap;
 
-use super::AbortedTxn;
-use crate::batch::RecordBatch;
+use super::{AbortedTxn, Outline};
 
 /// Orders the transactions by their first record or marker in `batches`. Those without either come last.
 pub(super) fn in_order_of_appearance(
     aborted: Vec<AbortedTxn>,
-    batches: &[RecordBatch],
+    batches: impl Iterator<Item = Outline>,
 ) -> Vec<AbortedTxn> {
     if aborted.len() < 2 {
         return aborted;
@@ -22,12 +21,9 @@ pub(super) fn in_order_of_appearance(
     let key = |txn: &AbortedTxn| (txn.producer_id, txn.last_offset);
     let mut unseen = BTreeMap::from_iter(aborted.into_iter().map(|txn| (key(&txn), txn)));
     for batch in batches {
-        // Compaction can leave an empty batch, at which KafkaJS takes no entry.
-        let has_records = batch.header().is_transactional && batch.header().record_count > 0;
-        let Some(producer) = batch.producer().filter(|_| has_records) else {
+        let (Some(id), offset) = (batch.producer_id, batch.last_offset) else {
             continue;
         };
-        let (id, offset) = (producer.producer_id, batch.base_offset());
         let next_to_end = unseen.range((id, offset)..).next().map(|(_, txn)| *txn);
         if let Some(txn) = next_to_end
             && txn.producer_id == id

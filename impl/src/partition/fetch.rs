@@ -4,7 +4,7 @@
 //! is read (KAFKA-9807, KAFKA-5376).
 
 use super::aborted_order::in_order_of_appearance;
-use super::{AbortedTxn, Partition};
+use super::{AbortedTxn, Outline, Partition};
 use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;
 use crate::types::{IsolationLevel, Offset};
@@ -111,11 +111,24 @@ impl Partition {
         isolation: IsolationLevel,
         data: FetchData,
     ) -> Fetched {
+        self.fetched_with_unread(from, isolation, data, &[])
+    }
+
+    /// The fetch result for this data, whose `unread` batches the caller sends from their file.
+    pub(super) fn fetched_with_unread(
+        &self,
+        from: Offset,
+        isolation: IsolationLevel,
+        data: FetchData,
+        unread: &[Outline],
+    ) -> Fetched {
         let aborted_transactions = match isolation {
             IsolationLevel::ReadUncommitted => None,
             IsolationLevel::ReadCommitted => {
                 let aborted = self.fetch_aborted(from, data.upper);
-                Some(in_order_of_appearance(aborted, &data.batches))
+                let batches = data.batches.iter().map(Outline::of);
+                let batches = batches.chain(unread.iter().copied());
+                Some(in_order_of_appearance(aborted, batches))
             }
         };
         Fetched {

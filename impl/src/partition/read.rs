@@ -1,6 +1,6 @@
 //! Reads from a log whose older batches are in segments. The partition selects the range, and the caller performs the I/O.
 
-use super::{FetchData, Fetched, Partition};
+use super::{FetchData, Fetched, Outline, Partition};
 use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;
 use crate::types::{IsolationLevel, LeaderEpoch, Offset};
@@ -92,6 +92,28 @@ impl Partition {
         range: &StoredRange,
         batches: Vec<RecordBatch>,
     ) -> Result<Read, ErrorCode> {
+        self.complete_read(range, batches, &[])
+    }
+
+    /// Completes a fetch with batches that the caller sends from their segment without reading them. They belong to the result
+    /// only if its data ends where they do. It does not if compaction ran since they were selected.
+    ///
+    /// # Errors
+    /// Those of [`Self::read_stored`].
+    pub fn read_outlined(
+        &self,
+        range: &StoredRange,
+        unread: &[Outline],
+    ) -> Result<Read, ErrorCode> {
+        self.complete_read(range, Vec::new(), unread)
+    }
+
+    fn complete_read(
+        &self,
+        range: &StoredRange,
+        batches: Vec<RecordBatch>,
+        unread: &[Outline],
+    ) -> Result<Read, ErrorCode> {
         if self.leading()? != range.leader_epoch {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
@@ -102,11 +124,12 @@ impl Partition {
             // These may hold records of aborted transactions that have since left the index.
             return self.read(range.from, range.isolation, range.max_bytes);
         }
-        let Some(last) = batches.last() else {
+        let Some(last) = batches.last().map(Outline::of).or(unread.last().copied()) else {
             return self.read(range.below, range.isolation, range.max_bytes);
         };
         let upper = last.next_offset();
-        let fetched = self.fetched(range.from, range.isolation, FetchData { batches, upper });
+        let data = FetchData { batches, upper };
+        let fetched = self.fetched_with_unread(range.from, range.isolation, data, unread);
         Ok(Read::Held(Fetched {
             last_stable_offset: range.last_stable_offset,
             ..fetched

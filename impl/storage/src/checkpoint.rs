@@ -39,6 +39,7 @@ use crate::journal::{self, FileName, Location, Position, Start};
 use crate::metadata::{
     Config, Metadata, MetadataImage, PartitionId, put_partition, take_partition,
 };
+use crate::recent::RecentBatches;
 use crate::segments::{self, Segment, StoredLog};
 
 pub(crate) const NAME: &str = "checkpoint";
@@ -298,6 +299,7 @@ fn take_log(from: &mut Bytes) -> Result<StoredLog, FormatError> {
             indexed_timestamp: from.try_get_i64()?,
             is_swapping: from.try_get_u8()? != 0,
             created: None,
+            recent: RecentBatches::default(),
         });
     }
     Ok(log)

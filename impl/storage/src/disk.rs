@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::bulk_sync::{self, BulkSync};
+use crate::recent::FileWatch;
 use crate::verified::FileVersion;
 
 /// A directory tree, as far as storage needs one.
@@ -81,6 +82,12 @@ pub trait Disk: Debug + Send + Sync {
     /// The current version of a file, if a socket can read this disk directly.
     #[doc(hidden)]
     fn version(&self, _path: &str) -> Option<FileVersion> {
+        None
+    }
+
+    /// Watches a file's cached pages, if this disk can tell when they may differ from what was written.
+    #[doc(hidden)]
+    fn watch(&self, _path: &str) -> Option<FileWatch> {
         None
     }
 
@@ -410,6 +417,10 @@ impl Disk for RealDisk {
 
     fn version(&self, path: &str) -> Option<FileVersion> {
         FileVersion::of(self.root.join(path))
+    }
+
+    fn watch(&self, path: &str) -> Option<FileWatch> {
+        FileWatch::begin(self.root.join(path))
     }
 
     fn link(&self, from: &str, to: &str) -> io::Result<()> {

@@ -102,6 +102,7 @@ mod partition_log;
 mod random;
 mod read_ahead;
 mod reader;
+mod recent;
 mod recovery;
 mod sync_failure;
 // Public for `fencepost-cluster` only, and not covered by the compatibility promise.
@@ -146,6 +147,8 @@ pub use reader::Reader;
 // Public for `fencepost-broker` only.
 #[doc(hidden)]
 pub use reader::ReadAhead;
+#[doc(hidden)]
+pub use recent::{FileWatch, RecentRange};
 // Public for `fencepost-lockstep` only.
 #[doc(hidden)]
 pub use in_memory::{Cleaned, compact_in_memory};

@@ -14,6 +14,7 @@ use crate::metadata::{Metadata, PartitionId, remove_topic};
 use crate::options::Options;
 use crate::partition_log::PartitionLog;
 use crate::read_ahead::Plans;
+use crate::recent::Budget;
 use crate::segments::{LogFiles, StoredLog};
 use crate::sync_failure::SyncFailure;
 use crate::transfer::ExportRequests;
@@ -30,6 +31,7 @@ pub(crate) struct Logs {
     pub(crate) corruption: OnceLock<String>,
     pub(crate) emptied: Emptied,
     pub(crate) read_ahead: Plans,
+    recent: Budget,
     pub(crate) export_requests: ExportRequests,
     /// Partitions whose segments cannot be written.
     pub(crate) stuck: RwLock<BTreeSet<PartitionId>>,
@@ -67,6 +69,7 @@ impl Logs {
             corruption: OnceLock::new(),
             emptied: Emptied::default(),
             read_ahead: Plans::default(),
+            recent: Budget::default(),
             export_requests: ExportRequests::default(),
             stuck: RwLock::default(),
             checkpointed: RwLock::default(),
@@ -84,6 +87,7 @@ impl Logs {
             at,
             self.producer_expiration_ms,
         )
+        .indexing_in(&self.recent)
     }
 
     pub(crate) fn get(&self, at: PartitionId) -> Option<SharedLog> {

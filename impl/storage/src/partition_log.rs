@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
+use std::time::Instant;
 
 use fencepost::batch::RecordBatch;
 use fencepost::partition::{AbortedIndex, AbortedTxn, AppendTimes, ProducerStates, Snapshot};
@@ -10,6 +11,7 @@ use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 
 use crate::bulk_sync::BulkSync;
 use crate::read_ahead::Generation;
+use crate::recent::RecentRange;
 use crate::segments::{Appender, LogFiles, SegmentLimits, StoredLog};
 use crate::verified::Verified;
 
@@ -209,6 +211,19 @@ impl PartitionLog {
             batches: self.read_tail(from, below, max_bytes),
             range: None,
         })
+    }
+
+    /// See [`crate::Reader::select_recent`].
+    pub(crate) fn select_recent(
+        &self,
+        from: Offset,
+        below: Offset,
+        max_bytes: usize,
+        now: Instant,
+    ) -> Option<RecentRange> {
+        let (from, segments) = (from.max(self.start()), &self.stored.segments);
+        let segment = segments.get(segments.partition_point(|it| it.end <= from))?;
+        segment.recent.select(from, below, max_bytes, now)
     }
 
     fn read_tail(&self, from: Offset, below: Offset, max_bytes: usize) -> Vec<RecordBatch> {

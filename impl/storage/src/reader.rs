@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::time::Instant;
 
 use fencepost::batch::RecordBatch;
 use fencepost::partition::AppendTimes;
@@ -13,6 +14,7 @@ use crate::logs::{Logs, read};
 use crate::metadata::PartitionId;
 use crate::partition_log::PartitionLog;
 use crate::read_ahead::{Key, Planned};
+use crate::recent::RecentRange;
 use crate::segments;
 use crate::transfer::PendingExport;
 use crate::verified::Verified;
@@ -66,6 +68,22 @@ impl Reader {
         let found = log.read(&self.logs.files(at), from, below, max_bytes);
         drop(log);
         found.inspect_err(|error| self.failed(at, error))
+    }
+
+    /// Selects the batches that [`Self::read`] would return, without reading them. `None` unless they were written so recently
+    /// that they need no verification.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn select_recent(
+        &self,
+        at: PartitionId,
+        from: Offset,
+        below: Offset,
+        max_bytes: usize,
+        now: Instant,
+    ) -> Option<RecentRange> {
+        let log = self.logs.get(at)?;
+        read(&log).select_recent(from, below, max_bytes, now)
     }
 
     /// Plans the [`Self::read`] that a consumer is expected to request next. `None` if there is no memory for its result.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::bulk_sync::BulkSync;
 use crate::disk::{Disk, DiskFile, Lock};
+use crate::recent::FileWatch;
 use crate::verified::FileVersion;
 
 #[derive(Clone, Debug)]
@@ -77,6 +78,10 @@ impl Disk for Subdirectory {
 
     fn version(&self, path: &str) -> Option<FileVersion> {
         self.disk.version(&self.path(path))
+    }
+
+    fn watch(&self, path: &str) -> Option<FileWatch> {
+        self.disk.watch(&self.path(path))
     }
 
     fn link(&self, from: &str, to: &str) -> io::Result<()> {

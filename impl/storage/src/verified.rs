@@ -32,9 +32,9 @@ pub struct FileVersion {
 }
 
 /// The inode, the length and the time of the last change.
-type Stamp = (u64, u64, i64, i64);
+pub(crate) type Stamp = (u64, u64, i64, i64);
 
-fn stamp(file: &Metadata) -> Stamp {
+pub(crate) fn stamp(file: &Metadata) -> Stamp {
     (file.ino(), file.len(), file.ctime(), file.ctime_nsec())
 }
 

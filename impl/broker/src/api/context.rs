@@ -51,6 +51,8 @@ pub(super) struct RequestContext<'a> {
     pub(super) fence: Option<RequestFence<'a>>,
     pub(super) lookup: Lookup,
     pub(super) session: Arc<Session>,
+    /// Whether the response may refer to files, instead of holding all its bytes.
+    pub(super) can_send_files: bool,
     pub(super) access: Access,
     /// Already checked against the schema and the size limits.
     pub(super) body: Bytes,

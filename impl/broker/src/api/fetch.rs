@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use fencepost::types::{self, TopicPartition};
+use fencepost_storage::RecentRange;
 use itertools::Itertools;
 use kafka_protocol::messages::fetch_response::FetchableTopicResponse;
 use kafka_protocol::messages::{FetchRequest, FetchResponse};
@@ -75,6 +76,7 @@ pub(super) fn handle(cx: RequestContext<'_>, topics: &Topics) -> Handled {
             isolation: isolation_level(request.isolation_level)?,
             min_bytes: bytes(request.min_bytes),
             max_bytes: bytes(request.max_bytes),
+            can_send_files: cx.can_send_files,
         },
         max_wait: Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0)),
     }))
@@ -91,7 +93,7 @@ pub(crate) fn frame(
         .iter_mut()
         .filter_map(|(_, it)| it.file.take())
         .collect();
-    let (response, batches) = without_records(response);
+    let (response, records) = without_records(response);
     let (version, is_flexible) = (head.version, head.version >= FLEXIBLE_VERSION);
     let mut body = Vec::new();
     response.encode(&mut body, version).map_err(unencodable)?;
@@ -100,30 +102,44 @@ pub(crate) fn frame(
     // of tagged fields. Positions are therefore found from the end.
     let (tags, length_bytes) = if is_flexible { (1, 1) } else { (0, 4) };
     let mut topic_end = body.len() - tags;
-    let (mut batches, mut splices) = (batches.into_iter().rev(), Vec::new());
+    let (mut records, mut splices) = (records.into_iter().rev(), Vec::new());
     for topic in response.responses.iter().rev() {
         let mut end = topic_end - tags;
-        for (partition, batches) in topic.partitions.iter().rev().zip(&mut batches) {
-            if !batches.is_empty() {
-                splices.push((end - tags, records_length(&batches, is_flexible), batches));
+        for (partition, records) in topic.partitions.iter().rev().zip(&mut records) {
+            if records.bytes() > 0 {
+                splices.push((end - tags, records));
             }
             end -= partition.compute_size(version).map_err(unencodable)?;
         }
         topic_end -= topic.compute_size(version).map_err(unencodable)?;
     }
-    let (mut parts, mut done) = (Vec::new(), 0);
-    for (at, length, batches) in splices.into_iter().rev() {
+    let (mut parts, mut recent, mut done) = (Vec::new(), Vec::new(), 0);
+    for (at, records) in splices.into_iter().rev() {
+        let length = records_length(records.bytes(), is_flexible);
         parts.extend([body.slice(done..at - length_bytes), length.into()]);
-        parts.extend(batches);
+        parts.extend(records.batches);
+        recent.extend(records.recent.map(|range| (parts.len(), range)));
         done = at;
     }
     parts.push(body.slice(done..));
-    head.frame_parts(&body, parts, files)
+    head.frame_parts(&body, parts, files, recent)
+}
+
+/// The records of one partition, which are in memory or in a file.
+struct Records {
+    batches: Vec<Bytes>,
+    recent: Option<RecentRange>,
+}
+
+impl Records {
+    fn bytes(&self) -> usize {
+        let in_memory: usize = self.batches.iter().map(Bytes::len).sum();
+        in_memory + self.recent.as_ref().map_or(0, RecentRange::bytes)
+    }
 }
 
 /// The length prefix of a partition's records. Framing rejects a length that does not fit.
-fn records_length(batches: &[Bytes], is_flexible: bool) -> Vec<u8> {
-    let length: usize = batches.iter().map(Bytes::len).sum();
+fn records_length(length: usize, is_flexible: bool) -> Vec<u8> {
     if !is_flexible {
         return (length as u32).to_be_bytes().into();
     }
@@ -138,11 +154,14 @@ fn records_length(batches: &[Bytes], is_flexible: bool) -> Vec<u8> {
 
 /// A response, and the batches of each of its partitions. Only adjacent partitions of a topic are grouped, because their order
 /// matters.
-fn without_records(response: SessionResponse) -> (FetchResponse, Vec<Vec<Bytes>>) {
+fn without_records(response: SessionResponse) -> (FetchResponse, Vec<Records>) {
     let (partitions, batches): (Vec<_>, _) = response
         .partitions
         .into_iter()
-        .map(|(key, it)| ((key, it.data), it.batches))
+        .map(|(key, it)| {
+            let (batches, recent) = (it.batches, it.recent);
+            ((key, it.data), Records { batches, recent })
+        })
         .unzip();
     let runs = partitions
         .into_iter()

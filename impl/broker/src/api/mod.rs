@@ -151,6 +151,7 @@ pub(crate) fn handle(
                     api.key,
                     state.timers.now(),
                 ),
+                can_send_files: request.session.can_send_files && !state.watch.needs_replies(),
                 session: request.session,
                 body,
                 writes: request.writes,

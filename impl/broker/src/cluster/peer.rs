@@ -78,6 +78,7 @@ impl Envelope {
             awaits_sasl: false,
             address: self.address.and_then(|it| it.parse().ok()),
             listener: self.listener,
+            can_send_files: false,
         };
         Request::new(self.frame, Arc::new(session))
     }

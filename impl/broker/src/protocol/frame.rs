@@ -1,7 +1,7 @@
 //! Request and response headers.
 
 use bytes::{BufMut, Bytes, BytesMut};
-use fencepost_storage::FileRange;
+use fencepost_storage::{FileRange, RecentRange};
 use kafka_protocol::messages::ApiKey;
 
 use super::backup;
@@ -71,13 +71,15 @@ impl Head {
         outline: &[u8],
         mut parts: Vec<Bytes>,
         files: Vec<FileRange>,
+        mut recent: Vec<(usize, RecentRange)>,
     ) -> Result<ResponseFrame, WireError> {
-        let body_bytes = parts.iter().map(Bytes::len).sum();
-        parts.insert(0, self.header(body_bytes, 0)?.freeze());
+        parts.insert(0, self.header(length(&parts, &recent), 0)?.freeze());
+        recent.iter_mut().for_each(|(before, _)| *before += 1);
         Ok(ResponseFrame {
             outline: self.frame(outline)?,
             parts: Some(parts),
             files,
+            recent,
         })
     }
 
@@ -104,17 +106,24 @@ pub struct ResponseFrame {
     parts: Option<Vec<Bytes>>,
     /// Where some of the parts are stored.
     pub(crate) files: Vec<FileRange>,
+    /// Batches that are only in a file, each with the index of the part that follows them. Only a session that can send files gets any.
+    pub(crate) recent: Vec<(usize, RecentRange)>,
+}
+
+fn length(parts: &[Bytes], recent: &[(usize, RecentRange)]) -> usize {
+    let in_files = recent.iter().map(|(_, range)| range.bytes());
+    parts.iter().map(Bytes::len).chain(in_files).sum()
 }
 
 impl ResponseFrame {
-    /// The bytes to send, in order.
+    /// The bytes to send from memory, in order.
     pub(crate) fn parts(&self) -> &[Bytes] {
         let whole = std::slice::from_ref(&self.outline);
         self.parts.as_deref().unwrap_or(whole)
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.parts().iter().map(Bytes::len).sum()
+        length(self.parts(), &self.recent)
     }
 
     /// A valid frame of the same response, which may lack its records.
@@ -125,6 +134,7 @@ impl ResponseFrame {
     /// The frame in one buffer. This copies any records.
     #[must_use]
     pub fn contiguous(&self) -> Bytes {
+        debug_assert!(self.recent.is_empty());
         match &self.parts {
             Some(parts) => parts.concat().into(),
             None => self.outline.clone(),
@@ -138,6 +148,7 @@ impl From<Bytes> for ResponseFrame {
             outline: whole,
             parts: None,
             files: Vec::new(),
+            recent: Vec::new(),
         }
     }
 }

@@ -26,6 +26,8 @@ pub(crate) struct Session {
     pub(crate) address: Option<IpAddr>,
     /// `None` stands for the node's own advertised address.
     pub(crate) listener: Option<Endpoint>,
+    /// Whether responses go unencrypted to a socket of this process, which can take records straight from a file.
+    pub(crate) can_send_files: bool,
 }
 
 impl Session {
@@ -37,6 +39,7 @@ impl Session {
                 awaits_sasl: false,
                 address: None,
                 listener: None,
+                can_send_files: false,
             })
         });
         Arc::clone(&SESSION)

@@ -320,8 +320,7 @@ impl ResponseWriter<'_> {
                 }
             };
             if let Some(frame) = frame
-                && let Err(close_reason) =
-                    self.sender.send(stream, frame.parts(), &frame.files).await
+                && let Err(close_reason) = self.sender.send(stream, frame).await
             {
                 return close_reason;
             }

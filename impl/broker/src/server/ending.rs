@@ -1,5 +1,6 @@
 //! Why a connection was closed, and rate-limited logging of that.
 
+use std::io;
 use std::net::SocketAddr;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -23,6 +24,8 @@ pub(super) enum CloseReason {
     SlowRequest,
     /// The client did not read a response in time.
     UnreadResponse,
+    /// The batches of a response were corrupt or deleted after it had begun.
+    LostBatches(io::Error),
     /// A request was rejected for this reason.
     Rejected(Option<Api>, String),
     /// Authentication failed for this reason.
@@ -48,6 +51,7 @@ impl CloseReason {
             Self::InvalidLength(length) => describe_length(length),
             Self::SlowRequest => "timed out reading a request".to_owned(),
             Self::UnreadResponse => "the client did not read a response in time".to_owned(),
+            Self::LostBatches(error) => format!("a Fetch response cannot be completed: {error}"),
             Self::Rejected(Some(api), reason) => format!("{api}: {reason}"),
             Self::Rejected(None, reason) => reason,
             Self::Unauthenticated(reason) => format!("authentication failed: {reason}"),

@@ -72,6 +72,7 @@ impl<'a> Login<'a> {
                 awaits_sasl: listener.security.sasl.is_some(),
                 address: Some(peer.ip().to_canonical()),
                 listener: listener.endpoint.clone(),
+                can_send_files: listener.security.tls.is_none(),
             }),
             opened: now,
             began: Some(now),

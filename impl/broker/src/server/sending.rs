@@ -5,15 +5,16 @@ use std::mem;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use fencepost_storage::FileRange;
+use fencepost_storage::{FileRange, RecentRange};
 use tokio::io::{AsyncWriteExt, sink};
 use tokio::runtime::Handle;
 use tokio::task::{JoinSet, yield_now};
-use tokio::time::timeout;
+use tokio::time::{timeout, timeout_at};
 
 use super::ending::CloseReason;
 use super::transport::{Output, WriteHalf};
 use super::zero_copy;
+use crate::protocol::ResponseFrame;
 
 /// The client must read this many bytes in each `max_stall`.
 const PROGRESS: usize = 64 * 1024;
@@ -33,19 +34,17 @@ impl Sender {
     pub(super) async fn send(
         &self,
         stream: &mut WriteHalf,
-        parts: &[Bytes],
-        files: &[FileRange],
+        frame: &ResponseFrame,
     ) -> Result<(), CloseReason> {
         let max_stall = self.max_stall;
-        if parts.iter().map(Bytes::len).sum::<usize>() <= TURN_BYTES {
-            // The connections' thread must not wait for a file.
-            return send(stream.as_mut(), parts, &[], max_stall).await;
+        // The connections' thread must not wait for a file.
+        if frame.len() <= TURN_BYTES && frame.recent.is_empty() {
+            return send(stream.as_mut(), frame.parts(), &[], max_stall).await;
         }
-        let files = files.to_vec();
-        let (mut lent, parts) = (mem::replace(stream, Box::new(sink())), parts.to_vec());
+        let (mut lent, frame) = (mem::replace(stream, Box::new(sink())), frame.clone());
         // If the connection ends first, dropping the set cancels the write and releases the socket.
         let mut task = JoinSet::new();
-        let sending = async move { (send(lent.as_mut(), &parts, &files, max_stall).await, lent) };
+        let sending = async move { (send_frame(lent.as_mut(), &frame, max_stall).await, lent) };
         task.spawn_on(sending, &self.bulk);
         let Some(Ok((sent, lent))) = task.join_next().await else {
             return Err(CloseReason::Stopping);
@@ -53,6 +52,55 @@ impl Sender {
         *stream = lent;
         sent
     }
+}
+
+async fn send_frame(
+    stream: &mut dyn Output,
+    frame: &ResponseFrame,
+    max_stall: Duration,
+) -> Result<(), CloseReason> {
+    let (mut waiting, mut done) = (Vec::new(), 0);
+    for (next, range) in &frame.recent {
+        waiting.extend_from_slice(&frame.parts()[done..*next]);
+        send(stream, &waiting, &frame.files, max_stall).await?;
+        waiting = vec![send_recent(stream, range, max_stall).await?];
+        done = *next;
+    }
+    waiting.extend_from_slice(&frame.parts()[done..]);
+    send(stream, &waiting, &frame.files, max_stall).await
+}
+
+/// Sends batches from their file while it is intact, and returns the rest, which is at least the last byte. A client discards an
+/// incomplete response, so it uses no batch until the broker knows that the right bytes were sent.
+async fn send_recent(
+    stream: &dyn Output,
+    range: &RecentRange,
+    max_stall: Duration,
+) -> Result<Bytes, CloseReason> {
+    let (mut sent, end) = (0, range.bytes() - 1);
+    let (mut deadline, mut sent_in_time) = (Instant::now() + max_stall, 0);
+    while let Some(socket) = stream.plaintext() {
+        let count = timeout_at(
+            deadline.into(),
+            zero_copy::send_recent(socket, range, sent..end),
+        )
+        .await
+        .map_err(|_| CloseReason::UnreadResponse)?;
+        sent += count;
+        if count == 0 || !range.is_intact() {
+            break;
+        }
+        if sent == end {
+            return Ok(vec![range.last_byte()].into());
+        }
+        if sent >= sent_in_time + PROGRESS {
+            (deadline, sent_in_time) = (Instant::now() + max_stall, sent);
+        }
+    }
+    // This verifies the cached pages that were just sent, as well as the rest.
+    let batches = range.read().map_err(CloseReason::LostBatches)?;
+    let bytes = Vec::from_iter(batches.iter().map(|it| &it.bytes()[..]));
+    Ok(Bytes::from(bytes.concat()).slice(sent..))
 }
 
 async fn send(
@@ -128,17 +176,18 @@ mod tests {
         let bulk = Runtime::start("bulk", 1).unwrap();
         let (server, mut client) = duplex(1_000);
         let (sender, mut server): (_, WriteHalf) = (sender(&bulk), Box::new(server));
-        let parts = [vec![7; TURN_BYTES + 1].into()];
-        let mut sending = Box::pin(sender.send(&mut server, &parts, &[]));
+        let bytes = Bytes::from(vec![7; TURN_BYTES + 1]);
+        let frame = bytes.clone().into();
+        let mut sending = Box::pin(sender.send(&mut server, &frame));
         assert!(timeout(Duration::ZERO, &mut sending).await.is_err());
         let mut received = vec![0; TURN_BYTES + 1];
         let read = timeout(Duration::from_secs(60), client.read_exact(&mut received));
         read.await.expect("progress without being polled").unwrap();
-        assert!(sending.await.is_ok() && received == parts[0]);
+        assert!(sending.await.is_ok() && received == bytes);
 
         assert!(
             sender
-                .send(&mut server, &[vec![8].into()], &[])
+                .send(&mut server, &Bytes::from(vec![8]).into())
                 .await
                 .is_ok()
         );
@@ -150,14 +199,14 @@ mod tests {
         let bulk = Runtime::start("bulk", 1).unwrap();
         let (server, _client) = duplex(1_000);
         let (sender, mut server): (_, WriteHalf) = (sender(&bulk), Box::new(server));
-        let parts = [Bytes::from(vec![0; TURN_BYTES + 1])];
+        let frame = ResponseFrame::from(Bytes::from(vec![0; TURN_BYTES + 1]));
         assert!(
-            timeout(Duration::ZERO, sender.send(&mut server, &parts, &[]))
+            timeout(Duration::ZERO, sender.send(&mut server, &frame))
                 .await
                 .is_err()
         );
         let released = async {
-            while !parts[0].is_unique() {
+            while !frame.parts()[0].is_unique() {
                 sleep(Duration::from_millis(1)).await;
             }
         };

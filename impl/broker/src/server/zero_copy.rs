@@ -1,15 +1,15 @@
-//! Sends verified batches from their segment file with `sendfile`, which saves copying them into the socket.
+//! Sends batches from their segment file with `sendfile`, which saves copying them into the socket.
 
 use std::fs::File;
 use std::io::{self, IoSlice};
+use std::ops::Range;
 use std::time::Instant;
 
-use fencepost_storage::FileRange;
+use fencepost_storage::{FileRange, RecentRange};
 use tokio::io::Interest;
 use tokio::net::TcpStream;
 
-/// Fewer bytes do not repay opening the file.
-const MIN_BYTES: usize = 32 << 10;
+use crate::state::jobs::MIN_SENDFILE_BYTES;
 
 /// Sends a prefix of `slices`, and returns its length. `None` if the caller must write from memory, which also reports any error
 /// of the socket.
@@ -30,7 +30,7 @@ pub(super) async fn send(
         }
         length += slice.len();
     }
-    if length < MIN_BYTES {
+    if length < MIN_SENDFILE_BYTES {
         return None;
     }
     let sent = socket.async_io(Interest::WRITABLE, || match range.open(now()) {
@@ -38,6 +38,17 @@ pub(super) async fn send(
         None => Ok(0),
     });
     sent.await.ok().filter(|it| *it > 0)
+}
+
+/// Sends some of these bytes of the range, and returns how many. Zero if the file or the socket has failed.
+pub(super) async fn send_recent(
+    socket: &TcpStream,
+    range: &RecentRange,
+    bytes: Range<usize>,
+) -> usize {
+    let send = |file: &File, start| sendfile(socket, file, start + bytes.start as u64, bytes.len());
+    let sent = socket.async_io(Interest::WRITABLE, || range.lend(send));
+    sent.await.unwrap_or(0)
 }
 
 #[cfg(target_os = "linux")]

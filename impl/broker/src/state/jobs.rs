@@ -3,13 +3,14 @@
 //! The node revalidates each result, because the log may have moved or been deleted in the meantime.
 
 use std::io;
+use std::time::Instant;
 
 use bytes::Bytes;
 use fencepost::batch::RecordBatch;
 use fencepost::partition::StoredRange;
 use fencepost::types::Timestamp;
 use fencepost_cluster::Wire;
-use fencepost_storage::{FileRange, PartitionId, ReadAhead, Reader};
+use fencepost_storage::{FileRange, PartitionId, ReadAhead, Reader, RecentRange};
 use kafka_protocol::ResponseError;
 
 use super::backups::Round;
@@ -17,6 +18,9 @@ use super::checks::{Checks, Request, Unchecked};
 use super::connections::ConnectionId;
 use super::offset_search::{FoundOffset, Search};
 use crate::protocol::backup::Step;
+
+/// Fewer bytes do not repay a `sendfile` call.
+pub(crate) const MIN_SENDFILE_BYTES: usize = 32 << 10;
 
 /// Work for another thread.
 #[derive(Debug)]
@@ -51,6 +55,8 @@ pub(crate) enum TaskResult {
 pub(crate) struct SegmentRange {
     pub(crate) id: PartitionId,
     pub(crate) range: StoredRange,
+    /// Whether the consumer's socket can take batches that were not read.
+    pub(crate) can_send_files: bool,
 }
 
 /// The batches of a [`SegmentRange`].
@@ -59,6 +65,46 @@ pub(crate) struct SegmentRead {
     pub(crate) source: SegmentRange,
     pub(crate) batches: io::Result<Vec<RecordBatch>>,
     pub(crate) file: Option<FileRange>,
+    /// Batches that are left in their file, instead of `batches`.
+    pub(crate) recent: Option<RecentRange>,
+}
+
+impl SegmentRead {
+    fn of(source: SegmentRange, reader: &Reader) -> Self {
+        let (from, below) = (source.range.from(), source.range.below());
+        let max_bytes = source.range.max_bytes();
+        let mut read = Self {
+            source,
+            batches: Ok(Vec::new()),
+            file: None,
+            recent: None,
+        };
+        if source.can_send_files
+            && let Some(recent) =
+                reader.select_recent(source.id, from, below, max_bytes, Instant::now())
+        {
+            if recent.bytes() >= MIN_SENDFILE_BYTES {
+                read.recent = Some(recent);
+                return read;
+            }
+            // An ordinary read would put the file's other recent batches in doubt.
+            if let Ok(batches) = recent.read() {
+                read.batches = Ok(batches);
+                return read;
+            }
+        }
+        match reader.read_verified(source.id, from, below, max_bytes) {
+            Ok(found) => (read.batches, read.file) = (Ok(found.batches), found.range),
+            Err(error) => read.batches = Err(error),
+        }
+        read
+    }
+
+    fn bytes(&self) -> usize {
+        let batches = self.batches.iter().flatten();
+        let read: usize = batches.map(|it| it.bytes().len()).sum();
+        read + self.recent.as_ref().map_or(0, RecentRange::bytes)
+    }
 }
 
 impl Job {
@@ -107,19 +153,10 @@ impl Job {
 fn read(ranges: &[SegmentRange], reader: &Reader) -> Vec<SegmentRead> {
     let mut left: usize = ranges.iter().map(|it| it.range.max_bytes()).sum();
     let mut reads = Vec::new();
-    for &source @ SegmentRange { id, range } in ranges {
-        let (batches, file) =
-            match reader.read_verified(id, range.from(), range.below(), range.max_bytes()) {
-                Ok(found) => (Ok(found.batches), found.range),
-                Err(error) => (Err(error), None),
-            };
-        let bytes = batches.iter().flatten().map(|it| it.bytes().len()).sum();
-        reads.push(SegmentRead {
-            source,
-            batches,
-            file,
-        });
-        left = left.saturating_sub(bytes);
+    for &source in ranges {
+        let read = SegmentRead::of(source, reader);
+        left = left.saturating_sub(read.bytes());
+        reads.push(read);
         if left == 0 {
             break;
         }
@@ -129,11 +166,24 @@ fn read(ranges: &[SegmentRange], reader: &Reader) -> Vec<SegmentRead> {
 
 /// `None` unless the range continues after this read.
 fn plan_next(read: &SegmentRead, reader: &Reader) -> Option<ReadAhead> {
-    let SegmentRange { id, range } = read.source;
+    let SegmentRange {
+        id,
+        range,
+        can_send_files,
+    } = read.source;
     let last = read.batches.as_ref().ok()?.last()?;
     // After an oversized batch the next one is probably oversized too, and would not be kept.
     if last.next_offset() >= range.below() || last.bytes().len() > range.max_bytes() {
         return None;
     }
-    reader.plan_read(id, last.next_offset(), range.max_bytes())
+    let (from, below) = (last.next_offset(), range.below());
+    // The consumer has reached the recent batches, which reading would put in doubt.
+    if can_send_files
+        && reader
+            .select_recent(id, from, below, 0, Instant::now())
+            .is_some()
+    {
+        return None;
+    }
+    reader.plan_read(id, from, range.max_bytes())
 }

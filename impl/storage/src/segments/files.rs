@@ -10,6 +10,7 @@ use crate::bulk_sync::BulkSync;
 use crate::disk::{Disk, DiskFile};
 use crate::findings::{Finding, Findings};
 use crate::metadata::PartitionId;
+use crate::recent::Budget;
 use crate::sync_failure::SyncFailure;
 
 /// The directory of one partition.
@@ -23,6 +24,8 @@ pub(crate) struct LogFiles<'a> {
     pub(super) producer_expiration_ms: i64,
     /// Whether a [`BulkSync`] before the next checkpoint replaces the fsyncs of appended and new files.
     pub(super) defers_sync: bool,
+    /// Keeps the index of appended batches. `None` where nothing is appended.
+    pub(super) recent: Option<&'a Budget>,
 }
 
 pub(super) fn invalid(path: &str, why: impl std::fmt::Display) -> io::Error {
@@ -59,7 +62,14 @@ impl<'a> LogFiles<'a> {
             dir: dir(at),
             producer_expiration_ms,
             defers_sync: false,
+            recent: None,
         }
+    }
+
+    /// Indexes appended batches as recent, within this budget.
+    pub(crate) fn indexing_in(mut self, budget: &'a Budget) -> Self {
+        self.recent = Some(budget);
+        self
     }
 
     /// Leaves durability to `bulk`, if it covers this directory.

@@ -4,6 +4,7 @@ use fencepost::batch::RecordBatch;
 use fencepost::types::{Offset, Timestamp};
 
 use super::layout::Kind;
+use crate::recent::RecentBatches;
 
 /// Bytes of an entry of `.index`: the last offset of a batch, and where the batch begins.
 pub(super) const OFFSET_ENTRY: usize = 8;
@@ -37,6 +38,8 @@ pub(crate) struct Segment {
     pub(crate) is_swapping: bool,
     /// The clock time of the first append. As in Kafka, it is not persisted.
     pub(crate) created: Option<Timestamp>,
+    /// The batches that this process has appended lately.
+    pub(crate) recent: RecentBatches,
 }
 
 /// The index entries for one batch.
@@ -63,6 +66,7 @@ impl Segment {
             indexed_timestamp: -1,
             is_swapping: false,
             created: None,
+            recent: RecentBatches::default(),
         }
     }
 

@@ -13,6 +13,7 @@ use super::limits::SegmentLimits;
 use super::segment::Segment;
 use crate::disk::DiskFile;
 use crate::random::Random;
+use crate::recent::FileWatch;
 
 /// Bytes that are collected before they are written.
 const BUFFER_BYTES: usize = 1 << 20;
@@ -25,6 +26,7 @@ const PREALLOCATION_HEADROOM: u64 = 512 << 20;
 #[derive(Debug)]
 struct Output {
     file: Arc<dyn DiskFile>,
+    watch: Option<Arc<FileWatch>>,
     offset: u64,
     bytes: Vec<u8>,
     full_bytes: usize,
@@ -42,7 +44,11 @@ impl Output {
 
     fn write(&mut self) -> io::Result<()> {
         if !self.bytes.is_empty() {
-            self.file.write_at(&self.bytes, self.offset)?;
+            let write = || self.file.write_at(&self.bytes, self.offset);
+            match &self.watch {
+                Some(watch) => watch.write(write)?,
+                None => write()?,
+            }
             self.offset += self.bytes.len() as u64;
             self.bytes.clear();
             self.has_written = true;
@@ -197,11 +203,13 @@ impl<'a> SegmentWriter<'a> {
 
     pub(super) fn push(&mut self, batch: &RecordBatch) -> io::Result<()> {
         let interval = self.limits.index_interval;
+        self.output(Kind::Log)?.push(batch.bytes())?;
+        let segment = self.last();
+        segment.recent.push(batch, segment.log_bytes, segment.end);
         let entries = match self.is_swapping {
             true => self.last().push_indexed(batch, interval),
             false => self.last().push(batch, interval),
         };
-        self.output(Kind::Log)?.push(batch.bytes())?;
         if let Some(entry) = entries.offset {
             self.output(Kind::OffsetIndex)?.push(&entry)?;
         }
@@ -236,8 +244,17 @@ impl<'a> SegmentWriter<'a> {
                 if self.is_swapping {
                     name.push_str(super::layout::SWAP);
                 }
+                let file = self.files.open_end(&name, offset)?;
+                let watch = match (kind, self.segments.last_mut()) {
+                    (Kind::Log, Some(segment)) if !self.is_swapping => {
+                        let begin = || self.files.disk.watch(&self.files.path(&name));
+                        segment.recent.watch(begin)
+                    }
+                    _ => None,
+                };
                 Ok(output.insert(Output {
-                    file: self.files.open_end(&name, offset)?,
+                    file,
+                    watch,
                     offset,
                     bytes: Vec::new(),
                     full_bytes: self.files.disk.buffer_bytes(BUFFER_BYTES),
@@ -255,6 +272,9 @@ impl<'a> SegmentWriter<'a> {
                     self.written.push(output.file);
                 }
             }
+        }
+        if let Some((segment, budget)) = self.segments.last_mut().zip(self.files.recent) {
+            segment.recent.finish_run(budget);
         }
         self.flushed = self.segments.last().cloned();
         Ok(())

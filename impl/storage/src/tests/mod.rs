@@ -16,6 +16,7 @@ mod missing;
 mod producer_expiry;
 mod read_ahead;
 mod rebuilt_files;
+mod recent;
 mod retention;
 mod salvage;
 mod scale;

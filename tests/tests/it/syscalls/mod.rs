@@ -4,6 +4,7 @@
 //! `tests/faults/syscalls.txt` lists bugs that these checks must detect.
 
 mod durability;
+mod recent;
 mod sendfile;
 
 use fencepost_tests::program::program;

@@ -44,6 +44,7 @@ fn the_index_agrees_with_a_scan_through_creations_and_deletions() {
         awaits_sasl: false,
         address: Some([10, 0, 0, 1].into()),
         listener: None,
+        can_send_files: false,
     };
     let mut seen = BTreeSet::new();
     for seed in 0..100 {

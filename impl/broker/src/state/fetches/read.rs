@@ -7,6 +7,7 @@ use bytes::Bytes;
 use fencepost::error_code::ErrorCode;
 use fencepost::partition::{Fetched, Partition, Read};
 use fencepost::types::{IsolationLevel, Offset};
+use fencepost_storage::RecentRange;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::fetch_response::{AbortedTransaction, EpochEndOffset, PartitionData};
 
@@ -26,6 +27,8 @@ pub(crate) struct FetchLimits {
     pub(crate) isolation: IsolationLevel,
     pub(crate) min_bytes: usize,
     pub(crate) max_bytes: usize,
+    /// Whether the consumer's socket can take batches that were not read.
+    pub(crate) can_send_files: bool,
 }
 
 impl FetchLimits {
@@ -85,8 +88,8 @@ pub(super) struct Draft {
 }
 
 enum Found {
-    /// The data, and the bytes that count towards the limits.
-    Data(Fetched, usize),
+    /// The data, its batches if they were left in their file, and the bytes that count towards the limits.
+    Data(Fetched, Option<RecentRange>, usize),
     InSegments(SegmentRange),
     /// The fetch offset is beyond the end of the epoch that the client last read (KIP-595).
     Diverged(Box<PartitionData>),
@@ -142,9 +145,10 @@ impl Draft {
                 Ok(Found::InSegments(range)) => {
                     return Some(self.begin_reading(range, partitions, fetcher, logs));
                 }
-                Ok(Found::Data(fetched, bytes)) => {
+                Ok(Found::Data(fetched, recent, bytes)) => {
                     self.bytes += bytes;
                     let mut response = partition_response(fetched);
+                    response.recent = recent;
                     if is_from_segments {
                         release_read_buffer(&mut response.batches, wanted.max_bytes);
                         // The range keeps the buffer too.
@@ -204,7 +208,7 @@ impl Draft {
                     ranges.push(range);
                     self.reading.push(index);
                 }
-                Ok(Found::Data(_, bytes)) => left = left.saturating_sub(bytes),
+                Ok(Found::Data(_, _, bytes)) => left = left.saturating_sub(bytes),
                 Ok(Found::Diverged(_)) | Err(_) => {}
             }
         }
@@ -250,9 +254,9 @@ impl Draft {
         let max_bytes = self.max_bytes(wanted);
         // Segments are not read for batches that would not be sent.
         let skips_segments = (max_bytes == 0 && self.has_records) || logs.store.reader().is_none();
-        let mut read = match read.filter(|it| it.source.id == id) {
-            Some(read) => revalidate(read, replica),
-            None => replica.read(from, isolation, max_bytes),
+        let (mut recent, mut read) = match read.filter(|it| it.source.id == id) {
+            Some(read) => (read.recent.clone(), revalidate(read, replica)),
+            None => (None, replica.read(from, isolation, max_bytes)),
         };
         let mut fetched = loop {
             match read.map_err(response_error)? {
@@ -260,15 +264,27 @@ impl Draft {
                 Read::Stored(range) if skips_segments => {
                     read = replica.read_stored(&range, Vec::new())
                 }
-                Read::Stored(range) => return Ok(Found::InSegments(SegmentRange { id, range })),
+                Read::Stored(range) => {
+                    return Ok(Found::InSegments(SegmentRange {
+                        id,
+                        range,
+                        can_send_files: self.limits.can_send_files,
+                    }));
+                }
             }
         };
-        let mut bytes = fetched.data.batches.iter().map(|it| it.bytes().len()).sum();
+        let mut bytes: usize = fetched.data.batches.iter().map(|it| it.bytes().len()).sum();
+        // After a compaction, the partition responds without the batches that were selected before it.
+        if bytes > 0 || recent.as_ref().map(RecentRange::next_offset) != Some(fetched.data.upper) {
+            recent = None;
+        }
+        bytes += recent.as_ref().map_or(0, RecentRange::bytes);
         // Kafka fills the limit with a partial batch, which clients discard. It is omitted here, but it counts, or a fetch with a
         // backlog would wait for `min_bytes`.
         if bytes > max_bytes && self.has_records {
             // KIP-74: only the first batch of a response may exceed the limits.
             fetched.data.batches.clear();
+            recent = None;
             bytes = max_bytes;
         } else if bytes > 0
             && from >= replica.log().held_from()
@@ -276,12 +292,15 @@ impl Draft {
         {
             bytes = bytes.max(max_bytes);
         }
-        Ok(Found::Data(fetched, bytes))
+        Ok(Found::Data(fetched, recent, bytes))
     }
 }
 
 /// Checks a segment read against the current state of its log.
 fn revalidate(read: SegmentRead, replica: &Partition) -> Result<Read, ErrorCode> {
+    if let Some(recent) = read.recent {
+        return replica.read_outlined(&read.source.range, &recent.outlines());
+    }
     let failure = read.batches.as_ref().err().map(io::Error::kind);
     // A file may be missing because the log start offset has moved. That error takes precedence.
     let read = replica.read_stored(&read.source.range, read.batches.unwrap_or_default())?;

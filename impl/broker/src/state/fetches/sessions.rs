@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use fencepost::types::{self, TopicPartition};
-use fencepost_storage::FileRange;
+use fencepost_storage::{FileRange, RecentRange};
 use indexmap::IndexMap;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::fetch_response::PartitionData;
@@ -79,11 +79,13 @@ pub(crate) struct PartitionResponse {
     pub(crate) batches: Vec<Bytes>,
     /// The segment file from which they were read.
     pub(crate) file: Option<FileRange>,
+    /// Batches that are sent from their file instead.
+    pub(crate) recent: Option<RecentRange>,
 }
 
 impl PartitionResponse {
     pub(super) fn has_records(&self) -> bool {
-        !self.batches.is_empty()
+        !self.batches.is_empty() || self.recent.is_some()
     }
 }
 
@@ -93,6 +95,7 @@ impl From<PartitionData> for PartitionResponse {
             data,
             batches: Vec::new(),
             file: None,
+            recent: None,
         }
     }
 }

@@ -48,6 +48,7 @@ fn line(high_watermark: i64, bytes: usize) -> PartitionResponse {
             .with_log_start_offset(0),
         batches: vec![Bytes::from_static(&[0]); bytes],
         file: None,
+        recent: None,
     }
 }
 
