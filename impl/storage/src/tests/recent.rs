@@ -1,6 +1,7 @@
 //! Recent batches on a real disk: which a fetch selects, and what puts them in doubt.
 
 use std::fs::{self, File};
+use std::io::{self, Write};
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -26,7 +27,8 @@ impl Written {
         let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
         storage.journal.append(create_topic(1));
         if disk.watch("format").is_none() {
-            eprintln!("skipped: this needs TMPDIR on ext4 or XFS, without noatime");
+            let line = "SKIPPED: recent batches need TMPDIR on ext4 or XFS, without noatime";
+            writeln!(io::stderr(), "{line}").unwrap();
             return None;
         }
         Some(Self { directory, storage })
@@ -169,7 +171,7 @@ fn verification_covers_the_fields_that_the_checksum_omits() {
         let range = written.select(0).unwrap();
         written.overwrite(position, 0x55);
         let error = range.read().unwrap_err();
-        assert_eq!(error.kind(), std::io::ErrorKind::InvalidData);
+        assert_eq!(error.kind(), io::ErrorKind::InvalidData);
     }
 }
 

@@ -1,6 +1,7 @@
 //! Consumers of records that the broker has just written to segments, and sends without reading them.
 
 use std::fs::{self, File};
+use std::io::{self, Write};
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::PathBuf;
 
@@ -30,7 +31,8 @@ impl Recent {
     fn start(write_first: impl FnOnce(Fixture)) -> Option<Self> {
         let broker = restartable(&["--set", "fsync=never"]);
         if RealDisk::read_only(broker.data()).watch("format").is_none() {
-            eprintln!("skipped: this needs TMPDIR on ext4 or XFS, without noatime");
+            let line = "SKIPPED: recent batches need TMPDIR on ext4 or XFS, without noatime";
+            writeln!(io::stderr(), "{line}").unwrap();
             return None;
         }
         let client = Fixture(broker.address());
