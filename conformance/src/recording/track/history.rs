@@ -70,6 +70,13 @@ impl Entry {
     }
 }
 
+/// What an entry has done to a projection's explanation of the earlier ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Explanation {
+    Kept,
+    Revised,
+}
+
 #[derive(Debug)]
 pub(super) struct History {
     start: Track,
@@ -83,6 +90,25 @@ impl History {
             start,
             entries: Vec::new(),
             replayed: 0,
+        }
+    }
+
+    /// Passes the last entry to a projection. A refusal is final only once a replay confirms it.
+    pub(super) fn apply_last(
+        &mut self,
+        world: &System,
+        projection: &mut Projection,
+    ) -> Result<Explanation, Mismatch> {
+        let entry = self.entries.last().expect("an entry was added");
+        match entry.apply(world, projection) {
+            Err(refusal @ Mismatch::Refused(_)) => match self.replay(world, projection) {
+                Err(Mismatch::Refused(_)) => Err(refusal),
+                replayed => {
+                    *projection = replayed?;
+                    Ok(Explanation::Revised)
+                }
+            },
+            result => result.map(|()| Explanation::Kept),
         }
     }
 

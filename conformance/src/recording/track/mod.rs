@@ -8,6 +8,7 @@ mod deletion;
 mod failures;
 mod fetches;
 mod history;
+mod idle;
 mod messages;
 mod mismatch;
 mod moves;

@@ -52,6 +52,27 @@ impl Projection {
         }
     }
 
+    /// Whether `base` can stand for this projection until the next use of its partition.
+    pub(super) fn is_idle_beside(&self, base: &Self) -> bool {
+        let awaits_nothing =
+            |it: &Self| it.awaited.is_empty() && it.additions.is_empty() && it.queries.is_empty();
+        awaits_nothing(self)
+            && awaits_nothing(base)
+            && self.added == base.added
+            && self.track.is_idle_beside(&base.track)
+    }
+
+    /// Catches up with the entries that only `base` has seen since this projection became idle.
+    pub(super) fn resumed(self, base: &Self) -> Self {
+        let mut resumed = Self {
+            first_entry: self.first_entry,
+            pipelined: self.pipelined,
+            ..base.clone()
+        };
+        resumed.track.resume(self.track);
+        resumed
+    }
+
     pub(super) fn submit(&mut self, id: OperationId, operation: &Operation) {
         match operation {
             Operation::Batch {

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use fencepost_spec::system::System;
 
 use super::compare::is_of_outage;
-use super::history::{Entry, History};
+use super::history::{Entry, Explanation, History};
 use super::projection::Projection;
 use super::{Cause, Mismatch, OperationId, Track};
 use crate::recording::event::{InternalEventKind, PartitionId};
@@ -25,6 +25,8 @@ pub(crate) struct Projections {
     /// The projection on any partition that the ID has not used yet.
     base: Projection,
     partitions: BTreeMap<PartitionId, Projection>,
+    /// Those for which `base` stands, so that an entry costs nothing for the partitions of earlier transactions.
+    idle: BTreeMap<PartitionId, Projection>,
     history: History,
     /// Whether a request has found its coordinator or a log unavailable.
     has_outage: bool,
@@ -36,6 +38,7 @@ impl Projections {
             history: History::new(track.clone()),
             base: Projection::new(track),
             partitions: BTreeMap::new(),
+            idle: BTreeMap::new(),
             has_outage: false,
         }
     }
@@ -67,7 +70,7 @@ impl Projections {
         }
     }
 
-    /// Passes an entry to every projection. A refusal is final only once a replay of the history confirms it.
+    /// Passes an entry to every projection that is not idle.
     pub(crate) fn apply(&mut self, world: &System, entry: Entry) -> Result<(), Mismatch> {
         if !self.base.track.is_external() {
             if matches!(&entry, Entry::Response(_, it) if is_of_outage(it.error)) {
@@ -78,35 +81,53 @@ impl Projections {
                 .apply(world, &mut self.base)
                 .map_err(|it| self.without_replay(it));
         }
-        let index = self.history.entries.len();
-        if let Entry::Request(_, operation) = &entry {
-            for place in operation.partitions() {
-                if self.base.track.omits(place) && !self.partitions.contains_key(place) {
-                    let mut projection = self.base.clone();
-                    projection.track.places.push(place.clone());
-                    projection.first_entry = index;
-                    self.partitions.insert(place.clone(), projection);
+        match &entry {
+            Entry::Request(_, operation) => {
+                for place in operation.partitions() {
+                    self.resume(place);
+                    self.begin(place);
                 }
             }
+            Entry::Marker(place, _) => self.resume(place),
+            _ => {}
         }
         self.history.entries.push(entry);
         // A partition's own track describes a mismatch best.
-        for projection in self.partitions.values_mut().chain([&mut self.base]) {
-            match self.history.entries[index].apply(world, projection) {
-                Err(refusal @ Mismatch::Refused(_)) => match self.history.replay(world, projection)
-                {
-                    Err(Mismatch::Refused(_)) => return Err(refusal),
-                    replayed => *projection = replayed?,
-                },
-                result => result?,
+        for projection in self.partitions.values_mut() {
+            self.history.apply_last(world, projection)?;
+        }
+        if self.history.apply_last(world, &mut self.base)? == Explanation::Revised {
+            // The idle partitions hold what the discarded explanation wrote to them.
+            for (place, idle) in std::mem::take(&mut self.idle) {
+                let replayed = self.history.replay(world, &idle)?;
+                self.partitions.insert(place, replayed);
             }
         }
+        let is_idle = |_: &PartitionId, it: &mut Projection| it.is_idle_beside(&self.base);
+        self.idle.extend(self.partitions.extract_if(.., is_idle));
         Ok(())
+    }
+
+    fn resume(&mut self, place: &PartitionId) {
+        if let Some((place, idle)) = self.idle.remove_entry(place) {
+            self.partitions.insert(place, idle.resumed(&self.base));
+        }
+    }
+
+    /// Gives a partition its projection, unless it has one.
+    fn begin(&mut self, place: &PartitionId) {
+        if self.base.track.omits(place) && !self.partitions.contains_key(place) {
+            let mut projection = self.base.clone();
+            projection.track.places.push(place.clone());
+            projection.first_entry = self.history.entries.len();
+            self.partitions.insert(place.clone(), projection);
+        }
     }
 
     /// Forgets what was written to a topic, since one with the same name starts empty.
     pub(crate) fn deleted(&mut self, topic: &str) {
         self.partitions.retain(|place, _| place.0 != topic);
+        self.idle.retain(|place, _| place.0 != topic);
         self.base.track.deleted(topic);
     }
 
