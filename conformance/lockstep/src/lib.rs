@@ -62,12 +62,12 @@ pub use search::product::{Options, run, run_all, run_case};
 #[doc(hidden)]
 pub use search::product::{run_case_counted, run_case_uncached};
 #[doc(hidden)]
-pub use search::reachable::{reachable_offsets_states, reachable_states};
+pub use search::reachable::reachable_states;
 pub use search::replay::{ReplayError, out_of_sight, replay};
 #[doc(hidden)]
 pub use search::replay::{deviation_at, disabled_fixes, unapplied_rules};
 pub use search::sample::{SAMPLED_STEPS, WALK_SEED, sample, sample_runs};
-pub use search::walk::{LARGE_SCENARIOS, Walk, walk_large_scenarios};
+pub use search::walk::{Walk, walk_large_scenarios};
 pub use step::Comparison;
 pub use step::edge::{After, Edge};
 pub use step::tamper::Tamper;

@@ -11,6 +11,7 @@ mod broker_probes;
 mod broker_timeline;
 mod cleaner_pass;
 mod client;
+mod copies;
 mod frame;
 mod hidden_state;
 mod limits;
@@ -36,7 +37,7 @@ pub use outbox::{Outbox, Write};
 pub(crate) use production::Machine;
 pub(crate) use production::has_own_clients;
 pub use production::{Excluded, Production, StepOutput};
-pub use reads::Read;
+
 pub(crate) use reads::compare_read;
 pub use recovery::{Moment, RecoveredPartition};
 pub(crate) use recovery::{log_batch, records_of};

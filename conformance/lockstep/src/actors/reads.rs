@@ -2,6 +2,7 @@
 
 use super::replica::abstract_batch;
 use super::{Difference, Production, StepFrame};
+use crate::Side;
 use crate::map;
 use fencepost::batch::RecordBatch;
 use fencepost_spec::actors::consumer::{ConsumerStep, FetchStage};
@@ -10,16 +11,8 @@ use fencepost_spec::system::{Action, System};
 use fencepost_spec::types::Ghost;
 use std::fmt::Debug;
 
-/// The result of one consumer step on both sides.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Read {
-    /// The model's bound, end of data, or delivered records and next position.
-    pub model: String,
-    /// Production's bound, end of data, or delivered records and next position.
-    pub production: String,
-}
-
-/// Returns both sides' results for a consumer step, or `None` for any other action.
+/// Returns both sides' results for a consumer step, if they differ: the bound, the end of the data, or the delivered records
+/// and the next position.
 ///
 /// # Errors
 /// [`Difference`] if production cannot take the step.
@@ -28,7 +21,7 @@ pub(crate) fn compare_read(
     production: &Production,
     frame: &StepFrame<'_>,
     action: &Action,
-) -> Result<Option<Read>, Difference> {
+) -> Result<Option<Side>, Difference> {
     let Action::Consume(index, step) = *action else {
         return Ok(None);
     };
@@ -52,12 +45,12 @@ pub(crate) fn compare_read(
         (ConsumerStep::ReadBound, _) => {
             let bound = map::spec_offset(replica.core()?.fetch_bound(isolation))?;
             let expected = model.upper_bound(rules, reader.isolation);
-            Read::of(expected.map(|bound| bound.upper), Some(bound))
+            differing(expected.map(|bound| bound.upper), Some(bound))
         }
         (ConsumerStep::ReadData, Some(FetchStage::Bounded(bound))) => {
             let fetch = reader.fetch.and_then(|it| model.read_data(rules, it));
             let end = map::spec_offset(consume(bound.upper)?.position)?;
-            Read::of(fetch.map(|it| it.stage), Some(FetchStage::HasData(end)))
+            differing(fetch.map(|it| it.stage), Some(FetchStage::HasData(end)))
         }
         (ConsumerStep::Respond(limit), Some(FetchStage::HasData(end))) => {
             let consumed = consume(limit.unwrap_or(end))?;
@@ -72,7 +65,7 @@ pub(crate) fn compare_read(
                 position = delivered.first().map_or(position, |it| it.offset.next());
             }
             let expected = system.delivery(frame.before, index, limit);
-            Read::of(
+            differing(
                 expected.map(|it| (without_ghosts(it.records), it.passed.end)),
                 Some((delivered, position)),
             )
@@ -83,16 +76,18 @@ pub(crate) fn compare_read(
             ));
         }
     };
-    Ok(Some(read))
+    Ok(read)
 }
 
-impl Read {
-    fn of<T: Debug>(model: T, production: T) -> Self {
-        Self {
-            model: format!("{model:?}"),
-            production: format!("{production:?}"),
-        }
-    }
+fn differing<T: Debug + PartialEq>(model: T, production: T) -> Option<Side> {
+    let what = "records returned to the consumer";
+    (model != production).then(|| {
+        Side::new(
+            what.to_owned(),
+            format!("{model:?}"),
+            format!("{production:?}"),
+        )
+    })
 }
 
 fn without_ghosts(records: impl IntoIterator<Item = Record>) -> Vec<Record> {

@@ -218,11 +218,6 @@ pub fn produce(
     ))
 }
 
-/// The TxnOffsetCommit request version: 4 under TV1, 5 under TV2.
-pub fn request_word(version: s::TransactionVersion) -> i16 {
-    version_of(version)
-}
-
 /// Translates a TxnOffsetCommit for the scenario's only input partition.
 ///
 /// # Errors
@@ -238,7 +233,7 @@ pub fn txn_offset_commit(
     };
     Ok(g::TxnOffsetCommit {
         request: token.pack()?,
-        version: request_word(m.version),
+        version: version_of(m.version),
         transactional_id: transactional_id(m.transactional_id),
         producer: identity(m.identity)?,
         group: i::GroupId::new(GROUP),

@@ -21,8 +21,8 @@ pub use ghost::without_ghost;
 pub use ids::*;
 pub(crate) use input::produce_at;
 pub use input::{
-    GROUP, coordinator_request, is_to_coordinator, marker_outcome, produce, request_word,
-    txn_offset_commit, write_txn_marker,
+    GROUP, coordinator_request, is_to_coordinator, marker_outcome, produce, txn_offset_commit,
+    write_txn_marker,
 };
 pub use metadata::{abstract_metadata, version_of};
 pub(crate) use normal::{applied_group, normal_group};

@@ -2,3 +2,4 @@
 
 pub(crate) mod offsets;
 pub(crate) mod replicas;
+mod search;

@@ -77,20 +77,10 @@ impl Exclusion {
             Self::Action(excluded) => excluded.reason,
         }
     }
-}
 
-impl Exclusion {
     /// Whether the two sides' states differ after it, so that the search cannot continue from there.
     pub fn cuts(self) -> bool {
-        match self {
-            Self::Action(_) => true,
-            Self::Environment
-            | Self::Client(_)
-            | Self::Ghost
-            | Self::DecidedPartitions
-            | Self::OffsetsSequences
-            | Self::MarkerAhead => false,
-        }
+        matches!(self, Self::Action(_))
     }
 }
 

@@ -135,7 +135,7 @@ struct Product {
     impl_states: FingerprintSet,
     links: Vec<Link>,
     queue: VecDeque<Box<Pair>>,
-    edges: u64,
+
     refused: u64,
     counters: Counters,
     verdicts: PropertyVerdicts,
@@ -179,7 +179,7 @@ impl Product {
             scenario: entry.name.to_owned(),
             rules: entry.rules_name(rules).to_owned(),
             model_states: self.seen.len() as u64,
-            edges: self.edges,
+            edges: self.verdicts.steps,
             refused_actions: self.refused,
             impl_states: self.impl_states.len() as u64,
             hidden_states: self.hidden.len() as u64,
@@ -276,7 +276,7 @@ impl Product {
         };
         let lockstep = cache.lockstep;
         lockstep.count_excluded_fields(&after.world, &mut self.counters);
-        self.edges += 1;
+
         self.verdicts.steps += 1;
         // The model has recorded its own step's violations in `after`.
         if self.is_uncached && !matches!(action, Action::Resume(..)) {

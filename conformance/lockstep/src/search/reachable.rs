@@ -6,18 +6,13 @@ use super::fingerprint_map::FingerprintSet;
 use crate::deviations::implemented_model;
 use fencepost_search::Fingerprint;
 use fencepost_spec::scenario::{Entry, RuleSet};
-use fencepost_spec_models::offsets::catalogue as offsets;
+
 use stateright::Model;
 
 /// The number of reachable states of a protocol scenario under Fencepost's [rules](crate::deviations()).
 /// [`Run::model_states`](crate::Run::model_states) is lower if an exclusion ends a path.
 pub fn reachable_states(entry: &Entry, rules: RuleSet) -> u64 {
     count(&implemented_model(entry, rules))
-}
-
-/// The number of states of the offsets model.
-pub fn reachable_offsets_states(entry: &offsets::Entry, rules: RuleSet) -> u64 {
-    count(&entry.group(rules, None))
 }
 
 pub(crate) fn count<M: Model<State: Hash>>(model: &M) -> u64 {

@@ -1,10 +1,11 @@
 //! Replays one trace on both sides.
 
+use super::walk::{Stride, Walk};
+use crate::actors::Excluded;
 use crate::deviations::{APPLIED_MARKER, protocol_fixes};
-use crate::report::divergence::Location;
 use crate::step::Comparison;
-use crate::{Counters, Deviation, Divergence, Edge, Exclusion, Exclusions, Mismatch, deviations};
-use fencepost_spec::system::{Action, State};
+use crate::{Counters, Deviation, Divergence, Exclusion, deviations};
+use fencepost_spec::system::Action;
 use fencepost_spec::trace::NotEnabled;
 use fencepost_spec_models::trace_file::TraceFile;
 use stateright::Model;
@@ -118,58 +119,32 @@ fn follow(
     // A rule may cancel a mutant's effect, but production differs there because it lacks the mutant.
     let deviation = first_deviation(trace, &actions).filter(|_| trace.mutant.is_none());
     let lockstep = Comparison::new(trace.system());
-    let differs =
-        |steps: usize, after: &State, waiting: Option<Action>, sides, found: &Mismatch| {
-            let place = Location {
-                entry: trace.scenario.clone(),
-                rules: trace.rules,
-                mutant: trace.mutant,
-                lines: actions[..steps].iter().map(Action::line).collect(),
-                waiting,
-                after,
-                sides,
-            };
-            let divergence = Divergence::new(&lockstep.model, place, found);
-            ReplayError::Differs(Box::new(divergence))
-        };
-    let mut state = lockstep.model.initial();
-    let started = lockstep.start(counters);
-    let (_, began) = started.map_err(|found| differs(0, &state, None, None, &found))?;
-    let mut production = match clocks {
-        Clocks::Running => began.production.with_running_clocks(&state.world),
-        Clocks::Fixed => began.production,
+    let agrees = |walk: &Walk| match walk.divergence(
+        &lockstep.model,
+        &trace.scenario,
+        trace.rules,
+        trace.mutant,
+    ) {
+        Some(divergence) => Err(ReplayError::Differs(Box::new(divergence))),
+        None => Ok(()),
     };
-    let rejections = lockstep.compare_rejections(&state, &production, counters);
-    rejections.map_err(|(waiting, found)| differs(0, &state, Some(waiting), None, &found))?;
+    let (mut walk, production) = lockstep.begin(counters);
+    agrees(&walk)?;
+    let production = production.expect("the initial states agree");
+    let mut production = match clocks {
+        Clocks::Running => production.with_running_clocks(&walk.last.world),
+        Clocks::Fixed => production,
+    };
     for (step, action) in (1..).zip(&actions) {
-        let Some(after) = lockstep.model.take(&state, action) else {
-            break;
-        };
-        let met = counters.exclusions.clone();
-        let edge = lockstep.step((&state, action, &after), &production, counters);
-        if let Some((_, Deviation { rule, reason })) = deviation.filter(|(at, _)| *at == step)
-            && !matches!(edge, Ok(Edge::Excluded))
+        let stride = lockstep.stride(&mut walk, &mut production, action, counters);
+        if let Stride::Excluded(Excluded { what, reason }) = stride {
+            return Err(ReplayError::Excluded { step, what, reason });
+        }
+        if let Some((_, Deviation { rule: what, reason })) = deviation.filter(|(at, _)| *at == step)
         {
-            return Err(ReplayError::Excluded {
-                step,
-                what: rule,
-                reason,
-            });
+            return Err(ReplayError::Excluded { step, what, reason });
         }
-        let edge = edge.map_err(|found| {
-            let sides = lockstep.sides(&state, action, &production);
-            differs(step, &after, None, sides, &found)
-        });
-        match edge? {
-            Edge::Taken(next) => (state, production) = (after, next.production),
-            Edge::Excluded => {
-                let (what, reason) = newly_met(&met, &counters.exclusions);
-                return Err(ReplayError::Excluded { step, what, reason });
-            }
-        }
-        let rejections = lockstep.compare_rejections(&state, &production, counters);
-        rejections
-            .map_err(|(waiting, found)| differs(step, &state, Some(waiting), None, &found))?;
+        agrees(&walk)?;
     }
     Ok(actions.len())
 }
@@ -213,27 +188,5 @@ fn leaves_a_client_out(trace: &TraceFile) -> bool {
     let mut counters = Counters::default();
     let followed = follow(trace, Clocks::Running, &mut counters).is_ok();
     let mut met = counters.exclusions.iter();
-    followed
-        && met.any(|(exclusion, _)| match exclusion {
-            Exclusion::Client(gap) => gap.leaves_out(),
-            Exclusion::Environment
-            | Exclusion::Ghost
-            | Exclusion::DecidedPartitions
-            | Exclusion::OffsetsSequences
-            | Exclusion::MarkerAhead
-            | Exclusion::Action(_) => false,
-        })
-}
-
-/// The exclusion that applied between `before` and `after`.
-fn newly_met(before: &Exclusions, after: &Exclusions) -> (&'static str, &'static str) {
-    let count = |of: &Exclusions, wanted: Exclusion| {
-        let found = of.iter().find(|(exclusion, _)| *exclusion == wanted);
-        found.map_or(0, |(_, count)| count)
-    };
-    let new = after.iter().find(|(exclusion, count_after)| {
-        exclusion.cuts() && *count_after > count(before, *exclusion)
-    });
-    let named = |(exclusion, _): (Exclusion, u64)| (exclusion.what(), exclusion.reason());
-    new.map_or(("nothing", "no reason"), named)
+    followed && met.any(|(it, _)| matches!(it, Exclusion::Client(gap) if gap.leaves_out()))
 }

@@ -3,6 +3,7 @@
 //! A walk is a list of numbers, each of which selects one of the actions enabled at its step. A diverging walk is minimized
 //! action by action and reported as an ordinary trace. Unlike in a search, the clocks advance with every step.
 
+use crate::actors::Excluded;
 use crate::actors::Production;
 use crate::report::divergence::Location;
 use crate::step::Comparison;
@@ -11,14 +12,12 @@ use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
 use fencepost_spec::system::{Action, Actors, Fault, State, System};
+use fencepost_spec_models::mutants::Mutant;
 use stateright::Model;
 use std::mem::{Discriminant, discriminant};
 
 /// The number of consecutive choices without a usable action after which a walk ends.
 const MAX_MISSES: usize = 16;
-
-/// The scenarios to walk through.
-pub const LARGE_SCENARIOS: [&str; 2] = fencepost_spec::scenario::CROWDS;
 
 /// Runs `walks` seeded walks of up to 6,000 steps through each crowd scenario under each rule set. Returns the total number of
 /// steps.
@@ -31,7 +30,7 @@ pub fn walk_large_scenarios(
     shortened: bool,
 ) -> Result<u64, Box<Divergence>> {
     let mut steps = 0;
-    for entry in LARGE_SCENARIOS.into_iter().filter_map(scenario::find) {
+    for entry in scenario::CROWDS.into_iter().filter_map(scenario::find) {
         for rules in entry.runs.iter().map(|(rules, _)| *rules) {
             let entry = entry.with_settings(&crate::deviations::walk_settings());
             let lockstep = Comparison::new(System::of(&entry, rules));
@@ -81,6 +80,50 @@ pub struct Walk {
     pub waiting: Option<Action>,
     /// Both sides after a diverging step in normal form, if production's state can be abstracted.
     pub sides: Option<Box<(Actors, Actors)>>,
+}
+
+impl Walk {
+    pub(super) fn to(actions: Vec<Action>, last: State) -> Self {
+        Self {
+            actions,
+            refused: 0,
+            excluded: 0,
+            crashes: 0,
+            exclusions: Exclusions::default(),
+            last,
+            mismatch: None,
+            waiting: None,
+            sides: None,
+        }
+    }
+
+    pub(super) fn divergence(
+        &self,
+        model: &System,
+        entry: &Entry,
+        rules: RuleSet,
+        mutant: Option<&'static Mutant>,
+    ) -> Option<Divergence> {
+        let mismatch = self.mismatch.as_ref()?;
+        let place = Location {
+            entry: entry.clone(),
+            rules,
+            mutant,
+            lines: self.actions.iter().map(Action::line).collect(),
+            waiting: self.waiting,
+            after: &self.last,
+            sides: self.sides.as_deref().cloned(),
+        };
+        Some(Divergence::new(model, place, mismatch))
+    }
+}
+
+/// What became of an action that a walk tried.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Stride {
+    Taken,
+    NotEnabled,
+    Excluded(Excluded),
 }
 
 impl Comparison {
@@ -140,29 +183,17 @@ impl Comparison {
         mut choose: impl FnMut(&State) -> Option<Vec<Action>>,
     ) -> (Walk, Option<Production>) {
         let mut counters = Counters::default();
-        let mut walk = Walk {
-            actions: Vec::new(),
-            refused: 0,
-            excluded: 0,
-            crashes: 0,
-            exclusions: Exclusions::default(),
-            last: self.model.initial(),
-            mismatch: None,
-            waiting: None,
-            sides: None,
+        let (mut walk, production) = self.begin(&mut counters);
+        let Some(production) = production else {
+            return (walk, None);
         };
-        let mut production = match self.start(&mut counters) {
-            Ok((_, after)) => after.production.with_running_clocks(&walk.last.world),
-            Err(mismatch) => {
-                walk.mismatch = Some(mismatch);
-                return (walk, None);
-            }
-        };
+        let mut production = production.with_running_clocks(&walk.last.world);
         let mut stays = 0;
         while let Some(candidates) = choose(&walk.last) {
             let mut candidates = candidates.into_iter();
-            let moved = candidates
-                .any(|action| self.stride(&mut walk, &mut production, &action, &mut counters));
+            let moved = candidates.any(|action| {
+                self.stride(&mut walk, &mut production, &action, &mut counters) == Stride::Taken
+            });
             stays = if moved { 0 } else { stays + 1 };
             if walk.mismatch.is_some() || stays == max_misses {
                 break;
@@ -173,21 +204,32 @@ impl Comparison {
         (walk, Some(production))
     }
 
-    /// Takes one step and checks every request left waiting after it. Returns `false` if the action is skipped.
+    /// A walk without steps, and production's initial state, unless the sides already differ.
+    pub(super) fn begin(&self, counters: &mut Counters) -> (Walk, Option<Production>) {
+        let mut walk = Walk::to(Vec::new(), self.model.initial());
+        let started = self.start(counters).map_err(|it| walk.mismatch = Some(it));
+        let production = started.ok().map(|(_, after)| after.production);
+        if let Some(production) = &production {
+            self.check_waiting(&mut walk, production, counters);
+        }
+        (walk, production)
+    }
+
+    /// Takes one step and checks every request left waiting after it.
     pub(crate) fn stride(
         &self,
         walk: &mut Walk,
         production: &mut Production,
         action: &Action,
         counters: &mut Counters,
-    ) -> bool {
+    ) -> Stride {
         let Some(after) = self.model.take(&walk.last, action) else {
-            return false;
+            return Stride::NotEnabled;
         };
         match self.step((&walk.last, action, &after), production, counters) {
-            Ok(Edge::Excluded) => {
+            Ok(Edge::Excluded(step)) => {
                 walk.excluded += 1;
-                return false;
+                return Stride::Excluded(step);
             }
             Ok(Edge::Taken(next)) => {
                 self.count_excluded_fields(&after.world, counters);
@@ -202,15 +244,19 @@ impl Comparison {
         walk.actions.push(*action);
         walk.last = after;
         if walk.mismatch.is_none() {
-            match self.compare_rejections(&walk.last, production, counters) {
-                Ok(count) => walk.refused += count,
-                Err((waiting, mismatch)) => {
-                    walk.waiting = Some(waiting);
-                    walk.mismatch = Some(mismatch);
-                }
+            self.check_waiting(walk, production, counters);
+        }
+        Stride::Taken
+    }
+
+    fn check_waiting(&self, walk: &mut Walk, production: &Production, counters: &mut Counters) {
+        match self.compare_rejections(&walk.last, production, counters) {
+            Ok(count) => walk.refused += count,
+            Err((waiting, mismatch)) => {
+                walk.waiting = Some(waiting);
+                walk.mismatch = Some(mismatch);
             }
         }
-        true
     }
 
     /// Minimizes a diverging walk until no single action can be removed without losing the divergence.
@@ -239,17 +285,7 @@ impl Comparison {
 
     /// The divergence at a walk's end, if there is one, as a trace of this scenario.
     pub fn divergence(&self, walk: &Walk, entry: &Entry, rules: RuleSet) -> Option<Divergence> {
-        let place = Location {
-            entry: entry.clone(),
-            rules,
-            mutant: None,
-            lines: walk.actions.iter().map(Action::line).collect(),
-            waiting: walk.waiting,
-            after: &walk.last,
-            sides: walk.sides.as_deref().cloned(),
-        };
-        let mismatch = walk.mismatch.as_ref()?;
-        Some(Divergence::new(&self.model, place, mismatch))
+        walk.divergence(&self.model, entry, rules, None)
     }
 }
 

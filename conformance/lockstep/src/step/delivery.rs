@@ -5,8 +5,9 @@ use super::compare::rejected;
 use super::crash::Taken;
 use super::known_differences::{known_difference, stale_member};
 use super::messages::{consume, new_messages, same_messages};
+use crate::actors::Excluded;
 use crate::actors::{ClientOutput, Difference, Outbox, Production, StepOutput, THIRD_COPY};
-use crate::{Counters, Exclusion, Mismatch};
+use crate::{Counters, Mismatch};
 use fencepost_spec::actors::coordinator::Stage;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::Granularity;
@@ -22,7 +23,7 @@ pub(super) enum Delivery {
     /// No state machine: it belongs to the network or the transaction log, which both sides share.
     Environment,
     /// Production cannot take it.
-    Excluded(Exclusion),
+    Excluded(Excluded),
 }
 
 impl Comparison {
@@ -46,12 +47,8 @@ impl Comparison {
                 let next = self.client_step(before, action, (producer, output), counters)?;
                 return Ok(Delivery::Client(Box::new(next)));
             }
-            Ok(StepOutput::Excluded(excluded)) => {
-                return Ok(Delivery::Excluded(Exclusion::Action(excluded)));
-            }
-            Err(Difference::ThirdCopy) => {
-                return Ok(Delivery::Excluded(Exclusion::Action(THIRD_COPY)));
-            }
+            Ok(StepOutput::Excluded(excluded)) => return Ok(Delivery::Excluded(excluded)),
+            Err(Difference::ThirdCopy) => return Ok(Delivery::Excluded(THIRD_COPY)),
             Err(difference) => return Err(rejected(difference)),
             Ok(StepOutput::Core(out)) => out,
         };

@@ -10,7 +10,7 @@ use crate::actors::{
     Excluded, LAST_PRODUCER_ID, LOST_MEMBERSHIP, Outbox, Production, StepOutput, adaptation,
     compare_read,
 };
-use crate::{Counters, Exclusion, Mismatch, Side};
+use crate::{Counters, Exclusion, Mismatch};
 use fencepost_spec::system::{Action, Actors, State};
 
 /// The result of a step.
@@ -19,7 +19,7 @@ pub enum Edge {
     /// Both sides took it.
     Taken(Box<After>),
     /// It is excluded from the comparison.
-    Excluded,
+    Excluded(Excluded),
 }
 
 /// Production after a step.
@@ -119,15 +119,8 @@ impl Comparison {
         }
         let read = compare_read(&self.model, production, &self.frame(before), action);
         match read.map_err(rejected)? {
-            Some(read) if read.model != read.production => {
-                let what = "records returned to the consumer".to_owned();
-                Err(Mismatch::Fields(vec![Side::new(
-                    what,
-                    read.model,
-                    read.production,
-                )]))
-            }
-            Some(_) | None => Ok(()),
+            Some(side) => Err(Mismatch::Fields(vec![side])),
+            None => Ok(()),
         }
     }
 
@@ -150,10 +143,7 @@ impl Comparison {
         match self.deliver(before, action, &mut production, &mut crash_result, counters)? {
             Delivery::Environment => counters.exclusions.record(Exclusion::Environment),
             Delivery::Client(_) => {}
-            Delivery::Excluded(exclusion) => {
-                counters.exclusions.record(exclusion);
-                return Ok(Edge::Excluded);
-            }
+            Delivery::Excluded(step) => return exclude(step, counters),
             Delivery::Broker(next) => {
                 self.settle(*next, &mut production, &mut crash_result, counters)?
             }
@@ -221,5 +211,5 @@ impl Comparison {
 
 fn exclude(step: Excluded, counters: &mut Counters) -> Result<Edge, Mismatch> {
     counters.exclusions.record(Exclusion::Action(step));
-    Ok(Edge::Excluded)
+    Ok(Edge::Excluded(step))
 }

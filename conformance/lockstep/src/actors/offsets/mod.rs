@@ -8,7 +8,7 @@ mod membership;
 mod probes;
 mod timeline;
 
-use super::limits::MAX_COPIES;
+use super::copies::{free_copy, parked_copy};
 use super::{Difference, Outbox, Write};
 use crate::map::{self, Clock, GROUP, PartitionToken, group_response};
 use fencepost::batch::RecordBatch;
@@ -201,21 +201,15 @@ impl Offsets {
     /// Delivers the verification result for an offset commit. Ignored if the commit is no longer awaiting verification.
     pub(super) fn verified(
         &mut self,
-        (identity, sequence): (Identity, Sequence),
+        commit: (Identity, Sequence),
         response: Result<(), ImplError>,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
-        let waiting = self
+        let parked = self
             .core
             .parked()
-            .map(|(request, parked)| Ok((self.abstract_parked(request, parked)?, request)))
-            .collect::<Result<Vec<_>, Difference>>()?
-            .into_iter()
-            .filter(|(parked, _)| {
-                parked.request.identity() == identity && parked.request.sequence() == sequence
-            })
-            .min_by_key(|(parked, request)| (*parked, std::cmp::Reverse(*request)));
-        let Some((_, request)) = waiting else {
+            .map(|(request, parked)| Ok((self.abstract_parked(request, parked)?, request)));
+        let Some(request) = parked_copy(parked, commit)? else {
             return Ok(());
         };
         self.step(
@@ -367,18 +361,9 @@ impl Offsets {
     }
 
     fn free_copy(&self, token: PartitionToken) -> Result<u8, Difference> {
-        for copy in 0..MAX_COPIES {
-            let request = token.copied(copy).pack()?;
-            let parked = self.core.parked().any(|(known, _)| known == request);
-            let waiting = self
-                .core
-                .pending_responses()
-                .any(|(_, known, _)| known == request);
-            if !parked && !waiting {
-                return Ok(copy);
-            }
-        }
-        Err(Difference::ThirdCopy)
+        let parked = self.core.parked().map(|(request, _)| request);
+        let waiting = self.core.pending_responses().map(|(_, request, _)| request);
+        free_copy(token, parked.chain(waiting))
     }
 
     /// Whether production has applied a marker that the model has not applied yet.

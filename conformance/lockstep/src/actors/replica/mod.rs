@@ -14,7 +14,7 @@ pub use abstraction::abstract_leading_without_log;
 pub use batch::abstract_batch;
 pub(super) use batch::seed_batch;
 
-use super::limits::MAX_COPIES;
+use super::copies::{free_copy, parked_copy};
 use super::{Difference, Outbox, StepFrame, Write};
 use crate::map::{self, Clock, PartitionToken, partition_response};
 use fencepost::batch::RecordBatch;
@@ -206,7 +206,7 @@ impl Replica {
             sequence: request.sequence,
             copy: 0,
         };
-        let copy = free_copy(self.core()?, token)?;
+        let copy = self.free_copy(token)?;
         let created = match &mut self.timeline {
             Some(timeline) => timeline.create_time(request),
             None => now(),
@@ -237,7 +237,7 @@ impl Replica {
         }
         let first = map::write_txn_marker(marker, 0)?;
         let token = PartitionToken::unpack(first.request);
-        let copy = free_copy(self.core()?, token)?;
+        let copy = self.free_copy(token)?;
         let marker = map::write_txn_marker(marker, copy)?;
         self.step(frame, Event::WriteTxnMarker(marker), out)
     }
@@ -259,7 +259,7 @@ impl Replica {
     pub(super) fn verified(
         &mut self,
         frame: &StepFrame<'_>,
-        (identity, sequence): (Identity, Sequence),
+        batch: (Identity, Sequence),
         response: Result<(), ImplError>,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
@@ -267,22 +267,13 @@ impl Replica {
             return Ok(());
         }
         let core = self.core()?;
-        let waiting = core
-            .parked()
-            .map(|(request, parked)| {
-                Ok((
-                    abstraction::abstract_parked(self.index, core, request, parked)?,
-                    request,
-                ))
-            })
-            .collect::<Result<Vec<_>, Difference>>()?
-            .into_iter()
-            .filter(|(parked, _)| {
-                parked.request.identity() == identity && parked.request.sequence() == sequence
-            })
-            // Among identical requests, pick the last copy so that the first remains.
-            .min_by_key(|(parked, request)| (*parked, std::cmp::Reverse(*request)));
-        let Some((_, request)) = waiting else {
+        let parked = core.parked().map(|(request, parked)| {
+            Ok((
+                abstraction::abstract_parked(self.index, core, request, parked)?,
+                request,
+            ))
+        });
+        let Some(request) = parked_copy(parked, batch)? else {
             return Ok(());
         };
         self.step(
@@ -293,6 +284,12 @@ impl Replica {
             },
             out,
         )
+    }
+
+    fn free_copy(&self, token: PartitionToken) -> Result<u8, Difference> {
+        let parked = self.core()?.parked().map(|(request, _)| request);
+        let waiting = self.core()?.waiting().map(|(_, request, _)| request);
+        free_copy(token, parked.chain(waiting))
     }
 
     /// Advances the high watermark by one record.
@@ -429,17 +426,4 @@ fn leading(mut core: Partition) -> Partition {
     };
     core.handle(elected, now());
     core
-}
-
-/// The lowest copy number of a request that is not outstanding.
-fn free_copy(core: &Partition, token: PartitionToken) -> Result<u8, Difference> {
-    for copy in 0..MAX_COPIES {
-        let request = token.copied(copy).pack()?;
-        let parked = core.parked().any(|(known, _)| known == request);
-        let waiting = core.waiting().any(|(_, known, _)| known == request);
-        if !parked && !waiting {
-            return Ok(copy);
-        }
-    }
-    Err(Difference::ThirdCopy)
 }

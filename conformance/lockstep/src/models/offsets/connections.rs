@@ -1,8 +1,8 @@
 //! Translates the actions of the connections model to calls of the connection fence and of the rule for first batches.
 
 use super::driver::same;
-use super::search::Production;
 use crate::Mismatch;
+use crate::models::search::{Production, Tally};
 use fencepost::batch::BatchProducer;
 use fencepost::connection_fence::{self, ConnectionFence, RequestKind, Verdict};
 use fencepost::first_batch::{self, FirstBatches, Start};
@@ -153,10 +153,10 @@ impl Fences {
 }
 
 impl Production<Connections> for Fences {
-    fn new(initial: &State) -> Self {
+    fn new(_: &Connections, initial: &State, _: &mut Tally) -> Result<Self, Mismatch> {
         let mut fences = Self::default();
         fences.update_connections(initial);
-        fences
+        Ok(fences)
     }
 
     fn fingerprint(&self) -> Fingerprint {
@@ -171,6 +171,7 @@ impl Production<Connections> for Fences {
         &mut self,
         model: &Connections,
         (from, action, to): (&State, Action, &State),
+        _: &mut Tally,
     ) -> Result<(), Mismatch> {
         match action {
             Action::Send(..) | Action::TimeOut(_) | Action::Abandon(_) => {}
@@ -250,7 +251,8 @@ mod tests {
         {
             let entry = Entry::find(mutant.scenario).unwrap();
             let model = Connections::new(entry, Some(mutant));
-            let run = search::run::<_, Fences>(&model, entry.name, RuleSet::Tv1, &[]);
+            let run =
+                search::run::<_, Fences>(&model, search::Plan::new(entry.name, RuleSet::Tv1, &[]));
             assert!(run.divergence.is_some(), "{}", mutant.id);
         }
     }

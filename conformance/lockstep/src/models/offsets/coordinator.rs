@@ -1,9 +1,9 @@
 //! Translates the actions of the offsets model to events of the group coordinator.
 
 use super::driver::{REQUEST, load, same, send, txn_offset_commit};
-use super::search::Production;
 use crate::Mismatch;
 use crate::map::{self, GROUP};
+use crate::models::search::{Production, Tally};
 use fencepost::error_code::ErrorCode;
 use fencepost::group::{
     Answer, CommittedOffset, Event, GroupConfig, GroupCoordinator, MemberIdentity, OffsetCommit,
@@ -22,7 +22,7 @@ use fencepost_spec_models::offsets::{Action, Commit, Group, State, TOPICS, viola
 pub(super) struct Coordinator(GroupCoordinator);
 
 impl Production<Group> for Coordinator {
-    fn new(initial: &State) -> Self {
+    fn new(_: &Group, initial: &State, _: &mut Tally) -> Result<Self, Mismatch> {
         // Any metadata is too large, which is how a single partition gets rejected.
         let config = GroupConfig {
             offset_metadata_max_bytes: 0,
@@ -31,7 +31,7 @@ impl Production<Group> for Coordinator {
         let mut coordinator = Self(GroupCoordinator::new(config, PartitionConfig::default()));
         coordinator.send(topics(initial));
         load(&mut coordinator.0, 0);
-        coordinator
+        Ok(coordinator)
     }
 
     fn fingerprint(&self) -> Fingerprint {
@@ -46,6 +46,7 @@ impl Production<Group> for Coordinator {
         &mut self,
         model: &Group,
         (before, action, after): (&State, Action, &State),
+        _: &mut Tally,
     ) -> Result<(), Mismatch> {
         let (event, expected) = match action {
             // `compare` fetches in every state.
@@ -123,7 +124,7 @@ impl Coordinator {
         }
         let commit = TxnOffsetCommit {
             request: REQUEST,
-            version: map::request_word(model.version),
+            version: map::version_of(model.version),
             transactional_id: "member".into(),
             producer: producer(model, after),
             group: GROUP.into(),

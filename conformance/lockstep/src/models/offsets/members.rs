@@ -4,9 +4,9 @@
 //! member, epoch and partition, on the running coordinator and on one loaded from its log.
 
 use super::driver::{REQUEST, load, same, send, txn_offset_commit};
-use super::search::Production;
 use crate::Mismatch;
 use crate::map::{self, GROUP};
+use crate::models::search::{Production, Tally};
 use fencepost::error_code::ErrorCode;
 use fencepost::group::consumer::{Assignor, ConsumerGroupConfig, ConsumerHeartbeat};
 use fencepost::group::{
@@ -37,7 +37,7 @@ pub(super) struct Members {
 }
 
 impl Production<ConsumerGroup> for Members {
-    fn new(_: &State) -> Self {
+    fn new(_: &ConsumerGroup, _: &State, _: &mut Tally) -> Result<Self, Mismatch> {
         let mut coordinator =
             GroupCoordinator::new(GroupConfig::default(), PartitionConfig::default());
         let mut config = ConsumerGroupConfig::default();
@@ -50,10 +50,10 @@ impl Production<ConsumerGroup> for Members {
         topics.insert(TOPIC.into(), Topic { id, partitions });
         send(&mut coordinator, Event::TopicsChanged(topics));
         load(&mut coordinator, 0);
-        Self {
+        Ok(Self {
             coordinator,
             producer_epochs: [0; MEMBERS],
-        }
+        })
     }
 
     /// The log is left out, because aborted transactions make it grow without bound.
@@ -69,6 +69,7 @@ impl Production<ConsumerGroup> for Members {
         &mut self,
         model: &ConsumerGroup,
         (before, action, after): (&State, Action, &State),
+        _: &mut Tally,
     ) -> Result<(), Mismatch> {
         let member = action.member;
         match (action.event, after.clients[member].transaction) {

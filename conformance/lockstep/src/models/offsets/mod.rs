@@ -5,11 +5,11 @@ mod connections;
 mod coordinator;
 mod driver;
 mod members;
-mod search;
 
+use super::search::{self, Plan};
 use crate::deviations::{Deviation, LAGGING_MEMBER};
 use crate::search::path_replay::replay_path;
-use crate::search::reachable::{count, reachable_offsets_states};
+use crate::search::reachable::count;
 use crate::{ReplayError, Run};
 use connections::Fences;
 use coordinator::Coordinator;
@@ -26,8 +26,7 @@ use members::Members;
 /// on the running coordinator and on one loaded from its log.
 pub fn run_offsets_case(entry: &Entry, rules: RuleSet) -> Run {
     let model = entry.group(rules, None);
-    let known = entry.known_broken(rules);
-    search::run::<_, Coordinator>(&model, entry.name, rules, known)
+    search::run::<_, Coordinator>(&model, Plan::new(entry.name, rules, entry.runs))
 }
 
 /// A scenario of one of these models.
@@ -71,14 +70,13 @@ impl GroupCase {
         match self.source {
             Source::Offsets(entry) => run_offsets_case(entry, rules),
             Source::Connections(entry) => {
-                let known = entry.runs.iter().find(|(set, _)| *set == rules);
-                let known = known.map_or(&[][..], |(_, properties)| properties);
-                search::run::<_, Fences>(&Connections::new(entry, None), self.name, rules, known)
+                let model = Connections::new(entry, None);
+                search::run::<_, Fences>(&model, Plan::new(self.name, rules, self.runs))
             }
             Source::ConsumerGroup(entry) => {
                 // Production always has the fix for a member that revokes twice, under which every property holds.
                 let model = ConsumerGroup::new(entry, rules, None).fixed();
-                search::run::<_, Members>(&model, self.name, rules, &[])
+                search::run::<_, Members>(&model, Plan::new(self.name, rules, &[]))
             }
         }
     }
@@ -123,7 +121,7 @@ impl GroupCase {
     /// The number of the model's reachable states, counted without production.
     pub fn reachable_states(self, rules: RuleSet) -> u64 {
         match self.source {
-            Source::Offsets(entry) => reachable_offsets_states(entry, rules),
+            Source::Offsets(entry) => count(&entry.group(rules, None)),
             Source::Connections(entry) => count(&Connections::new(entry, None)),
             Source::ConsumerGroup(entry) => count(&ConsumerGroup::new(entry, rules, None).fixed()),
         }
@@ -138,7 +136,7 @@ mod tests {
     fn the_coordinator_rejects_the_commit_that_kafka_accepts_between_two_revocations() {
         let entry = consumer_group::Entry::find("consumer-two-revocations").unwrap();
         let kafka = ConsumerGroup::new(entry, RuleSet::Tv2, None);
-        let run = search::run::<_, Members>(&kafka, entry.name, RuleSet::Tv2, &[]);
+        let run = search::run::<_, Members>(&kafka, Plan::new(entry.name, RuleSet::Tv2, &[]));
         let differences = run.divergence.expect("a divergence").differences.concat();
         assert!(differences.contains("TxnOffsetCommit"), "{differences}");
     }
@@ -148,7 +146,8 @@ mod tests {
         let diverging = consumer_group::MUTANTS.iter().filter(|mutant| {
             let entry = consumer_group::Entry::find(mutant.scenario).unwrap();
             let model = ConsumerGroup::new(entry, RuleSet::Tv2, Some(mutant)).fixed();
-            let found = search::run::<_, Members>(&model, entry.name, RuleSet::Tv2, &[]).divergence;
+            let found = search::run::<_, Members>(&model, Plan::new(entry.name, RuleSet::Tv2, &[]))
+                .divergence;
             found.is_some_and(|found| {
                 let path = crate::search::path_replay::tests::path_of(&model, &found);
                 search::follow::<_, Members>(&model, &path) == Some(found)
@@ -167,7 +166,7 @@ mod tests {
         {
             let entry = consumer_group::Entry::find(mutant.scenario).unwrap();
             let model = ConsumerGroup::new(entry, RuleSet::Tv2, Some(mutant)).fixed();
-            let run = search::run::<_, Members>(&model, entry.name, RuleSet::Tv2, &[]);
+            let run = search::run::<_, Members>(&model, Plan::new(entry.name, RuleSet::Tv2, &[]));
             assert!(run.divergence.is_some(), "{}", mutant.id);
         }
     }

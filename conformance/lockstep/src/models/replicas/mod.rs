@@ -4,21 +4,28 @@
 //! state machine, which is elected with the state that it built as a follower. Each replica of the transaction log holds
 //! production's records, and the coordinator loads the elected replica's. All are compacted by production's filter.
 
+mod cluster;
 mod data;
-mod search;
 mod txn_log;
 
+use super::search::{self, Plan};
 use crate::deviations::{CLEANER, COMPACTION, Deviation, UNCLEAN_ELECTION};
 use crate::search::path_replay::replay_path;
 use crate::search::reachable::count;
 use crate::{Options, ReplayError, Run};
+use cluster::Cluster;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec_models::replicas::{Entry, Replicas};
 use fencepost_spec_models::scenarios::fencepost;
 
 /// Runs a scenario of the replicas model under one rule set. The trace of a divergence lists the model's actions.
 pub fn run_replicas_case(entry: &Entry, rules: RuleSet, options: Options) -> Run {
-    search::run(implemented(entry, rules), entry, rules, options)
+    let plan = Plan {
+        may_repair: outruns_followers(entry, rules),
+        max_pairs: options.max_pairs,
+        ..Plan::new(entry.name, rules, entry.runs)
+    };
+    search::run::<_, Cluster>(&implemented(entry, rules), plan)
 }
 
 /// Replays the path on which each choice is the index of an enabled action under Kafka's rules.
@@ -38,7 +45,7 @@ pub fn replay_replicas(
         (model.clone(), deviation)
     });
     replay_path(&kafka(), &fixed, choices, |path| {
-        search::follow(kafka(), path)
+        search::follow::<_, Cluster>(&kafka(), path)
     })
 }
 
@@ -90,10 +97,14 @@ mod tests {
         {
             let entry = Entry::find(mutant.scenario).expect("a scenario");
             let model = Replicas::new(entry, RuleSet::Tv2, Some(mutant));
-            let run = search::run(model.clone(), entry, RuleSet::Tv2, Options::default());
+            let run =
+                search::run::<_, Cluster>(&model, Plan::new(entry.name, RuleSet::Tv2, entry.runs));
             let divergence = run.divergence.expect(mutant.id);
             let path = crate::search::path_replay::tests::path_of(&model, &divergence);
-            assert_eq!(search::follow(model, &path).as_ref(), Some(&divergence));
+            assert_eq!(
+                search::follow::<_, Cluster>(&model, &path).as_ref(),
+                Some(&divergence)
+            );
             assert!(
                 divergence.differences[0].starts_with("p0-replica/"),
                 "{divergence}"
