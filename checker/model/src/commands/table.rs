@@ -3,7 +3,7 @@
 use crate::args::user_inputs;
 use crate::args::{RulesArg, Table};
 use crate::exit::{Exit, Failure};
-use crate::output::{bold, print_json, print_text};
+use crate::output::{bold, print_report};
 use crate::tables::{Request, Row, rows};
 use crate::wrap;
 use fencepost_spec::rules::{ProtocolRules, Setting};
@@ -65,7 +65,7 @@ const LEGEND: &str = "5/3 is the current producer ID and epoch; 5/4 is the same 
 /// Runs the command.
 pub(super) fn run(args: &Table, json: bool) -> Result<Exit, Failure> {
     let request = Request::find(&args.request).ok_or_else(|| {
-        let names = Request::ALL.iter().map(|request| request.name());
+        let names = Request::ALL.iter().map(|request| request.name);
         Failure::unknown("table", &args.request, names)
     })?;
     let mut settings: Vec<Setting> = Vec::new();
@@ -92,26 +92,23 @@ pub(super) fn run(args: &Table, json: bool) -> Result<Exit, Failure> {
         })
         .collect();
     let report = Report {
-        request: request.name(),
+        request: request.name,
         tables,
     };
-    if json {
-        print_json(true, &report)?;
+    // The Markdown tables are too wide for a terminal.
+    let layout = if io::stdout().is_terminal() {
+        list
     } else {
-        // The Markdown tables are too wide for a terminal.
-        let layout = if io::stdout().is_terminal() {
-            list
+        markdown
+    };
+    print_report(json, true, &report, |report| {
+        let text = text(report, layout);
+        if text.contains(" 5/") {
+            text + LEGEND
         } else {
-            markdown
-        };
-        let text = text(&report, layout);
-        let legend = match text.contains(" 5/") {
-            true => LEGEND,
-            false => "",
-        };
-        print_text(&format!("{text}{legend}"))?;
-    }
-    Ok(Exit::AsExpected)
+            text
+        }
+    })
 }
 
 /// Kafka's rules at a version, with those that are changed.
@@ -228,10 +225,10 @@ mod tests {
                 })
                 .collect();
             let report = Report {
-                request: request.name(),
+                request: request.name,
                 tables,
             };
-            insta::assert_snapshot!(request.name(), text(&report, markdown));
+            insta::assert_snapshot!(request.name, text(&report, markdown));
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Tables of the group coordinator.
 
-use super::partition::{appended, coordinators, verification_request, verification_response};
+use super::partition::written;
 use super::prepared::*;
 use super::{Row, row};
 use fencepost_spec::actors::group::{GroupState, Staged};
@@ -65,78 +65,45 @@ pub(super) fn txn_offset_commit(rules: &ProtocolRules) -> Vec<Row> {
         version,
         ghost: Ghost::NONE,
     };
-    let given = [
-        (
-            "the group's generation",
-            request(CURRENT, member(0, 1)),
-            ErrorCode::None,
-        ),
-        (
-            "an older generation",
-            request(CURRENT, member(0, 0)),
-            ErrorCode::None,
-        ),
-        (
-            "a member that is not in the group",
-            request(CURRENT, member(7, 1)),
-            ErrorCode::None,
-        ),
+    let own = member(0, 1);
+    let verified = [
+        ("the group's generation", CURRENT, own),
+        ("an older generation", CURRENT, member(0, 0)),
+        ("a member that is not in the group", CURRENT, member(7, 1)),
         (
             "a member whose instance id was taken over",
-            request(CURRENT, member(REPLACED, 1)),
-            ErrorCode::None,
+            CURRENT,
+            member(REPLACED, 1),
         ),
-        ("no member", request(CURRENT, None), ErrorCode::None),
-        (
-            "an older epoch",
-            request(OLDER, member(0, 1)),
-            ErrorCode::None,
-        ),
-        (
-            "the coordinator says INVALID_TXN_STATE",
-            request(CURRENT, member(0, 1)),
-            ErrorCode::InvalidTxnState,
-        ),
-        (
-            "the coordinator says PRODUCER_FENCED",
-            request(CURRENT, member(0, 1)),
-            ErrorCode::ProducerFenced,
-        ),
-        (
-            "the coordinator does not answer",
-            request(CURRENT, member(0, 1)),
-            ErrorCode::CoordinatorLoadInProgress,
-        ),
+        ("no member", CURRENT, None),
+        ("an older epoch", OLDER, own),
     ];
+    let rejected = [
+        ("says INVALID_TXN_STATE", ErrorCode::InvalidTxnState),
+        ("says PRODUCER_FENCED", ErrorCode::ProducerFenced),
+        ("does not answer", ErrorCode::CoordinatorLoadInProgress),
+    ];
+    let verified =
+        verified.map(|(name, identity, member)| (name.to_owned(), request(identity, member), None));
+    let rejected = rejected.map(|(name, error)| {
+        (
+            format!("the coordinator {name}"),
+            request(CURRENT, own),
+            Some(error),
+        )
+    });
     let world = world(rules);
     let mut rows = Vec::new();
-    for (name, request, error) in given {
-        for (has, state) in prepared(&world.initial()) {
-            let message = Message::TxnOffsetCommit(request);
-            let Some((cell, next)) = deliver(&world, &state, message, None) else {
-                continue;
-            };
-            let verdict = next.network.iter().find_map(|message| match message {
-                Message::VerifyPartition(verification) if error == ErrorCode::None => Some(
-                    verification_response(verification, coordinators(verification.identity)),
-                ),
-                Message::VerifyPartition(verification) => {
-                    Some(verification_response(verification, error))
-                }
-                _ => None,
-            });
-            let last = verdict.and_then(|response| deliver(&world, &next, response, None));
-            let (cell, effect) = match (cell, last) {
-                (Some(cell), _) if error == ErrorCode::None => (cell, appended(&state, &next, AT)),
-                (None, Some((Some(cell), last))) => {
-                    (cell, verification_request(appended(&state, &last, AT)))
-                }
-                (Some(_), _) | (None, None | Some((None, _))) => continue,
-            };
-            rows.push(Row {
-                partition: has,
-                ..row(cell, name.to_owned(), effect)
-            });
+    for (name, request, error) in verified.into_iter().chain(rejected) {
+        for (partition, state) in prepared(&world.initial()) {
+            let row = written(
+                &world,
+                &state,
+                &name,
+                Message::TxnOffsetCommit(request),
+                error,
+            );
+            rows.extend(row.map(|row| Row { partition, ..row }));
         }
     }
     rows

@@ -11,59 +11,36 @@ use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::types::TransactionVersion;
 use serde::Serialize;
 
-/// A request with a decision table, under Kafka's name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Request {
-    /// InitProducerId, in its three forms.
-    InitProducerId,
-    /// AddPartitionsToTxn, from clients and from brokers.
-    AddPartitionsToTxn,
-    /// AddOffsetsToTxn.
-    AddOffsetsToTxn,
-    /// EndTxn.
-    EndTxn,
-    /// Produce.
-    Produce,
-    /// WriteTxnMarkers.
-    WriteTxnMarkers,
-    /// TxnOffsetCommit.
-    TxnOffsetCommit,
-    /// OffsetFetch with require-stable.
-    OffsetFetch,
+/// A request with a decision table.
+#[derive(Clone, Copy)]
+pub struct Request {
+    /// Kafka's name.
+    pub name: &'static str,
+    rows: fn(&ProtocolRules) -> Vec<Row>,
 }
 
 impl Request {
     /// Every request.
     pub const ALL: [Self; 8] = [
-        Self::InitProducerId,
-        Self::AddPartitionsToTxn,
-        Self::AddOffsetsToTxn,
-        Self::EndTxn,
-        Self::Produce,
-        Self::WriteTxnMarkers,
-        Self::TxnOffsetCommit,
-        Self::OffsetFetch,
+        Self::new("InitProducerId", coordinator::init_producer_id),
+        Self::new("AddPartitionsToTxn", coordinator::add_partitions_to_txn),
+        Self::new("AddOffsetsToTxn", coordinator::add_offsets_to_txn),
+        Self::new("EndTxn", coordinator::end_txn),
+        Self::new("Produce", partition::produce),
+        Self::new("WriteTxnMarkers", partition::write_txn_markers),
+        Self::new("TxnOffsetCommit", group::txn_offset_commit),
+        Self::new("OffsetFetch", group::offset_fetch),
     ];
 
-    /// Kafka's name.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::InitProducerId => "InitProducerId",
-            Self::AddPartitionsToTxn => "AddPartitionsToTxn",
-            Self::AddOffsetsToTxn => "AddOffsetsToTxn",
-            Self::EndTxn => "EndTxn",
-            Self::Produce => "Produce",
-            Self::WriteTxnMarkers => "WriteTxnMarkers",
-            Self::TxnOffsetCommit => "TxnOffsetCommit",
-            Self::OffsetFetch => "OffsetFetch",
-        }
+    const fn new(name: &'static str, rows: fn(&ProtocolRules) -> Vec<Row>) -> Self {
+        Self { name, rows }
     }
 
     /// The request of this name, as Kafka writes it (`EndTxn`) or as a trace does (`end_txn`).
     pub fn find(name: &str) -> Option<Self> {
         let plain = |name: &str| name.replace(['_', '-'], "").to_ascii_lowercase();
         let wanted = plain(name);
-        Self::ALL.into_iter().find(|it| plain(it.name()) == wanted)
+        Self::ALL.into_iter().find(|it| plain(it.name) == wanted)
     }
 }
 
@@ -90,16 +67,7 @@ pub struct Row {
 
 /// The table of a request under these rules.
 pub fn rows(request: Request, rules: &ProtocolRules) -> Vec<Row> {
-    let mut rows = match request {
-        Request::InitProducerId => coordinator::init_producer_id(rules),
-        Request::AddPartitionsToTxn => coordinator::add_partitions_to_txn(rules),
-        Request::AddOffsetsToTxn => coordinator::add_offsets_to_txn(rules),
-        Request::EndTxn => coordinator::end_txn(rules),
-        Request::Produce => partition::produce(rules),
-        Request::WriteTxnMarkers => partition::write_txn_markers(rules),
-        Request::TxnOffsetCommit => group::txn_offset_commit(rules),
-        Request::OffsetFetch => group::offset_fetch(rules),
-    };
+    let mut rows = (request.rows)(rules);
     // A request that is rejected before the ID lookup yields the same row for several states.
     rows.dedup();
     rows

@@ -4,7 +4,7 @@ use super::prepared::*;
 use super::{Row, row};
 use fencepost_spec::actors::partition::{Batch, ProducerEntry};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::message::{Message, Produce, VerifyPartition, WriteTxnMarkers};
+use fencepost_spec::message::{Message, Produce, WriteTxnMarkers};
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::system::{State, System};
 use fencepost_spec::types::*;
@@ -70,115 +70,67 @@ pub(super) fn produce(rules: &ProtocolRules) -> Vec<Row> {
         ("the first sequence of an older epoch", batch(OLDER, 0)),
         ("a batch without the transactional flag", plain),
     ];
+    let verified = given.map(|(name, batch)| (name.to_owned(), batch, None));
+    let rejected = [
+        ErrorCode::InvalidTxnState,
+        ErrorCode::InvalidProducerIdMapping,
+        ErrorCode::ProducerFenced,
+        ErrorCode::ConcurrentTransactions,
+        ErrorCode::TransactionAbortable,
+    ];
+    let rejected = rejected.map(|error| (format!("the coordinator says {}", error.name()), error));
+    let silent = (
+        "the coordinator does not answer".to_owned(),
+        ErrorCode::NotEnoughReplicas,
+    );
+    let errors = rejected.into_iter().chain([silent]);
+    let unverified = errors.map(|(name, error)| (name, batch(NEWER, 0), Some(error)));
     let mut rows = Vec::new();
-    for (name, request) in given {
+    for (name, batch, error) in verified.into_iter().chain(unverified) {
         for (after, state) in prepared(&world.initial()) {
-            let name = format!("{name}{after}");
-            rows.extend(produced(&world, &state, name, request, None));
-        }
-    }
-    for (name, error) in VERIFICATION_ERRORS {
-        for (after, state) in prepared(&world.initial()) {
-            rows.extend(produced(
-                &world,
-                &state,
-                format!("{name}{after}"),
-                batch(NEWER, 0),
-                Some(error),
-            ));
+            let (name, request) = (format!("{name}{after}"), Message::Produce(batch));
+            rows.extend(written(&world, &state, &name, request, error));
         }
     }
     rows
 }
 
-/// The verification errors that a coordinator can return for a batch.
-const VERIFICATION_ERRORS: [(&str, ErrorCode); 6] = [
-    (
-        "the coordinator says INVALID_TXN_STATE",
-        ErrorCode::InvalidTxnState,
-    ),
-    (
-        "the coordinator says INVALID_PRODUCER_ID_MAPPING",
-        ErrorCode::InvalidProducerIdMapping,
-    ),
-    (
-        "the coordinator says PRODUCER_FENCED",
-        ErrorCode::ProducerFenced,
-    ),
-    (
-        "the coordinator says CONCURRENT_TRANSACTIONS",
-        ErrorCode::ConcurrentTransactions,
-    ),
-    (
-        "the coordinator says TRANSACTION_ABORTABLE",
-        ErrorCode::TransactionAbortable,
-    ),
-    (
-        "the coordinator does not answer",
-        ErrorCode::NotEnoughReplicas,
-    ),
-];
-
-/// Delivers a batch and, if it awaits verification, the coordinator's response: this error, or else the result for the batch's
-/// producer ID and epoch.
-fn produced(
+/// Delivers a write and, if it awaits verification, the coordinator's response: this error, or else the result for the write's
+/// producer ID and epoch. `None` if there is an error, but the leader does not ask for it.
+pub(super) fn written(
     world: &System,
     state: &State,
-    name: String,
-    request: Produce,
+    name: &str,
+    request: Message,
     rejection: Option<ErrorCode>,
 ) -> Option<Row> {
-    let (cell, next) = deliver(world, state, Message::Produce(request), None)?;
-    match cell {
-        Some(cell) if rejection.is_none() => Some(row(cell, name, appended(state, &next, 0))),
-        Some(_) => None,
-        None => {
-            let verdict = rejection.unwrap_or(coordinators(request.identity));
-            let (cell, last) = deliver(world, &next, verdict_on(&next, request, verdict)?, None)?;
-            Some(row(
-                cell?,
-                name,
-                verification_request(appended(state, &last, 0)),
-            ))
-        }
+    let (mut cell, mut next) = deliver(world, state, request, None)?;
+    let mut effects = Vec::new();
+    if cell.is_none() {
+        let asked = next.network.iter().find_map(|message| match message {
+            Message::VerifyPartition(asked) => Some(asked),
+            _ => None,
+        })?;
+        let response = Message::VerifyResponse {
+            partition: asked.partition,
+            identity: asked.identity,
+            sequence: asked.sequence,
+            error: rejection.unwrap_or(match asked.identity {
+                OLDER => ErrorCode::ProducerFenced,
+                _ => ErrorCode::None,
+            }),
+            coordinator_epoch: CoordinatorEpoch(0),
+        };
+        (cell, next) = deliver(world, &next, response, None)?;
+        effects.push("asks the coordinator");
+    } else if rejection.is_some() {
+        return None;
     }
-}
-
-/// The coordinator's verification result for a producer ID and epoch, if all other checks pass.
-pub(super) fn coordinators(identity: Identity) -> ErrorCode {
-    match identity == OLDER {
-        true => ErrorCode::ProducerFenced,
-        false => ErrorCode::None,
+    let mut partitions = state.partitions.iter().zip(&next.partitions);
+    if partitions.any(|(old, new)| new.log.len() > old.log.len()) {
+        effects.push("appends");
     }
-}
-
-/// The response to the pending batch's verification request.
-fn verdict_on(state: &State, request: Produce, error: ErrorCode) -> Option<Message> {
-    state.network.iter().find_map(|message| match message {
-        Message::VerifyPartition(verification) if verification.identity == request.identity => {
-            Some(verification_response(verification, error))
-        }
-        _ => None,
-    })
-}
-
-/// Whether a record was appended to a partition.
-pub(super) fn appended(before: &State, after: &State, partition: usize) -> String {
-    let (before, after) = (&before.partitions[partition], &after.partitions[partition]);
-    if after.log.len() > before.log.len() {
-        "appends".to_owned()
-    } else {
-        String::new()
-    }
-}
-
-/// Describes a verification request, followed by its effect.
-pub(super) fn verification_request(then: String) -> String {
-    if then.is_empty() {
-        "asks the coordinator".to_owned()
-    } else {
-        format!("asks the coordinator, {then}")
-    }
+    Some(row(cell?, name.to_owned(), effects.join(", ")))
 }
 
 /// WriteTxnMarkers, under the version's epoch rule.
@@ -212,26 +164,9 @@ pub(super) fn write_txn_markers(rules: &ProtocolRules) -> Vec<Row> {
     let mut rows = Vec::new();
     for (name, request) in given {
         for (after, state) in prepared(&world.initial()) {
-            let delivered = deliver(&world, &state, Message::WriteTxnMarkers(request), None);
-            if let Some((Some(cell), next)) = delivered {
-                rows.push(row(
-                    cell,
-                    format!("{name}{after}"),
-                    appended(&state, &next, 0),
-                ));
-            }
+            let (name, request) = (format!("{name}{after}"), Message::WriteTxnMarkers(request));
+            rows.extend(written(&world, &state, &name, request, None));
         }
     }
     rows
-}
-
-/// The response to a partition leader's verification request.
-pub(super) fn verification_response(verification: &VerifyPartition, error: ErrorCode) -> Message {
-    Message::VerifyResponse {
-        partition: verification.partition,
-        identity: verification.identity,
-        sequence: verification.sequence,
-        error,
-        coordinator_epoch: CoordinatorEpoch(0),
-    }
 }
