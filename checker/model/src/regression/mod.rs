@@ -30,6 +30,14 @@ pub struct Comparison {
     invariants: Vec<Invariant>,
 }
 
+/// The two targets that are compared, and the limits of each further search.
+#[derive(Clone, Copy)]
+struct Change<'a> {
+    target: &'a Target,
+    baseline: &'a Target,
+    options: &'a Options,
+}
+
 /// The rules to which a scenario's known violations apply: its own if it declares them, and otherwise Kafka's.
 pub fn baseline(written: &Target) -> Target {
     match written.entry() {
@@ -65,22 +73,22 @@ impl Comparison {
             comparison.by_replay(target, searched);
             return Ok(comparison);
         };
-        comparison.by_faults(target, baseline, searched, options)?;
-        comparison.by_cause(target, baseline, searched, options)?;
+        let change = Change {
+            target,
+            baseline,
+            options,
+        };
+        comparison.by_faults(change, searched)?;
+        comparison.by_cause(change, searched)?;
         if is_changed {
-            comparison.by_defect(target, baseline, searched, options)?;
+            comparison.by_defect(change, searched)?;
         }
         Ok(comparison)
     }
 
     /// Searches with each minimal set of faults that violates a masked property, with and without the change.
-    fn by_faults(
-        &mut self,
-        target: &Target,
-        baseline: &Target,
-        searched: &mut Searched,
-        options: &Options,
-    ) -> Result<(), Failure> {
+    fn by_faults(&mut self, change: Change, searched: &mut Searched) -> Result<(), Failure> {
+        let (target, options) = (change.target, change.options);
         let Some(entry) = target.scenario.entry() else {
             return Ok(());
         };
@@ -93,8 +101,7 @@ impl Comparison {
         let mut stopped = stopped.map(|reason| reason.to_string());
         for (id, faults) in minimal {
             if !self.regressions.contains(&id)
-                && let Some(found) =
-                    regression(target, baseline, (id, faults), options, &mut stopped)?
+                && let Some(found) = regression(change, id, faults, &mut stopped)?
             {
                 self.show(target, found, searched);
             }
@@ -106,13 +113,8 @@ impl Comparison {
     }
 
     /// Searches again without the cause of the known violations. Whatever is still violated has another one.
-    fn by_cause(
-        &mut self,
-        target: &Target,
-        baseline: &Target,
-        searched: &mut Searched,
-        options: &Options,
-    ) -> Result<(), Failure> {
+    fn by_cause(&mut self, change: Change, searched: &mut Searched) -> Result<(), Failure> {
+        let (target, options) = (change.target, change.options);
         let mut known = target.known_violations();
         known.retain(|id| searched.trace(*id).is_some() && !self.regressions.contains(id));
         if known.is_empty() {
@@ -137,7 +139,7 @@ impl Comparison {
         let is_edited = target
             .entry()
             .is_some_and(|(entry, _)| entry.has_line("like"));
-        let is_changed = target.title() != baseline.title();
+        let is_changed = target.title() != change.baseline.title();
         let without_change = match (
             is_edited && !remedied.counterexamples.is_empty(),
             is_changed,
@@ -145,7 +147,7 @@ impl Comparison {
             (false, _) => Vec::new(),
             (true, false) => known,
             (true, true) => {
-                search_remedied(baseline, options)?.map_or(Vec::new(), |it| it.violated())
+                search_remedied(change.baseline, options)?.map_or(Vec::new(), |it| it.violated())
             }
         };
         for found in remedied.counterexamples {
@@ -162,20 +164,14 @@ impl Comparison {
     }
 
     /// Repairs the known defects that the scenario does not declare, until a counterexample is due to the change or none remains.
-    fn by_defect(
-        &mut self,
-        target: &Target,
-        baseline: &Target,
-        searched: &mut Searched,
-        options: &Options,
-    ) -> Result<(), Failure> {
-        let known = target.known_violations();
+    fn by_defect(&mut self, change: Change, searched: &mut Searched) -> Result<(), Failure> {
+        let known = change.target.known_violations();
         let is_unexpected = |id| !known.contains(&id) || self.regressions.contains(&id);
         let found = searched.counterexamples.iter();
         let hiding = found.filter(|it| is_unexpected(it.property) && !is_due_to_change(it));
         let mut open = BTreeSet::from_iter(hiding.clone().map(|it| it.property));
         let mut defects = Vec::from_iter(hiding.filter_map(suspected_defect));
-        let [mut changed, mut unchanged] = [target, baseline].map(Target::clone);
+        let [mut changed, mut unchanged] = [change.target, change.baseline].map(Target::clone);
         let mut repairs = BTreeSet::new();
         while !open.is_empty() {
             let repaired = repairs.len();
@@ -188,7 +184,7 @@ impl Comparison {
             if repairs.len() == repaired {
                 break;
             }
-            let behind = search(&changed, None, options)?;
+            let behind = search(&changed, None, change.options)?;
             for found in behind.counterexamples {
                 let id = found.property;
                 if !open.contains(&id) {
@@ -197,7 +193,7 @@ impl Comparison {
                 // A repair may have a defect of its own under these faults.
                 if is_due_to_change(&found) && found.trace.counterpart(&unchanged, id).is_none() {
                     open.remove(&id);
-                    self.show(target, found, searched);
+                    self.show(change.target, found, searched);
                 } else {
                     defects.extend(suspected_defect(&found));
                 }
@@ -291,17 +287,16 @@ fn search_remedied(target: &Target, options: &Options) -> Result<Option<Searched
 
 /// A counterexample within these fault budgets, if the baseline has none. Sets `stopped` if a limit prevents a decision.
 fn regression(
-    target: &Target,
-    baseline: &Target,
-    (id, faults): (Id, Budgets),
-    options: &Options,
+    change: Change,
+    id: Id,
+    faults: Budgets,
     stopped: &mut Option<String>,
 ) -> Result<Option<Counterexample>, Failure> {
     let options = Options {
         stop_when: id.bit().into(),
-        ..options.clone()
+        ..change.options.clone()
     };
-    let before = search(&baseline.with_faults(faults), None, &options)?;
+    let before = search(&change.baseline.with_faults(faults), None, &options)?;
     if before.trace(id).is_some() {
         return Ok(None);
     }
@@ -309,7 +304,7 @@ fn regression(
         *stopped = before.stats.incomplete;
         return Ok(None);
     }
-    let after = search(&target.with_faults(faults), None, &options)?;
+    let after = search(&change.target.with_faults(faults), None, &options)?;
     if after.trace(id).is_none() {
         *stopped = after.stats.incomplete.or(stopped.take());
     }
