@@ -26,6 +26,8 @@ pub struct Cause {
     pub blame: Blame,
     /// The mutant and the rule changes without which the property is violated in the same way.
     pub harmless: Option<String>,
+    /// The other rule changes, each of which violates the property in the same steps by itself.
+    pub also_harmful: Vec<String>,
 }
 
 /// Whether a violation is due to a mutant or a rule change.
@@ -109,6 +111,7 @@ impl Cause {
             };
         }
         cause.harmless = needed.others;
+        cause.also_harmful = needed.also_harmful;
         let run = Box::new(run.clone());
         (
             Some(cause),
@@ -151,9 +154,12 @@ impl Cause {
         cause
     }
 
-    /// The sentences that follow the cause: the defect's name, and the changes that are not to blame.
+    /// The sentences that follow the cause: the defect's name, and the part that the other changes play.
     pub fn notes(&self) -> Vec<String> {
         let mut notes = Vec::from_iter(self.defect.map(ToString::to_string));
+        for change in &self.also_harmful {
+            notes.push(format!("The rule change {change} alone violates it too."));
+        }
         if let Some(changes) = &self.harmless {
             notes.push(format!("It is violated in the same way without {changes}."));
         }
@@ -239,6 +245,7 @@ impl Cause {
             defect: None,
             blame: Blame::Unchanged,
             harmless: None,
+            also_harmful: Vec::new(),
         }
     }
 }

@@ -19,8 +19,10 @@ pub(super) struct NeededChanges {
     pub text: String,
     /// The target without them.
     pub without: Target,
-    /// The changes that the steps do not need, apart from repairs.
+    /// The changes that play no part in the violation.
     pub others: Option<String>,
+    /// The rule changes that would do the same harm in their place.
+    pub also_harmful: Vec<String>,
     /// Rules that the steps need too, but that only remove a known cause. A search adds them to look behind that cause.
     pub repairs: Option<String>,
 }
@@ -61,10 +63,15 @@ impl NeededChanges {
         };
         let mut harmless = others.clone();
         harmless.retain(|setting| !is_repair(target, setting));
+        let is_harmful =
+            |it: &mut Setting| suffices(None, &[&repairs[..], std::slice::from_ref(it)].concat());
+        let also_harmful =
+            Vec::from_iter(harmless.extract_if(.., is_harmful).map(|it| it.to_string()));
         let text = target.with_changes(mutant, &blamed).modification();
         Self {
             mutant,
             text: text.unwrap_or_default(),
+            also_harmful,
             without: target.with_changes(other_mutant, &others),
             others: target.with_changes(other_mutant, &harmless).modification(),
             repairs: (!repairs.is_empty()).then(|| repairs.iter().join(" ")),
