@@ -25,6 +25,10 @@ function adaptPage(opened) {
     Status = function (fields) {
         StaterightStatus.call(this, fields);
         this.progress = fields.progress;
+        // A search reports its figures only when it ends.
+        if (fields.undecided === 'Searching') {
+            this.stateCount = this.uniqueStateCount = this.maxDepth = '…';
+        }
         // The last row stands for all the properties without a counterexample.
         const rest = this.properties.at(-1);
         rest.expectation = '';
