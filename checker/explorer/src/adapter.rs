@@ -59,8 +59,9 @@ impl fmt::Debug for Facts {
         for facts in run.states[0].chunk_by(|a, b| a.actor == b.actor) {
             writeln!(f, "{}", facts[0].actor)?;
             for fact in facts {
-                let is_blamed = run.blamed.iter().any(|(_, partition, offset)| {
-                    fact.actor == *partition && fact.field == format!("offset {offset}")
+                let is_blamed = run.blamed.iter().any(|(_, (partition, offset))| {
+                    fact.actor == format!("p{}", partition.0)
+                        && fact.field == format!("offset {}", offset.0)
                 });
                 let mark = if is_blamed { BLAMED } else { "" };
                 writeln!(f, "    {} = {}{mark}", fact.field, fact.value)?;

@@ -56,7 +56,7 @@ pub(crate) fn counterexample(target: &Target, property: Id) -> Result<Trace, Fai
         hint(target, property)
     );
     if idle::is_possible(target) {
-        for it in idle::search(target, &options)?.into_iter().flatten() {
+        for it in idle::search(target, &options).into_iter().flatten() {
             message += &format!("\nWarning: {}.", it.description);
         }
     }

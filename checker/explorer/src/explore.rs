@@ -46,9 +46,7 @@ impl OpenedModel {
 /// Runs the command until the process is terminated.
 pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
     let listener = listen(&args.address)?;
-    let address = listener
-        .local_addr()
-        .map_err(|error| Failure::Internal(error.to_string()))?;
+    let address = listener.local_addr().map_err(Failure::internal)?;
     let subject = subject(args)?;
     if args.ui == Ui::Stateright {
         if args.traces.is_some() {

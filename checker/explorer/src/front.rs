@@ -81,7 +81,7 @@ pub(crate) fn listen(address: &str) -> Result<TcpListener, Failure> {
 pub(crate) fn serve(listener: &TcpListener, settings: Settings) -> Result<(), Failure> {
     // Ctrl-C is the normal way to stop, so it exits with 0.
     signal_hook::flag::register_conditional_shutdown(SIGINT, 0, Arc::new(true.into()))
-        .map_err(|error| Failure::Internal(error.to_string()))?;
+        .map_err(Failure::internal)?;
     let front = Front {
         models: Models::new(settings.models, settings.idle),
         actor_models: Models::new(settings.models, Duration::MAX),
@@ -190,6 +190,12 @@ struct Opened {
     searched: Option<String>,
 }
 
+impl Opened {
+    fn property(&self, model: &Target) -> Result<Option<Id>, Failure> {
+        self.at.as_deref().map(|it| model.property(it)).transpose()
+    }
+}
+
 impl Front {
     /// The trace that a model's page was opened for.
     fn opened_trace(&self, model: &Target, opened: &Opened) -> Option<Trace> {
@@ -205,11 +211,7 @@ impl Front {
 }
 
 fn model_page(front: &Front, model: &Target, opened: &Opened) -> Result<String, Problem> {
-    let property = opened
-        .at
-        .as_deref()
-        .map(|name| model.property(name))
-        .transpose()?;
+    let property = opened.property(model)?;
     let defect = opened.defect.and_then(Defect::numbered);
     let defect = defect.or_else(|| Defect::shown_by(model, property?));
     let stop = opened.tour.filter(|number| tour::stop(*number).is_some());
@@ -225,7 +227,7 @@ fn model_page(front: &Front, model: &Target, opened: &Opened) -> Result<String, 
     Ok(pages::model(model, &purpose, searched.as_ref()))
 }
 
-/// Views of a run, or stateright's script and steps from the model's process.
+/// Views of a run, or stateright's steps from the model's process.
 fn behind(
     front: &Front,
     model: &Target,
@@ -250,17 +252,15 @@ fn behind(
         }
         return Ok(view_of(&trace, view)?);
     }
-    let kind = match subpath {
-        "app.js" | "knockout-3.5.0.js" => "text/javascript; charset=utf-8",
-        steps if is_steps(steps) => "application/json",
-        _ => return Err(Problem::nothing("stateright's Explorer has no such page.")),
-    };
+    if !is_steps(subpath) {
+        return Err(Problem::nothing("stateright's Explorer has no such page."));
+    }
     let response = front.models.get(model, &format!("/{subpath}"))?;
     if !response.status.is_success() {
         let why = String::from_utf8_lossy(&response.body).into_owned();
         return Err(Problem::new(response.status, why));
     }
-    Ok(content(kind, Body::Complete(response.body)))
+    Ok(content("application/json", Body::Complete(response.body)))
 }
 
 /// A run as its page shows it, or as a download.
@@ -333,11 +333,7 @@ fn search_once(
 
 /// Redirects to stateright's own Explorer, which needs its own port because its script requests absolute paths.
 fn stateright(front: &Front, model: &Target, opened: &Opened) -> Result<Response, Problem> {
-    let property = opened
-        .at
-        .as_deref()
-        .map(|name| model.property(name))
-        .transpose()?;
+    let property = opened.property(model)?;
     let url = front.actor_models.stateright_url(model, property);
     Ok(redirect(&url?))
 }
@@ -367,7 +363,7 @@ fn trace(front: &Front, name: &str, Step { step }: &Step) -> Result<Response, Pr
 
 /// The address of a step of a trace; by default its last.
 fn location(trace: &Trace, query: &str, step: Option<usize>) -> Result<String, Failure> {
-    let run = replay(trace).map_err(|error| Failure::Usage(error.to_string()))?;
+    let run = replay(trace).map_err(Failure::usage)?;
     let fragment = address::fragment(&run.choices, step);
     Ok(format!(
         "{}?{query}{fragment}",

@@ -15,23 +15,19 @@ const CONTENT: &str = "default-src 'none'; script-src 'self'; style-src 'self'; 
 pub(crate) fn guard(request: &Request, respond: impl FnOnce() -> Response) -> Response {
     let hosts = request.headers().get_all(header::HOST);
     let mut hosts = hosts.iter();
+    let reject = |status, why| Problem::new(status, why).into_response();
     let mut response = match (hosts.next(), hosts.next()) {
-        (Some(host), None) if is_loopback(host) && is_from_elsewhere(request.headers()) => {
-            Problem::new(
-                StatusCode::FORBIDDEN,
-                "Cross-site requests are allowed only for navigation.",
-            )
-            .into_response()
-        }
-        (Some(host), None) if is_loopback(host) => respond(),
-        (Some(_), None) => Problem::new(
+        (Some(host), None) if !is_loopback(host) => reject(
             StatusCode::FORBIDDEN,
             "The Host header must be localhost or a loopback address.",
-        )
-        .into_response(),
+        ),
+        (Some(_), None) if is_from_elsewhere(request.headers()) => reject(
+            StatusCode::FORBIDDEN,
+            "Cross-site requests are allowed only for navigation.",
+        ),
+        (Some(_), None) => respond(),
         (None, _) | (Some(_), Some(_)) => {
-            Problem::new(StatusCode::BAD_REQUEST, "A request needs one Host header.")
-                .into_response()
+            reject(StatusCode::BAD_REQUEST, "A request needs one Host header.")
         }
     };
     let headers = response.headers_mut();

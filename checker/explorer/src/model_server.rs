@@ -26,7 +26,7 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 /// Serves a model for the front-end server, and prints its address on stdout.
 pub(crate) fn run(target: &Target) -> Result<Exit, Failure> {
     exit_with_parent();
-    leave_working_directory().map_err(|error| Failure::Internal(error.to_string()))?;
+    leave_working_directory().map_err(Failure::internal)?;
     // The server panics if its port is taken, which is expected.
     panic::set_hook(Box::new(|_| {}));
     let started = start(
@@ -47,7 +47,7 @@ fn start(
     mut pick: impl FnMut() -> io::Result<SocketAddr>,
 ) -> Result<(SocketAddr, JoinHandle<()>), Failure> {
     for _ in 0..TRIES {
-        let address = pick().map_err(|error| Failure::Internal(error.to_string()))?;
+        let address = pick().map_err(Failure::internal)?;
         // With the same type as stateright's own page has, its server is compiled once.
         let served = Presentation::new(shown.clone(), None);
         let server = thread::spawn(move || drop(served.checker().threads(1).serve(address)));

@@ -1,5 +1,6 @@
 //! The bounds that a verdict holds for.
 
+use crate::numbers::several;
 use fencepost_spec::actors::consumer::Subscription;
 use fencepost_spec::actors::producer::{Item, Workload};
 use fencepost_spec::scenario::{Granularity, Scenario, Seed};
@@ -7,6 +8,7 @@ use fencepost_spec::types::ProducerIndex;
 use fencepost_spec_models::journal::{self, Fsync};
 use fencepost_spec_models::replicas::{self, Topic};
 use fencepost_spec_models::{cluster, connections, consumer_group, offsets, shards};
+use itertools::Itertools;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -43,21 +45,6 @@ impl Bounds {
             Granularity::E2 => "responses delivered immediately (E2)",
         };
         Self::with(scenario, steps)
-    }
-
-    /// The same with further faults.
-    pub fn with_faults(mut self, faults: impl Iterator<Item = (&'static str, u8)>) -> Self {
-        for (name, count) in faults {
-            let rest = if self.faults.is_empty() { "none" } else { "" };
-            let separator = if self.faults.is_empty() { "" } else { ", " };
-            self.text = self.text.replacen(
-                &format!("faults: {rest}"),
-                &format!("faults: {name} {count}{separator}"),
-                1,
-            );
-            self.faults.insert(name, count);
-        }
-        self
     }
 
     /// The bounds of a scenario, with `last` as the end of their description.
@@ -131,9 +118,7 @@ impl Bounds {
             retriable_answers: !scenario.blocking,
         }
     }
-}
 
-impl Bounds {
     /// The bounds of a scenario of a node.
     pub fn of_node(scenario: &journal::Scenario) -> Self {
         let fsync = match scenario.fsync {
@@ -147,66 +132,62 @@ impl Bounds {
         };
         let failures = [("power-cut", scenario.power_cuts), ("kill", scenario.kills)];
         let failures = failures.into_iter().filter(|(_, count)| *count > 0);
-        let rendered: Vec<_> = failures.clone().map(|(f, n)| format!("{f} {n}")).collect();
-        let last = format!(
-            "one node with fsync={fsync}, {steps}; failures: {}; blocks of {}",
-            rendered.join(", "),
-            count(scenario.producer_ids, "producer id")
-        );
-        let mut bounds = Self::with(&scenario.actors, &last);
-        bounds.faults.extend(failures);
-        bounds
+        let ids = count(scenario.producer_ids, "producer id");
+        Self::wrapping(&scenario.actors, failures.collect(), |failures| {
+            format!("one node with fsync={fsync}, {steps}; failures: {failures}; blocks of {ids}")
+        })
     }
 
     /// The bounds of a scenario of the cluster model.
     pub fn of_cluster(scenario: &cluster::Scenario) -> Self {
-        let faults = Vec::from_iter(scenario.faults.iter().map(|(f, n)| format!("{f} {n}")));
         let apply = if scenario.lagging_apply {
             "after"
         } else {
             "on"
         };
-        let last = format!(
-            "the broker leads a Raft group that applies records {apply} commit; replication faults: {}",
-            faults.join(", ")
-        );
-        let mut bounds = Self::with(&scenario.actors, &last);
-        bounds.faults.extend(scenario.faults.iter());
-        bounds
+        Self::wrapping(
+            &scenario.actors,
+            scenario.faults.iter().collect(),
+            |faults| {
+                format!(
+                    "the broker leads a Raft group that applies records {apply} commit; replication faults: {faults}"
+                )
+            },
+        )
     }
 
     /// The bounds of a scenario of the shards model.
     pub fn of_shards(scenario: &shards::Scenario) -> Self {
-        let faults = Vec::from_iter(scenario.budgets().map(|(f, n)| format!("{f} {n}")));
-        let last = format!(
-            "{}; faults of the shards: {}",
-            scenario.describe_placement(),
-            faults.join(", ")
-        );
-        let mut bounds = Self::with(&scenario.actors, &last);
-        bounds.faults.extend(scenario.budgets());
-        bounds
+        let placement = scenario.describe_placement();
+        Self::wrapping(&scenario.actors, scenario.budgets().collect(), |faults| {
+            format!("{placement}; faults of the shards: {faults}")
+        })
     }
 
     /// The bounds of a scenario of the replicas model.
     pub fn of_replicas(scenario: &replicas::Scenario) -> Self {
-        let faults = Vec::from_iter(scenario.faults.iter().map(|(f, n)| format!("{f} {n}")));
         let topic = match scenario.topic {
             Topic::Data => "p0",
             _ => "the transaction log",
         };
-        let last = format!(
-            "{} of {topic}; replication faults: {}",
-            count(scenario.replicas, "replica"),
-            faults.join(", ")
-        );
-        let mut bounds = Self::with(&scenario.actors, &last);
-        bounds.faults.extend(scenario.faults.iter());
+        let replicas = count(scenario.replicas, "replica");
+        let faults = scenario.faults.iter().collect();
+        Self::wrapping(&scenario.actors, faults, |faults| {
+            format!("{replicas} of {topic}; replication faults: {faults}")
+        })
+    }
+
+    /// The bounds of a model that adds faults to the protocol's actors. `describe` gets those as text.
+    fn wrapping(
+        actors: &Scenario,
+        faults: Vec<(&'static str, u8)>,
+        describe: impl FnOnce(String) -> String,
+    ) -> Self {
+        let mut bounds = Self::with(actors, &describe(budgets(faults.clone())));
+        bounds.faults.extend(faults);
         bounds
     }
-}
 
-impl Bounds {
     /// The bounds of a scenario of a group's offsets.
     pub fn of_group(scenario: &offsets::Scenario) -> Self {
         let member = format!(
@@ -256,14 +237,9 @@ impl Bounds {
     }
 
     fn of_members(members: Vec<String>, faults: BTreeMap<&'static str, u8>) -> Self {
-        let rendered: Vec<_> = faults
-            .iter()
-            .map(|(fault, n)| format!("{fault} {n}"))
-            .collect();
-        let rendered = if rendered.is_empty() {
-            "none".to_owned()
-        } else {
-            rendered.join(", ")
+        let rendered = match faults.is_empty() {
+            true => "none".to_owned(),
+            false => budgets(faults.clone()),
         };
         Self {
             text: format!(
@@ -336,9 +312,10 @@ fn producer((i, workload): (usize, &Workload)) -> String {
 }
 
 fn count(n: u8, what: &str) -> String {
-    if n == 1 {
-        format!("1 {what}")
-    } else {
-        format!("{n} {what}s")
-    }
+    several(n.into(), what)
+}
+
+fn budgets(faults: impl IntoIterator<Item = (&'static str, u8)>) -> String {
+    let budget = |(fault, count)| format!("{fault} {count}");
+    faults.into_iter().map(budget).join(", ")
 }

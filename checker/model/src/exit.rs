@@ -6,6 +6,7 @@ use fencepost_search::StorageError;
 use fencepost_spec::spelling::did_you_mean;
 use fencepost_spec::trace::Unreadable;
 use std::io::{self, Write};
+use std::path::Path;
 use std::process::ExitCode;
 use thiserror::Error;
 
@@ -137,6 +138,25 @@ impl Failure {
                 "{suggestion}\n`{} {listing}` lists them all.",
                 program::name()
             ),
+        }
+    }
+
+    /// An error that the user's arguments or files have caused.
+    pub fn usage(error: impl ToString) -> Self {
+        Self::Usage(error.to_string())
+    }
+
+    /// An error that no input should cause.
+    pub fn internal(error: impl ToString) -> Self {
+        Self::Internal(error.to_string())
+    }
+
+    /// The error for a file that cannot be written.
+    pub fn writing(path: &Path, source: io::Error) -> Self {
+        Self::File {
+            verb: "write",
+            path: path.display().to_string(),
+            source,
         }
     }
 

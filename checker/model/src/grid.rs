@@ -1,12 +1,15 @@
 //! The grid of pairs of faults, as `coverage` prints it.
 
+use crate::grouping::grouped;
 use crate::numbers::several;
+use crate::output::property_names;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::Fault;
-use fencepost_spec_models::scenarios::pairs::{APART, News, Square, reasons};
+use fencepost_spec_models::scenarios::pairs::{APART, ClientSet, News, Square, reasons};
+
 use serde::Serialize;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::Write;
 
 /// A pair of faults in the report.
@@ -36,15 +39,11 @@ pub(crate) fn rows() -> Vec<Row> {
 
 impl Row {
     fn of(square: &Square) -> Self {
-        let run = |cast: &str, rules: RuleSet| format!("{cast}.{} {}", square.faults, rules.name());
-        let meet = square
-            .meets
-            .iter()
-            .map(|(cast, rules)| run(cast.name(), *rules));
+        let meet = square.meets.iter().map(|it| run_name(square, it.0, it.1));
         let broken = |news: &News| Violated {
-            run: run(news.cast.name(), news.rules),
+            run: run_name(square, news.cast, news.rules),
             properties: news.breaks.iter().map(|id| id.name()).collect(),
-            why: why(square, news),
+            why: by_reasons(square, news).iter().map(|it| it.0).collect(),
         };
         Self {
             faults: square.faults.members().map(Fault::name).collect(),
@@ -55,15 +54,18 @@ impl Row {
     }
 }
 
-/// Each reason once.
-fn why(square: &Square, news: &News) -> Vec<&'static str> {
-    let ids = news.breaks.iter();
-    let reasons =
-        ids.filter_map(|id| reasons::cause(news.combination(square.faults), news.rules, *id));
-    let mut description: Vec<_> = reasons.map(|(cause, _)| cause).collect();
-    let mut seen = BTreeSet::new();
-    description.retain(|it| seen.insert(*it));
-    description
+/// Each reason once, with the properties that it explains.
+fn by_reasons(square: &Square, news: &News) -> Vec<(&'static str, Vec<&'static str>)> {
+    let reason = |id: &Id| reasons::cause(news.combination(square.faults), news.rules, *id);
+    grouped(
+        news.breaks
+            .iter()
+            .filter_map(|id| Some((reason(id)?.0, id.name()))),
+    )
+}
+
+fn run_name(square: &Square, cast: ClientSet, rules: RuleSet) -> String {
+    format!("{}.{} {}", cast.name(), square.faults, rules.name())
 }
 
 /// The grid as human-readable text.
@@ -133,21 +135,13 @@ fn violations(squares: &[Square]) -> String {
     let mut by_reason: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for square in squares.iter().filter(|it| it.faults.count() == 2) {
         for news in &square.news {
-            let run = format!(
-                "{}.{} {}",
-                news.cast.name(),
-                square.faults,
-                news.rules.name()
-            );
-            let reason = |id: &Id| reasons::cause(news.combination(square.faults), news.rules, *id);
-            for why in why(square, news) {
-                let ids = news.breaks.iter();
-                let ids = ids.filter(|id| reason(id).is_some_and(|(cause, _)| cause == why));
-                let ids: Vec<_> = ids.map(|id| id.name()).collect();
-                by_reason.entry(why).or_default().push(format!(
-                    "{run} violates {}",
-                    crate::output::property_names(ids)
-                ));
+            for (why, ids) in by_reasons(square, news) {
+                let line = format!(
+                    "{} violates {}",
+                    run_name(square, news.cast, news.rules),
+                    property_names(ids)
+                );
+                by_reason.entry(why).or_default().push(line);
             }
         }
     }
@@ -164,6 +158,7 @@ fn violations(squares: &[Square]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::collections::BTreeSet;
 
     #[test]
     fn no_violation_is_listed_twice() {

@@ -1,6 +1,6 @@
 //! Warns of faults and actors that never acted, so that a verdict is not taken to cover them.
 
-use crate::exit::Failure;
+use crate::grouping::grouped;
 use crate::model::{Catalogued, Target};
 use fencepost_runs::protocol::Instrumented;
 use fencepost_search::Options;
@@ -14,11 +14,8 @@ pub fn is_possible(target: &Target) -> bool {
 }
 
 /// Finds them by a search of its own, for commands whose search records no coverage. `None` outside the protocol model.
-pub fn search(target: &Target, options: &Options) -> Result<Option<Vec<Idle>>, Failure> {
-    let Some(entry) = target.scenario.entry() else {
-        return Ok(None);
-    };
-    let model = Instrumented::new(System::build(entry, target));
+pub fn search(target: &Target, options: &Options) -> Option<Vec<Idle>> {
+    let model = Instrumented::new(System::build(target.scenario.entry()?, target));
     let run = |options| {
         model.check(options);
         model.activity().idle(&model.world)
@@ -29,19 +26,17 @@ pub fn search(target: &Target, options: &Options) -> Result<Option<Vec<Idle>>, F
         ..options.clone()
     };
     let idle = run(&first);
-    Ok(Some(if idle.is_empty() { idle } else { run(options) }))
+    Some(if idle.is_empty() { idle } else { run(options) })
 }
 
 /// One line for each, with the rule sets under which it was idle.
 pub(crate) fn warnings<'a>(idle: impl Iterator<Item = (&'a Target, &'a Idle)>) -> String {
-    let mut rows: Vec<((&str, &str), Vec<&str>)> = Vec::new();
-    for (target, it) in idle {
-        let key = (target.scenario.name.as_str(), it.description.as_str());
-        match rows.iter_mut().find(|(known, _)| *known == key) {
-            Some((_, rules)) => rules.push(target.rules_name()),
-            None => rows.push((key, vec![target.rules_name()])),
-        }
-    }
+    let rows = grouped(idle.map(|(target, it)| {
+        (
+            (&target.scenario.name, &it.description),
+            target.rules_name(),
+        )
+    }));
     let line = |((scenario, what), rules): (_, Vec<_>)| {
         format!("Warning: in {scenario} ({}), {what}.\n", rules.join(", "))
     };

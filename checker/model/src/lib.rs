@@ -20,6 +20,7 @@ pub mod exit;
 pub mod export;
 pub mod file_kind;
 mod grid;
+mod grouping;
 pub mod harm;
 pub mod idle;
 pub mod input;

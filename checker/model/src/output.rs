@@ -2,9 +2,10 @@
 
 use crate::exit::{Exit, Failure};
 use crate::{progress, wrap};
-use fencepost_spec::properties::Id;
+use fencepost_spec::properties::{Id, Kind};
 use fencepost_spec::scenario::Invariant;
 use serde::Serialize;
+use std::collections::BTreeMap;
 use std::io::{self, ErrorKind, IsTerminal, Write};
 
 /// The version of every JSON report.
@@ -46,6 +47,14 @@ pub fn statement(invariants: &[Invariant], id: Id) -> String {
     }
 }
 
+/// The word for a kind of property in reports.
+pub(crate) fn kind_name(kind: Kind) -> &'static str {
+    match kind {
+        Kind::Safety => "safety",
+        Kind::Liveness => "liveness",
+    }
+}
+
 /// Writes text for a person to stdout. In a terminal, it wraps long lines.
 pub fn print_text(text: &str) -> Result<(), Failure> {
     print_verbatim(&wrap::for_stream(&io::stdout(), text))
@@ -78,8 +87,7 @@ pub fn print_json(ok: bool, report: &impl Serialize) -> Result<(), Failure> {
         ok,
         report,
     };
-    let text = serde_json::to_string_pretty(&envelope)
-        .map_err(|error| Failure::Internal(error.to_string()))?;
+    let text = serde_json::to_string_pretty(&envelope).map_err(Failure::internal)?;
     print_verbatim(&format!("{text}\n"))
 }
 
@@ -96,6 +104,17 @@ pub fn print_report<R: Serialize>(
         print_text(&text(report))?;
     }
     Ok(Exit::of_report(ok))
+}
+
+/// Prints a command's result that is one list, whose JSON field has this name.
+pub fn print_list<T: Serialize>(
+    json: bool,
+    ok: bool,
+    name: &str,
+    items: &[T],
+    text: impl FnOnce(&[T]) -> String,
+) -> Result<Exit, Failure> {
+    print_report(json, ok, &BTreeMap::from([(name, items)]), |_| text(items))
 }
 
 /// Whether text may be coloured: stdout is a terminal and NO_COLOR is not set.

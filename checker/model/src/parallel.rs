@@ -5,6 +5,11 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 
+/// The number of threads that this machine runs at once.
+pub fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
+
 /// Runs `count` jobs, at most `at_once` (at least one) at a time, and returns their results in order. `tell` is called with each
 /// result as soon as all earlier ones are available.
 ///

@@ -8,7 +8,8 @@ use crate::plan::condition::{Plan, Scope, Search, Stage};
 use crate::select::Run;
 use crate::traces::{Replay, Trace, replay, text};
 use crate::{address, idle, run, warnings};
-use fencepost_runs::{Path, any_model};
+use fencepost_runs::Path;
+use fencepost_runs::any_model::{self, Variant};
 use fencepost_search::{Options, Reason};
 use fencepost_spec::condition::Condition;
 use fencepost_spec::properties::{Id, WITH_LASSOS};
@@ -16,17 +17,16 @@ use fencepost_spec::scenario::{Entry, Seed};
 use fencepost_spec::system::{Action, Budgets, Idle, System};
 use fencepost_spec_models::query::{QueryModel, key_steps};
 use fencepost_spec_models::trace_file::Expect;
+use itertools::Itertools;
 use serde::Serialize;
 use std::collections::BTreeSet;
 
 /// The result of the search.
-#[derive(Serialize)]
+#[derive(Default, Serialize)]
 pub struct Report {
     /// The condition, as it was understood.
     pub condition: String,
-    /// The same in Kafka's terms, for text output.
-    #[serde(skip)]
-    pub heading: String,
+
     /// The scenario in which the shortest path was found.
     pub scenario: Option<String>,
     pub rules: Option<&'static str>,
@@ -53,18 +53,7 @@ impl Report {
     pub fn empty(condition: &Condition) -> Self {
         Self {
             condition: condition.to_string(),
-            heading: format!("{condition}"),
-            scenario: None,
-            rules: None,
-            changed_rules: Vec::new(),
-            steps: None,
-            loop_start: None,
-            trace: Vec::new(),
-            url: None,
-            searched: 0,
-            distinct: 0,
-            incomplete: Vec::new(),
-            assumptions: Vec::new(),
+            ..Self::default()
         }
     }
 }
@@ -126,7 +115,7 @@ pub fn find(plan: &Plan, limits: &Limits, progress: bool) -> Result<Outcome, Fai
             {
                 let options =
                     run::options(&target.title(), limits, limits.thread_count(), progress);
-                let found = idle::search(target, &options)?.into_iter().flatten();
+                let found = idle::search(target, &options).into_iter().flatten();
                 idle.extend(found.map(|it| (written.clone(), it)));
             }
         }
@@ -153,9 +142,7 @@ fn assumptions(plan: &Plan) -> Vec<&'static str> {
     if plan.condition.names_end_of_run() {
         all.push("A run ends only when no step is enabled, not even a fault, or when it retries for ever.");
     }
-    let mut seen = BTreeSet::new();
-    all.retain(|it| seen.insert(*it));
-    all
+    all.into_iter().unique().collect()
 }
 
 fn execute(
@@ -339,16 +326,11 @@ pub fn search(
     let Some(matched) = matched else {
         return Ok((report, None));
     };
-    let target = &matched.trace.target;
+    let (target, replay) = (&matched.trace.target, &matched.replay);
     let run = target.run().expect("a run of the protocol model");
-    let model = System::build(&run.0, target);
-    let (mut state, mut actions) = (model.initial(), Vec::new());
-    for choice in &matched.replay.choices {
-        let (action, next) = model.successors(&state).swap_remove(*choice);
-        actions.push(action);
-        state = next;
-    }
-    let injected = model.scenario.budgets.spent(*state.world.budgets);
+    let actions = Vec::from_iter(replay.actions.iter().map(System::action).copied());
+    let left = *replay.execution.actors[actions.len()].budgets;
+    let injected = run.0.scenario(run.1).budgets.spent(left);
     Ok((
         report,
         Some(Found {

@@ -6,7 +6,6 @@ use crate::numbers::count;
 use crate::progress::{self, progress};
 use crate::select::Run;
 use fencepost_search::{Options, TooManyProperties};
-use fencepost_spec::scenario::Entry;
 use fencepost_spec::system::System;
 use fencepost_spec_models::mutants::Mutant;
 use fencepost_spec_models::scenarios::{Edit, built_in};
@@ -62,24 +61,17 @@ pub fn warn_if_large(run: &Run, limits: &Limits) {
     if estimate.distinct > LARGE {
         let about = if finished { "about" } else { "more than" };
         let states = count(estimate.distinct as u64);
-        progress::note(&format!("{}: {about} {states} states", name(run, None)));
+        progress::note(&format!("{}: {about} {states} states", name(run)));
     }
 }
 
 /// The name of a run in progress and reports.
-pub fn name((entry, rules): &Run, mutant: Option<&Mutant>) -> String {
-    let name = match mutant {
-        None => format!("{} {}", entry.name, rules.name()),
-        Some(mutant) => format!("{} {} {}", mutant.id, entry.name, rules.name()),
-    };
-    match changes(entry) {
-        None => name,
-        Some(changes) => format!("{name} {changes}"),
-    }
-}
-
-/// The rule overrides as `KEY=VALUE`; `None` if there are none.
-pub fn changes(entry: &Entry) -> Option<String> {
-    let changes: Vec<_> = entry.settings().iter().map(ToString::to_string).collect();
-    (!changes.is_empty()).then(|| changes.join(" "))
+pub fn name((entry, rules): &Run) -> String {
+    let settings = entry.settings().iter().map(|it| format!(" {it}"));
+    format!(
+        "{} {}{}",
+        entry.name,
+        rules.name(),
+        String::from_iter(settings)
+    )
 }

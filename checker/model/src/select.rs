@@ -26,7 +26,7 @@ pub fn scenario(name: &str) -> Result<Entry, Failure> {
         )));
     }
     if name.contains(':') {
-        return scenarios::named(name).map_err(|error| Failure::Usage(error.to_string()));
+        return scenarios::named(name).map_err(Failure::usage);
     }
     if overflow::is_selected_by(name) {
         let message = "`overflow` stands for several scenarios; name one, such as `rotation` or `zombie-overflow`";

@@ -3,6 +3,7 @@
 use crate::args::RulesArg;
 use crate::model::Target;
 use crate::progress;
+use itertools::Itertools;
 use std::collections::BTreeSet;
 
 /// The only rule that belongs to a property instead of the protocol.
@@ -35,9 +36,7 @@ pub fn of_scenarios(targets: impl IntoIterator<Item = Target>) -> Vec<String> {
             format!("{it} is not fully tested without a consumer that fetches in steps; add the line `reader: p0 read_committed`")
         }));
     }
-    let mut seen = BTreeSet::new();
-    warnings.retain(|it| seen.insert(it.clone()));
-    warnings
+    warnings.into_iter().unique().collect()
 }
 
 /// A warning if `--rules` names rules of Kafka's release, but the scenario's `rules:` line has selected others.

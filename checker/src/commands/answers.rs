@@ -3,17 +3,12 @@
 use crate::args::Answers;
 use fencepost_conformance::answers::{Answer, CLUSTERS, Cluster, Standing};
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::{bold, print_json, print_text};
+use fencepost_model::output::{bold, print_list, print_text};
 use fencepost_spec::spelling::did_you_mean;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::iter;
-
-#[derive(Serialize)]
-struct Report {
-    answers: Vec<Line>,
-}
 
 #[derive(Serialize)]
 struct Line {
@@ -44,19 +39,12 @@ pub(super) fn run(args: &Answers, json: bool) -> Result<Exit, Failure> {
     if found.is_empty() {
         return Err(Failure::Usage(nothing(&args.words, &clusters)));
     }
-    if json {
-        let lines = found.into_iter().flat_map(|(cluster, session)| {
-            session.into_iter().map(|response| line(cluster, response))
-        });
-        let responses = lines.collect();
-        print_json(true, &Report { answers: responses })?;
-    } else {
-        for (cluster, session) in &found {
-            print_text(&session_text(cluster, session))?;
-        }
-        print_text(LEGEND)?;
+    let (mut lines, mut text) = (Vec::new(), String::new());
+    for (cluster, session) in found {
+        text += &session_text(cluster, &session);
+        lines.extend(session.into_iter().map(|it| line(cluster, it)));
     }
-    Ok(Exit::AsExpected)
+    print_list(json, true, "answers", &lines, |_| text + LEGEND)
 }
 
 /// Explains an empty result: either a word matches no response (with a spelling suggestion), or no response matches all words.

@@ -6,11 +6,10 @@ use fencepost_junit::{Case, Verdict};
 use fencepost_model::args::Shard;
 use fencepost_model::exit::Failure;
 use fencepost_model::output::{bold, print_text};
-use fencepost_model::parallel::in_order;
+use fencepost_model::parallel::{cores, in_order};
 use fencepost_model::{interrupt, wrap};
 use fencepost_refinement::equivalence::{Actor, Difference, Summary, bounds, parts};
 use serde::Serialize;
-use std::thread::available_parallelism;
 
 /// What they have found.
 #[derive(Serialize)]
@@ -84,11 +83,10 @@ impl AnyInput {
 }
 
 fn compare_alone(actor: Actor, json: bool) -> Result<Summary, Failure> {
-    let threads = available_parallelism().map_or(1, usize::from);
     let mut parts = parts();
     parts.retain(|part| part.actor() == actor);
     let check = |at: usize| Ok::<_, Failure>(parts[at].check());
-    let summary = Summary::from_iter(in_order(threads, parts.len(), check, |_| Ok(()))?);
+    let summary = Summary::from_iter(in_order(cores(), parts.len(), check, |_| Ok(()))?);
     interrupt::finished([case_of_actor((actor, &summary))]);
     if !json && let Some(difference) = &summary.difference {
         let title = bold(&format!("The {} alone: DIVERGED", actor.name()));

@@ -17,14 +17,13 @@ use fencepost_model::args::{RulesArg, Shard};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::Kind;
 use fencepost_model::output::print_text;
-use fencepost_model::parallel::in_order;
+use fencepost_model::parallel::{cores, in_order};
 use fencepost_model::reports::{self, Destination};
 use fencepost_model::{interrupt, select, warnings};
 use fencepost_spec::scenario::{Entry, overflow};
 use fencepost_spec_models::scenarios::pairs;
 use fencepost_spec_models::scenarios::pairs::FaultCombination;
 use serde::Serialize;
-use std::thread::available_parallelism;
 
 /// The number of walks per crowd scenario, and the seed of the first walk.
 const WALKS: (u64, u64) = (2, lockstep::WALK_SEED);
@@ -221,8 +220,8 @@ fn compare_all(
             false => Ok(()),
         }
     };
-    let threads = available_parallelism().map_or(1, usize::from);
-    let all = in_order(threads, comparisons.len(), work, print)?;
+
+    let all = in_order(cores(), comparisons.len(), work, print)?;
     Ok(all.into_iter().map(|(finished, _)| finished).collect())
 }
 

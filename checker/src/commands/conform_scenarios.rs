@@ -44,7 +44,7 @@ pub(super) fn resolve(args: &Conform) -> Result<(Conform, Vec<String>), Failure>
         .flat_map(|entry| select::runs_of(entry, args.own_rules()))
     {
         let options = run::options(&run.0.name, &Limits::default(), 1, false);
-        let idle = idle::search(&run.clone().into(), &options)?
+        let idle = idle::search(&run.clone().into(), &options)
             .into_iter()
             .flatten();
         let (name, rules) = (&run.0.name, run.0.rules_name(run.1));

@@ -9,7 +9,7 @@ use std::io;
 
 /// Prints the page, as `man` reads it.
 pub(super) fn run() -> Result<Exit, Failure> {
-    print_verbatim(&page().map_err(|error| Failure::Internal(error.to_string()))?)?;
+    print_verbatim(&page().map_err(Failure::internal)?)?;
     Ok(Exit::AsExpected)
 }
 

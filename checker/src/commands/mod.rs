@@ -22,7 +22,7 @@ mod record;
 mod replay;
 mod replay_broker;
 mod replay_impl;
-mod replay_list;
+
 mod replay_shards;
 mod replay_verdict;
 mod restore;

@@ -34,11 +34,7 @@ pub(super) fn run(args: &Record) -> Result<Exit, Failure> {
     let listener = TcpListener::bind(listen).map_err(no_listener)?;
     let replaced = back_up(&args.out);
     // Each event is written immediately, so that an interrupted recording is complete.
-    let file = File::create(&args.out).map_err(|source| Failure::File {
-        verb: "write",
-        path: shown.clone(),
-        source,
-    })?;
+    let file = File::create(&args.out).map_err(|source| Failure::writing(&args.out, source))?;
     match replaced {
         Ok(None) => {}
         Ok(Some(copy)) => {

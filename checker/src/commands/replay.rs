@@ -1,16 +1,17 @@
 //! `fencepost replay`: runs a trace on the model, the implementation or a broker.
 
-use super::{replay_broker, replay_impl, replay_list, replay_shards};
+use super::{replay_broker, replay_impl, replay_shards};
 use crate::args::{On, Replay};
+use fencepost_conformance::suite;
 use fencepost_model::commands::replay as on_model;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::Source;
 use fencepost_model::names;
-use fencepost_model::traces::replay;
+use fencepost_model::traces::{Trace, replay};
 
 pub(super) fn run(args: &Replay, json: bool) -> Result<Exit, Failure> {
     let Some(path) = &args.trace else {
-        return replay_list::run(json);
+        return on_model::list(json, Some(is_drivable));
     };
     if args.bootstrap.is_none() && args.on == On::Spec {
         return on_model::run(path, json);
@@ -40,4 +41,9 @@ pub(super) fn run(args: &Replay, json: bool) -> Result<Exit, Failure> {
         (None, Source::Shards(entry)) => replay_shards::run(path, &trace, entry, json),
         (None, _) => replay_impl::run(path, &trace, json),
     }
+}
+
+/// Whether clients can cause every step, so that `--bootstrap` accepts the trace.
+fn is_drivable(trace: &Trace) -> bool {
+    replay_impl::trace_file(trace).is_some_and(|it| suite::plan(&it).is_ok())
 }

@@ -4,11 +4,10 @@ use super::conform_divergence;
 use fencepost_junit::{Case, Outcome, Verdict};
 use fencepost_lockstep::{self as lockstep, Divergence, GroupCase, ReplayError};
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::model::Source;
+use fencepost_model::model::{Source, split_line};
 use fencepost_model::output::bold;
 use fencepost_model::reports::{self, Destination};
 use fencepost_model::traces::{self, Trace};
-use fencepost_spec::trace::Line;
 use fencepost_spec_models::mutants;
 use fencepost_spec_models::trace_file::TraceFile;
 use serde::Serialize;
@@ -56,18 +55,6 @@ enum Ending {
 pub(super) fn trace_file(trace: &Trace) -> Option<TraceFile> {
     let (scenario, rules) = trace.target.entry()?;
     // The replay matches each line with an enabled action, so no word needs validation here.
-    let line = |text: &str| {
-        let mut words = text.split_whitespace();
-        let field = |word: &str| {
-            let (key, value) = word.split_once('=').unwrap_or((word, ""));
-            (key.to_owned(), value.to_owned())
-        };
-        Line {
-            actor: words.next().unwrap_or_default().to_owned(),
-            verb: words.next().unwrap_or_default().to_owned(),
-            fields: words.map(field).collect(),
-        }
-    };
     Some(TraceFile {
         story: trace.description.clone(),
         scenario: scenario.clone(),
@@ -77,7 +64,7 @@ pub(super) fn trace_file(trace: &Trace) -> Option<TraceFile> {
         lines: trace
             .lines
             .iter()
-            .map(|(at, text)| (*at, line(text)))
+            .map(|(at, text)| (*at, split_line(text)))
             .collect(),
     })
 }

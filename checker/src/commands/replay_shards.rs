@@ -4,11 +4,11 @@ use super::conform_plan::require_replay;
 use super::replay_impl::outcome;
 use fencepost_conformance::journal_replay::replay_shards_trace;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::model::{Catalogued, Model};
+use fencepost_model::model::{Catalogued, Variant};
 use fencepost_model::output::bold;
 use fencepost_model::reports::{self, Destination};
-use fencepost_model::traces::{self, NotEnabled, Trace};
-use fencepost_spec_models::shards::{Action, Entry, Shards};
+use fencepost_model::traces::{self, Trace};
+use fencepost_spec_models::shards::{Entry, Shards};
 use serde::Serialize;
 use std::path::Path;
 
@@ -39,20 +39,23 @@ pub(super) fn run(
         trace.target.mutant_id(),
         trace.lines.len(),
     );
-    let (is_expected, agreed, happened) =
-        match actions(&model, trace).map(|it| replay_shards_trace(&model, &it)) {
-            Ok(Ok(())) => (
-                mutant.is_none(),
-                steps,
-                "The brokers match the model at every step.".to_owned(),
-            ),
-            Ok(Err((agreed, difference))) => (
-                mutant.is_some(),
-                agreed,
-                format!("The brokers diverge: {difference}."),
-            ),
-            Err(error) => (false, 0, format!("The model rejects the trace: {error}.")),
-        };
+    let on_brokers = |run: traces::Replay| {
+        let actions = run.actions.iter().map(Shards::action).copied();
+        replay_shards_trace(&model, &Vec::from_iter(actions))
+    };
+    let (is_expected, agreed, happened) = match traces::replay(trace).map(on_brokers) {
+        Ok(Ok(())) => (
+            mutant.is_none(),
+            steps,
+            "The brokers match the model at every step.".to_owned(),
+        ),
+        Ok(Err((agreed, difference))) => (
+            mutant.is_some(),
+            agreed,
+            format!("The brokers diverge: {difference}."),
+        ),
+        Err(error) => (false, 0, format!("The model rejects the trace: {error}.")),
+    };
     let report = Report {
         trace: path.display().to_string(),
         on: "impl",
@@ -82,18 +85,4 @@ pub(super) fn run(
             }
         ))
     })
-}
-
-fn actions(model: &Shards, trace: &Trace) -> Result<Vec<Action>, NotEnabled> {
-    let mut state = model.initial();
-    let follow = |choice| {
-        let (action, next) = model.successors(&state).swap_remove(choice);
-        state = next;
-        action
-    };
-    Ok(traces::replay(trace)?
-        .choices
-        .into_iter()
-        .map(follow)
-        .collect())
 }

@@ -10,7 +10,7 @@ use fencepost::types::Timestamp;
 use fencepost_broker::backup::{self, Point, Verified, format_bytes};
 use fencepost_broker::node::timestamp;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::{print_json, print_text};
+use fencepost_model::output::print_report;
 use fencepost_model::progress;
 use fencepost_model::wrap;
 use fencepost_storage::backup::{Target, is_ignorable};
@@ -51,19 +51,12 @@ pub(super) fn run(args: &Restore, json: bool) -> Result<Exit, Failure> {
     }
     let mut backup = match verify(&from, args) {
         Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-            match json {
-                true => print_json(false, &json!({ "corruption": error.to_string() }))?,
-                false => print_text(&format!(
-                    "This generation cannot be restored:\n{error}\n{}",
-                    wrap::after(
-                        "",
-                        "Replace these files from another copy of the backup. If there is none and the cluster still runs, move them away and take another backup. Otherwise choose an older generation with --list and --generation, or give up the unreadable records with --drop-corrupt-records."
-                    )
-                ))?,
-            }
-            return Ok(Exit::Finding);
+            let advice = "Replace these files from another copy of the backup. If there is none and the cluster still runs, move them away and take another backup. Otherwise choose an older generation with --list and --generation, or give up the unreadable records with --drop-corrupt-records.";
+            let text = format!("This generation cannot be restored:\n{error}\n");
+            let fields = json!({ "corruption": error.to_string() });
+            return print_report(json, false, &fields, |_| text + &wrap::after("", advice));
         }
-        verified => verified.map_err(|error| Failure::Usage(error.to_string()))?,
+        verified => verified.map_err(Failure::usage)?,
     };
     let dropped = corruption::named(std::mem::take(&mut backup.dropped));
     let (now, topics) = (timestamp(SystemTime::now()), end_offsets(&backup));
@@ -97,15 +90,7 @@ pub(super) fn run(args: &Restore, json: bool) -> Result<Exit, Failure> {
         fields["nodes"] = json!(nodes);
     }
     let is_finding = args.dry_run && !dropped.is_empty();
-    match json {
-        true => print_json(!is_finding, &fields)?,
-        false => print_text(&text)?,
-    }
-    Ok(if is_finding {
-        Exit::Finding
-    } else {
-        Exit::AsExpected
-    })
+    print_report(json, !is_finding, &fields, |_| text)
 }
 
 /// Waits while a backup writes to the directory.
@@ -125,31 +110,20 @@ fn verify(from: &Arc<dyn Disk>, args: &Restore) -> io::Result<Verified> {
 }
 
 fn list(from: &Arc<dyn Disk>, json: bool) -> Result<Exit, Failure> {
-    let catalog = backup::list(from).map_err(|error| Failure::Usage(error.to_string()))?;
+    let catalog = backup::list(from).map_err(Failure::usage)?;
     let corrupt = Vec::from_iter(catalog.corrupt.values().map(ToString::to_string));
-    if json {
-        print_json(
-            corrupt.is_empty(),
-            &json!({ "generations": catalog.generations, "corrupt_manifests": corrupt }),
-        )?;
-    } else {
-        let mut text = format!("generation  {:19}  {:>14}\n", "time (UTC)", "size");
-        for generation in &catalog.generations {
-            let size = format_bytes(generation.total_bytes);
-            text += &format!(
-                "{:>10}  {:19}  {size:>14}\n",
-                generation.number,
-                utc(generation.unix_ms)
-            );
-        }
-        text.extend(corrupt.iter().map(|error| format!("{error}\n")));
-        print_text(&text)?;
+    let mut text = format!("generation  {:19}  {:>14}\n", "time (UTC)", "size");
+    for generation in &catalog.generations {
+        let size = format_bytes(generation.total_bytes);
+        text += &format!(
+            "{:>10}  {:19}  {size:>14}\n",
+            generation.number,
+            utc(generation.unix_ms)
+        );
     }
-    Ok(if corrupt.is_empty() {
-        Exit::AsExpected
-    } else {
-        Exit::Finding
-    })
+    text.extend(corrupt.iter().map(|error| format!("{error}\n")));
+    let fields = json!({ "generations": catalog.generations, "corrupt_manifests": corrupt });
+    print_report(json, corrupt.is_empty(), &fields, |_| text)
 }
 
 fn utc(unix_ms: i64) -> String {

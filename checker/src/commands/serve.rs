@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::{env, fs, thread};
 
 use fencepost_broker::settings::{KEYS, SettingError};
-use fencepost_broker::{Broker, BrokerError, Settings};
+use fencepost_broker::{Broker, Settings};
 use serde_json::json;
 use tracing::{info, warn};
 
@@ -17,7 +17,7 @@ use crate::args::{LogFormat, Serve};
 use crate::open_files;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::print_verbatim;
-use fencepost_model::wrap;
+use fencepost_model::{input, wrap};
 
 const DEFAULT_DATA_DIR: &str = "fencepost-data";
 
@@ -70,14 +70,8 @@ fn serve(args: &Serve, json: bool) -> Result<Exit, Failure> {
     {
         return local_cluster::run(&settings, root, args.shards, args.nodes, args.orders);
     }
-    let broker = Broker::start(&settings).map_err(|error| match error {
-        BrokerError::Io(_) | BrokerError::Open(_) | BrokerError::Start(_) => {
-            Failure::Usage(error.to_string())
-        }
-    })?;
-    broker
-        .stop_on_signals()
-        .map_err(|error| Failure::Internal(error.to_string()))?;
+    let broker = Broker::start(&settings).map_err(Failure::usage)?;
+    broker.stop_on_signals().map_err(Failure::internal)?;
     print_verbatim(&format!("ready {}\n", broker.address()))?;
     if args.orders {
         let (control, stop) = (
@@ -107,16 +101,9 @@ fn serve(args: &Serve, json: bool) -> Result<Exit, Failure> {
 
 /// Reports all errors together.
 fn settings(args: &Serve) -> Result<Settings, Failure> {
-    let file = args.config.as_ref().map(|file| {
-        let path = file.display().to_string();
-        match fs::read(file) {
-            Ok(bytes) => Ok((bytes, path)),
-            Err(source) => Err(Failure::File {
-                verb: "read",
-                path,
-                source,
-            }),
-        }
+    let file = args.config.as_ref().map(|file| match fs::read(file) {
+        Ok(bytes) => Ok((bytes, file.display().to_string())),
+        Err(source) => Err(input::failure(file, source)),
     });
     let file = file.transpose()?;
     // The settings name the data directory, which determines whether they may enable replication.

@@ -12,7 +12,6 @@ use std::fs;
 use std::path::Path;
 use std::rc::Rc;
 use std::sync::{Mutex, PoisonError};
-use std::thread::available_parallelism;
 
 use fencepost_simulation::cluster::{self, Outcome, ReplicationCounts};
 use fencepost_simulation::history::lines;
@@ -26,7 +25,7 @@ use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::interrupt;
 use fencepost_model::numbers::count;
 use fencepost_model::output::{bold, print_report};
-use fencepost_model::parallel::in_order;
+use fencepost_model::parallel::{cores, in_order};
 use fencepost_model::progress::Pace;
 use validation::{ModelValidation, ValidationStats};
 
@@ -154,16 +153,11 @@ pub(super) fn run(args: &Simulate, json: bool, progress: bool) -> Result<Exit, F
 }
 
 fn write(path: &Path, text: &str) -> Result<(), Failure> {
-    fs::write(path, text).map_err(|source| Failure::File {
-        verb: "write",
-        path: path.display().to_string(),
-        source,
-    })
+    fs::write(path, text).map_err(|source| Failure::writing(path, source))
 }
 
 fn report(first: u64, seeds: u64, size: Size, pace: Pace) -> Result<Report, Failure> {
-    let threads = available_parallelism().map_or(1, usize::from);
-    let number = usize::try_from(seeds).map_err(|error| Failure::Usage(error.to_string()))?;
+    let number = usize::try_from(seeds).map_err(Failure::usage)?;
     let coverage = Mutex::new(Coverage::default());
     let work = |at| {
         let seed = first + at as u64;
@@ -177,7 +171,7 @@ fn report(first: u64, seeds: u64, size: Size, pace: Pace) -> Result<Report, Fail
         interrupt::finished([Case::new(format!("seed {seed}"), verdict, evidence)]);
         Ok(ran)
     };
-    let ran = in_order(threads, number, work, |_| Ok(()));
+    let ran = in_order(cores(), number, work, |_| Ok(()));
     let Ok::<Vec<Seed>, Infallible>(ran) = ran;
     let (mut counts, mut model) = (Counts::default(), ValidationStats::default());
     let mut replication = ReplicationCounts::default();

@@ -71,7 +71,7 @@ pub(super) fn of_find(form: &Form, targets: &[Target], plan: &Plan, outcome: &Ou
     html! {
         @if let Some(found) = &outcome.found {
             h2 { "Found under " (found.trace.target.rules_label()) }
-            p { code { (report.heading) } }
+            p { code { (report.condition) } }
             section.finding {
                 (steps(form, "trace", &found.trace, &found.replay))
                 @if let Some(ending) = found.ending() { p { (ending) } }

@@ -25,7 +25,6 @@ use stateright::{Model, Path};
 use status::Status;
 use std::fmt::Debug;
 use std::hash::Hash;
-use std::io;
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
@@ -36,10 +35,9 @@ const PROBE_INTERVAL: Duration = Duration::from_millis(10);
 /// Serves on a free port for the front-end server. Prints one line: the address and URL fragment, or why it cannot serve.
 pub(crate) fn run_child(target: &Target, property: Option<&str>) -> Result<Exit, Failure> {
     exit_with_parent();
-    let internal = |error: std::io::Error| Failure::Internal(error.to_string());
     let property = property.map(|name| target.property(name)).transpose()?;
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(internal)?;
-    let address = listener.local_addr().map_err(internal)?;
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(Failure::internal)?;
+    let address = listener.local_addr().map_err(Failure::internal)?;
     match Server::of_scenario(listener, target, property) {
         Ok(server) => {
             print_text(&format!("{address}{}\n", server.fragment))?;
@@ -148,10 +146,9 @@ impl Server {
         M::State: Clone + Debug + Hash + PartialEq + Send + Sync,
         M::Action: Clone + Debug + PartialEq + Send + Sync,
     {
-        let internal = |error: io::Error| Failure::Internal(error.to_string());
-        backend::leave_working_directory().map_err(internal)?;
+        backend::leave_working_directory().map_err(Failure::internal)?;
         let presentation = Presentation::new(model, Some(page));
-        let address = backend::hidden_address().map_err(internal)?;
+        let address = backend::hidden_address().map_err(Failure::internal)?;
         let thread = thread::spawn(move || drop(presentation.checker().serve(address)));
         while TcpStream::connect(address).is_err() {
             if thread.is_finished() {

@@ -14,16 +14,6 @@ pub(super) fn name(target: &Target, id: Id) -> String {
     format!("{} {}", id.name(), property_name(target.invariants(), id))
 }
 
-/// The properties that a run violates at its end, or as a cycle.
-pub(super) fn violated(trace: &Trace, replay: &Replay) -> Vec<Id> {
-    let at_end = replay.execution.violated.iter().copied();
-    at_end
-        .chain(replay.violation(trace))
-        .sorted()
-        .dedup()
-        .collect()
-}
-
 /// The HTML for the end of a path. `replay` runs the path, unless it is that of an exhibit.
 pub(super) fn pane<A: PartialEq>(
     exhibits: &[Exhibit<A>],
@@ -43,7 +33,7 @@ pub(super) fn pane<A: PartialEq>(
 
 /// `stateright.js` reads the violated properties from `data-violated`.
 fn markup(trace: &Trace, replay: &Replay, step: usize, diagram: &str) -> String {
-    let violated = violated(trace, replay).into_iter();
+    let violated = replay.violated(trace).into_iter().sorted();
     let names = Vec::from_iter(violated.map(|id| name(&trace.target, id)));
     let pane = html! {
         div.pane data-violated=(serde_json::json!(names)) {

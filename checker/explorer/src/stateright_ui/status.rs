@@ -116,7 +116,7 @@ impl Status {
         // A property's own counterexample takes precedence over another's that violates it too.
         for exhibit in exhibits {
             let path = address::steps(&exhibit.choices);
-            for id in pane::violated(&exhibit.trace, &exhibit.replay) {
+            for id in exhibit.replay.violated(&exhibit.trace) {
                 known.entry(id).or_insert_with(|| path.clone());
             }
             known.extend(exhibit.trace.violates().map(|id| (id, path)));

@@ -71,7 +71,7 @@ fn run(Arguments { command, output }: Arguments) -> Result<Exit, Failure> {
         }
         Command::Replay { trace, .. } => match trace {
             Some(trace) => commands::replay::run(trace, output.json),
-            None => commands::replay::list(output.json),
+            None => commands::replay::list(output.json, None),
         },
     }
 }

@@ -33,10 +33,8 @@ impl Limits {
 
     /// The threads to use.
     pub fn thread_count(&self) -> usize {
-        self.threads.map_or_else(
-            || std::thread::available_parallelism().map_or(1, usize::from),
-            usize::from,
-        )
+        self.threads
+            .map_or_else(crate::parallel::cores, usize::from)
     }
 }
 

@@ -4,7 +4,7 @@ use crate::exit::Failure;
 use crate::{input, program};
 use clap::Args;
 use fencepost_spec::rules::Setting;
-use fencepost_spec::scenario::{self, Entry, RuleSet};
+use fencepost_spec::scenario::{self, Entry};
 use fencepost_spec_models::scenarios;
 use std::path::{Path, PathBuf};
 
@@ -26,7 +26,7 @@ impl UserInputs {
     /// [`Failure::Usage`] for an unknown rule, an invalid value, or conflicting overrides.
     pub fn settings(&self) -> Result<Vec<Setting>, Failure> {
         let read = |text: &String| {
-            let setting = Setting::read(text).map_err(|error| Failure::Usage(error.to_string()))?;
+            let setting = Setting::read(text).map_err(Failure::usage)?;
             match setting.rule.key {
                 key @ ("transaction_version" | "upgrade") => Err(Failure::Usage(format!(
                     "{key} is determined by the rule set; expected --rules tv1, tv2 or upgrade"
@@ -47,11 +47,6 @@ impl UserInputs {
         self.files.iter().map(|path| entry(path)).collect()
     }
 
-    /// The same run with the rule overrides applied.
-    pub fn changed((entry, rules): (Entry, RuleSet), settings: &[Setting]) -> (Entry, RuleSet) {
-        (entry.with_settings(settings), rules)
-    }
-
     /// The overrides, formatted for a title; `None` if there are none.
     pub fn title(&self) -> Option<String> {
         (!self.changes.is_empty()).then(|| self.changes.join(", "))
@@ -60,7 +55,7 @@ impl UserInputs {
 
 /// Rejects conflicting rule overrides.
 pub fn agree(settings: &[Setting]) -> Result<(), Failure> {
-    Setting::agree(settings).map_err(|error| Failure::Usage(error.to_string()))
+    Setting::agree(settings).map_err(Failure::usage)
 }
 
 fn entry(path: &Path) -> Result<Entry, Failure> {

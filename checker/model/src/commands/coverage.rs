@@ -1,15 +1,14 @@
 //! `fencepost coverage`: which cells of the decision tables the scenarios reach.
 
-use crate::args::{Coverage, RulesArg, UserInputs};
+use super::find::runs_or;
+use crate::args::{Coverage, RulesArg};
 use crate::cells::Named;
 use crate::exit::{Exit, Failure};
-use crate::model::Target;
-use crate::output::{bold, print_json, print_text};
-use crate::select::{self, Run};
-use crate::{grid, interrupt, program, progress, run, tables, warnings};
+use crate::output::{bold, print_list, print_report};
+use crate::{grid, interrupt, program, progress, run, tables};
 use fencepost_junit::{Case, Verdict};
 use fencepost_spec::coverage::Cell;
-use fencepost_spec::scenario::{self, CROWDS, Profile};
+use fencepost_spec::scenario::{CROWDS, Entry, Profile};
 use fencepost_spec::system::System;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -20,11 +19,6 @@ struct Report {
     cells: Vec<Reached>,
     never: Vec<Named>,
     /// Each fault alone, and each pair.
-    pairs: Vec<grid::Row>,
-}
-
-#[derive(Serialize)]
-struct Pairs {
     pairs: Vec<grid::Row>,
 }
 
@@ -47,23 +41,16 @@ struct Reached {
 /// Runs the command.
 pub(super) fn run(args: &Coverage, json: bool, progress: bool) -> Result<Exit, Failure> {
     if args.pairs {
-        match json {
-            true => print_json(
-                true,
-                &Pairs {
-                    pairs: grid::rows(),
-                },
-            )?,
-            false => print_text(&grid::text())?,
-        }
-        return Ok(Exit::AsExpected);
+        return print_list(json, true, "pairs", &grid::rows(), |_| grid::text());
     }
-    let selected = selected(args)?;
+    // Crowds are too large to search.
+    let is_default = |it: &&Entry| it.profile != Profile::Nightly && !CROWDS.contains(&&*it.name);
+    let selected = runs_or(&args.scenarios, RulesArg::All, &args.inputs, is_default)?;
     let mut cells: BTreeMap<Cell, u64> = BTreeMap::new();
     let mut runs = Vec::new();
     progress::begin(selected.len());
     for run in selected {
-        let name = run::name(&run, None);
+        let name = run::name(&run);
         let options = run::options(&name, &args.limits, args.limits.thread_count(), progress);
         let model = System::of(&run.0, run.1);
         let (found, seen) = fencepost_runs::protocol::cells(&model, &options);
@@ -86,35 +73,10 @@ pub(super) fn run(args: &Coverage, json: bool, progress: bool) -> Result<Exit, F
     let report = report(runs, &cells);
     // If scenarios are omitted or a rule is changed, an unreached cell is not a failure.
     let ok = !args.is_of_all() || report.never.is_empty();
-    if json {
-        print_json(ok, &report)?;
-    } else {
-        print_text(&text(&report))?;
-        // Omit the grid if the user selected scenarios.
-        if args.is_of_all() {
-            print_text(&format!("\n{}", grid::text()))?;
-        }
-    }
-    Ok(Exit::of_report(ok))
-}
-
-fn selected(args: &Coverage) -> Result<Vec<Run>, Failure> {
-    let mut runs = select::runs(&args.scenarios, RulesArg::All)?;
-    for entry in args.inputs.entries()? {
-        runs.extend(select::runs_of(&entry, RulesArg::All));
-    }
-    warnings::print(runs.iter().cloned().map(Target::from));
-    if runs.is_empty() {
-        let entries = scenario::CATALOGUE
-            .iter()
-            .filter(|entry| entry.profile != Profile::Nightly)
-            // Crowds are too large to search.
-            .filter(|entry| !CROWDS.contains(&entry.name.as_str()));
-        runs.extend(entries.flat_map(|entry| select::runs_of(entry, RulesArg::All)));
-    }
-    let settings = args.inputs.settings()?;
-    let changed = |run| UserInputs::changed(run, &settings);
-    Ok(runs.into_iter().map(changed).collect())
+    print_report(json, ok, &report, |report| match args.is_of_all() {
+        true => format!("{}\n{}", text(report), grid::text()),
+        false => text(report),
+    })
 }
 
 fn report(runs: Vec<Searched>, counts: &BTreeMap<Cell, u64>) -> Report {

@@ -80,9 +80,5 @@ fn runs(scenario: &Path) -> Result<Vec<select::Run>, Failure> {
     let mut names = vec![scenario.to_string_lossy().into_owned()];
     let mut files = UserInputs::default();
     take_files(&mut names, &mut files);
-    let mut runs = select::runs(&names, RulesArg::All)?;
-    for entry in files.entries()? {
-        runs.extend(select::some_runs_of(&entry, RulesArg::All)?);
-    }
-    Ok(runs)
+    super::find::runs(&names, RulesArg::All, &files)
 }

@@ -4,14 +4,14 @@ use crate::args::{Find, RulesArg, UserInputs};
 use crate::exit::{Exit, Failure};
 use crate::model::{self, Model, SCENARIOS, Target};
 use crate::numbers::{count, several};
-use crate::output::{bold, print_json, print_text};
+use crate::output::{bold, print_json, print_list, print_text};
 use crate::plan::condition::{Plan, Scope};
 use crate::reachability::{Found, Match, Outcome, Report, find};
 use crate::select::{self, Run};
 use crate::traces::text::{self, NAMES};
 use crate::{idle, program, warnings};
 use fencepost_spec::condition::{Condition, EXAMPLES, ParseError};
-use fencepost_spec::scenario::{self, Profile};
+use fencepost_spec::scenario::{self, Entry, Profile};
 use fencepost_spec::system::Idle;
 use serde::Serialize;
 use std::fmt::Write;
@@ -139,6 +139,16 @@ fn scope(targets: &[Target], not_searched: &[Target]) -> String {
 
 /// The named runs of the protocol model, or its default profile.
 pub fn runs(scenarios: &[String], rules: RulesArg, own: &UserInputs) -> Result<Vec<Run>, Failure> {
+    runs_or(scenarios, rules, own, |it| it.profile == Profile::Default)
+}
+
+/// The named runs of the protocol model, or those of the built-in scenarios that pass a test.
+pub(super) fn runs_or(
+    scenarios: &[String],
+    rules: RulesArg,
+    own: &UserInputs,
+    is_default: fn(&&Entry) -> bool,
+) -> Result<Vec<Run>, Failure> {
     let files = own.entries()?;
     let mut runs = select::runs(scenarios, rules)?;
     for entry in &files {
@@ -146,16 +156,12 @@ pub fn runs(scenarios: &[String], rules: RulesArg, own: &UserInputs) -> Result<V
     }
     warnings::print(runs.iter().cloned().map(Target::from));
     if scenarios.is_empty() && files.is_empty() {
-        let entries = scenario::CATALOGUE
-            .iter()
-            .filter(|entry| entry.profile == Profile::Default);
+        let entries = scenario::CATALOGUE.iter().filter(is_default);
         runs.extend(entries.flat_map(|entry| select::runs_of(entry, rules)));
     }
     let settings = own.settings()?;
-    Ok(runs
-        .into_iter()
-        .map(|run| UserInputs::changed(run, &settings))
-        .collect())
+    let changed = |(entry, rules): Run| (entry.with_settings(&settings), rules);
+    Ok(runs.into_iter().map(changed).collect())
 }
 
 /// The maximum number of incomplete runs to list.
@@ -172,7 +178,7 @@ pub fn result_text(report: &Report, found: Option<&Found>, verbose: bool) -> Str
 
 /// The condition, and its run or why there is none.
 pub fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
-    let mut text = format!("{}\n", bold(&report.heading));
+    let mut text = format!("{}\n", bold(&report.condition));
     let within = format!(
         "{} and {} states",
         several(report.searched, "run"),
@@ -232,32 +238,22 @@ pub fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String
 }
 
 #[derive(Serialize)]
-struct Listed {
-    examples: Vec<Example>,
-}
-
-#[derive(Serialize)]
 struct Example {
     condition: &'static str,
     #[serde(rename = "says")]
     description: &'static str,
-    scenario: String,
+    scenario: &'static str,
     found: bool,
 }
 
 /// Lists the supported queries.
 fn list(json: bool) -> Result<Exit, Failure> {
-    if json {
-        let to_example = |it: &fencepost_spec::condition::Example| Example {
-            condition: it.asks,
-            description: it.description,
-            scenario: it.scenario.to_owned(),
-            found: it.found,
-        };
-        let examples = EXAMPLES.iter().map(to_example).collect();
-        print_json(true, &Listed { examples })?;
-        return Ok(Exit::AsExpected);
-    }
+    let examples = Vec::from_iter(EXAMPLES.iter().map(|it| Example {
+        condition: it.asks,
+        description: it.description,
+        scenario: it.scenario,
+        found: it.found,
+    }));
     let mut text = format!("{}\n", bold("Example conditions, each with a scenario"));
     for it in EXAMPLES {
         let verdict = if it.found { "found in" } else { "never in" };
@@ -267,9 +263,7 @@ fn list(json: bool) -> Result<Exit, Failure> {
             it.asks, it.description, it.scenario
         );
     }
-    text += FORMS;
-    print_text(&text)?;
-    Ok(Exit::AsExpected)
+    print_list(json, true, "examples", &examples, |_| text + FORMS)
 }
 
 const FORMS: &str = "

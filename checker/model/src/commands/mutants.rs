@@ -6,10 +6,11 @@ use crate::exit::{Exit, Failure};
 use crate::model::{self, MUTANTS, Mutant, MutantPlan};
 use crate::mutation::guards::{self, GuardRow, Shown};
 use crate::mutation::mutants::{Row, Status, Subject, check};
-use crate::output::{bold, print_json, print_report, print_text};
+use crate::output::{bold, print_list, print_report, print_text};
 use crate::parallel::in_order;
 use crate::{interrupt, wrap};
 use fencepost_junit::{Case, Verdict};
+use itertools::Itertools;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -19,11 +20,6 @@ struct Report {
     mutants: Vec<Row>,
     /// Empty if only some mutants were selected.
     guards: Vec<GuardRow>,
-}
-
-#[derive(Serialize)]
-struct Listing {
-    mutants: Vec<Listed>,
 }
 
 #[derive(Serialize)]
@@ -137,15 +133,10 @@ fn list(tasks: &[(&Mutant, &MutantPlan)], json: bool) -> Result<Exit, Failure> {
         expect: Status::from(plan.expected).name(),
         property: plan.expected.property().map(|id| id.name()),
     });
-    let mutants: Vec<_> = mutants.collect();
-    if json {
-        print_json(true, &Listing { mutants })?;
-    } else {
-        for plans in tasks.chunk_by(|(a, _), (b, _)| a.id == b.id) {
-            print_text(&wrap::lines(&description(plans[0].0)))?;
-        }
-    }
-    Ok(Exit::AsExpected)
+    print_list(json, true, "mutants", &Vec::from_iter(mutants), |_| {
+        let mutants = tasks.iter().dedup_by(|(a, _), (b, _)| a.id == b.id);
+        wrap::lines(&mutants.map(|(mutant, _)| description(mutant)).join(""))
+    })
 }
 
 /// A mutant with the expected result of each of its plans.
@@ -193,27 +184,14 @@ fn line(row: &Row) -> String {
 }
 
 fn summary(report: &Report) -> String {
-    let count = |status| {
-        report
-            .mutants
-            .iter()
-            .filter(|row| row.status == status)
-            .count()
-    };
-    let parts: Vec<_> = Status::ALL
-        .into_iter()
-        .map(|status| format!("{} {}", count(status), status.name()))
-        .collect();
-    let inconclusive = match report
-        .mutants
-        .iter()
-        .filter(|row| row.is_inconclusive)
-        .count()
-    {
+    let rows = || report.mutants.iter();
+    let count = |status| rows().filter(|row| row.status == status).count();
+    let parts = Status::ALL.map(|status| format!("{} {}", count(status), status.name()));
+    let inconclusive = match rows().filter(|row| row.is_inconclusive).count() {
         0 => String::new(),
         count => format!(" ({count} of them inconclusive)"),
     };
-    let of_kind = |kind| report.mutants.iter().filter(|row| row.kind == kind).count();
+    let of_kind = |kind| rows().filter(|row| row.kind == kind).count();
     let total = format!(
         "{}{inconclusive} in {:.0} s; {} safety, {} liveness",
         parts.join(", "),

@@ -2,15 +2,15 @@
 
 use crate::args::Properties;
 use crate::exit::{Exit, Failure};
-use crate::model::{self, MUTANTS, Target};
-use crate::output::{bold, print_json, print_text};
+use crate::model::{self, MUTANTS};
+use crate::output::{bold, kind_name, print_list};
 use crate::plan::properties::violations;
 use crate::traces::Trace;
 use crate::{run, select, wrap};
 use fencepost_runs::protocol::{self, Instrumented};
 use fencepost_search::{Checks, Options};
 use fencepost_spec::properties::witness::{self, WITNESSES, Witness};
-use fencepost_spec::properties::{self, Id, Kind, PROPERTIES, Row};
+use fencepost_spec::properties::{self, Id, PROPERTIES, Row};
 use fencepost_spec::system::{State, System};
 use fencepost_spec_models::trace_file::Expect;
 use serde::Serialize;
@@ -18,11 +18,6 @@ use std::path::Path;
 
 /// Every witness is found within this many states.
 const WITHIN: u64 = 500_000;
-
-#[derive(Serialize)]
-struct Report {
-    properties: Vec<Property>,
-}
 
 #[derive(Serialize)]
 struct Property {
@@ -64,15 +59,9 @@ pub(super) fn run(args: &Properties, json: bool) -> Result<Exit, Failure> {
             .is_some_and(|witness| witness.steps.is_some())
             && !property.mutants.is_empty()
     });
-    let report = Report { properties };
-    if json {
-        print_json(ok, &report)?;
-    } else {
-        for property in &report.properties {
-            print_text(&wrap::lines(&text(property)))?;
-        }
-    }
-    Ok(Exit::of_report(ok))
+    print_list(json, ok, "properties", &properties, |all| {
+        wrap::lines(&String::from_iter(all.iter().map(text)))
+    })
 }
 
 /// The property with this ID, or those whose name, text or source contains the word.
@@ -91,25 +80,42 @@ fn closest(word: &str) -> Result<Vec<Id>, Failure> {
 }
 
 fn property(row: &Row, save: Option<&Path>) -> Result<Property, Failure> {
-    let witness = match WITNESSES.iter().find(|w| w.id == row.id) {
-        Some(witness) => Some(reached(witness, save)?),
-        None => violated_by_kafka(row.id, save)?,
-    };
     Ok(Property {
         id: row.id.name(),
         name: row.name,
         description: row.description,
         source: row.source,
-        kind: match row.kind {
-            Kind::Safety => "safety",
-            Kind::Liveness => "liveness",
-        },
-        witness,
+        kind: kind_name(row.kind),
+        witness: reached(row.id, save)?,
         mutants: mutants(row.id),
     })
 }
 
-fn reached(witness: &Witness, save: Option<&Path>) -> Result<Reached, Failure> {
+/// The property's witness: a state that exercises it, or else a violation under Kafka's own rules.
+fn reached(id: Id, save: Option<&Path>) -> Result<Option<Reached>, Failure> {
+    let in_state = WITNESSES.iter().find(|it| it.id == id);
+    let (scenario, rules, description) = match (in_state, properties::witness(id)) {
+        (Some(it), _) => (it.scenario, it.rules, it.description),
+        (None, Some(it)) => (it.scenario, it.rules, it.description),
+        (None, None) => return Ok(None),
+    };
+    let run = (select::scenario(scenario)?, rules);
+    let trace = match in_state {
+        Some(witness) => shortest_trace(witness, run)?,
+        None => violations(&run.into(), Some(id), Options::default())?
+            .trace(id)
+            .cloned(),
+    };
+    Ok(Some(Reached {
+        scenario,
+        rules: rules.name(),
+        description,
+        steps: trace.as_ref().map(|it| it.lines.len()),
+        saved: trace.map_or(Ok(None), |it| it.save(save))?,
+    }))
+}
+
+fn shortest_trace(witness: &Witness, run: select::Run) -> Result<Option<Trace>, Failure> {
     let bit = u64::from(witness.id.bit());
     let checks = Checks::new(
         properties::NAMES.iter().copied(),
@@ -118,47 +124,17 @@ fn reached(witness: &Witness, save: Option<&Path>) -> Result<Reached, Failure> {
         },
         |_, _| 0,
     )
-    .map_err(|error| Failure::Internal(error.to_string()))?;
+    .map_err(Failure::internal)?;
     let options = Options {
         max_states: Some(WITHIN),
         stop_when: bit,
         ..Options::default()
     };
-    let run = (select::scenario(witness.scenario)?, witness.rules);
-    let found = protocol::search_with(&run::world(&run, None), checks, &options);
-    let hit = found.violation(witness.id.name());
-    let saved = match hit {
-        Some(hit) => {
-            let claim = Expect::Witness(witness.id);
-            let mut trace = Trace::new::<System>(&run.into(), claim, &hit.trace.actions);
-            witness.description.clone_into(&mut trace.description);
-            trace.save(save)?
-        }
-        None => None,
-    };
-    Ok(Reached {
-        scenario: witness.scenario,
-        rules: witness.rules.name(),
-        description: witness.description,
-        steps: hit.map(|hit| hit.trace.len()),
-        saved,
-    })
-}
 
-/// The witness of a property that Kafka's own rules violate.
-fn violated_by_kafka(id: Id, save: Option<&Path>) -> Result<Option<Reached>, Failure> {
-    let Some(witness) = properties::witness(id) else {
-        return Ok(None);
-    };
-    let target = Target::from((select::scenario(witness.scenario)?, witness.rules));
-    let found = violations(&target, Some(id), Options::default())?;
-    let trace = found.trace(id);
-    Ok(Some(Reached {
-        scenario: witness.scenario,
-        rules: witness.rules.name(),
-        description: witness.description,
-        steps: trace.map(|trace| trace.lines.len()),
-        saved: trace.map(|trace| trace.save(save)).transpose()?.flatten(),
+    let found = protocol::search_with(&run::world(&run, None), checks, &options);
+    Ok(found.violation(witness.id.name()).map(|hit| Trace {
+        description: witness.description.to_owned(),
+        ..Trace::new::<System>(&run.into(), Expect::Witness(witness.id), &hit.trace.actions)
     }))
 }
 

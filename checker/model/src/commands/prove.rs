@@ -13,6 +13,7 @@ use fencepost_proof::{Protocol, Statement, Version, assumptions, necessity};
 use fencepost_spec::scenario::{self, Entry};
 use fencepost_spec_models::mutants;
 use fencepost_spec_models::mutants::{Expect, MUTANTS, Mutant, Plan};
+use itertools::Itertools;
 use serde::Serialize;
 use std::cell::RefCell;
 use std::path::PathBuf;
@@ -65,7 +66,7 @@ impl Proof {
         let program = std::env::var_os("Z3").filter(|it| !it.is_empty());
         let induction = Solver::start(&PathBuf::from(program.unwrap_or("z3".into())))
             .and_then(|solver| induction::check(&protocol, solver))
-            .map_err(|error| Failure::Usage(error.to_string()))?;
+            .map_err(Failure::usage)?;
         let name = format!("induction under {}", title(version));
         interrupt::finished([match induction.holds() {
             true => Case::held(name),
@@ -194,13 +195,8 @@ fn scenarios(version: Version, mutant: Option<&Mutant>, is_inductive: bool) -> V
     };
     let plans = mutant.iter().flat_map(|it| it.plans).filter(is_relevant);
     let own = plans.filter_map(|plan| scenario::find(plan.scenario));
-    let mut entries = Vec::<&Entry>::new();
-    for entry in own.chain(assumptions::scenarios(version).filter(|_| is_inductive)) {
-        if entries.iter().all(|it| it.name != entry.name) {
-            entries.push(entry);
-        }
-    }
-    entries
+    let entries = own.chain(assumptions::scenarios(version).filter(|_| is_inductive));
+    entries.unique_by(|it| &it.name).collect()
 }
 
 fn refine(
@@ -209,7 +205,7 @@ fn refine(
     mutant: Option<&Mutant>,
     pace: Pace,
 ) -> Vec<Refinement> {
-    let threads = std::thread::available_parallelism().map_or(1, usize::from);
+    let threads = parallel::cores();
     let results = RefCell::new(Vec::new());
     let check = |at: usize| {
         pace.report(|| format!("refinement of {}", entries[at].name));
@@ -372,16 +368,10 @@ fn refinement_lines(report: &Proof, mutant: Option<&str>) -> Vec<String> {
         report.actions.len(),
         count(runs.iter().map(|it| it.excluded).sum()),
     )];
-    let untaken = Vec::from_iter(
-        report
-            .actions
-            .iter()
-            .filter(|it| !is_taken(it))
-            .map(String::as_str),
-    );
-    lines.extend(
-        (!untaken.is_empty()).then(|| format!("  The model never takes {}.", untaken.join(", "))),
-    );
+    let untaken = report.actions.iter().filter(|it| !is_taken(it)).join(", ");
+    if !untaken.is_empty() {
+        lines.push(format!("  The model never takes {untaken}."));
+    }
     let incomplete = runs.iter().filter(|it| it.incomplete);
     lines.extend(
         incomplete.map(|it| format!("  {} stopped at {} states", it.scenario, count(it.states))),

@@ -1,7 +1,7 @@
 //! `fencepost replay`: runs a trace on the model and compares the result with its header.
 
 use crate::exit::{Exit, Failure};
-use crate::output::{bold, print_report, property_names};
+use crate::output::{bold, print_list, property_names};
 use crate::plan::properties::omitted;
 use crate::reports::{self, Destination};
 use crate::traces::{NotEnabled, Replay, Trace, replay, text};
@@ -89,14 +89,7 @@ pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
 /// Whether the run is as its header claims, and the cause and harm of its violation.
 fn conclusion(trace: &Trace, replay: &Replay) -> String {
     let run = &replay.execution;
-    // A cycle violates its property as a whole, not in its last state.
-    let mut violated = run.violated.clone();
-    violated.extend(
-        replay
-            .violation(trace)
-            .filter(|id| !run.violated.contains(id)),
-    );
-    let violated = match violated.as_slice() {
+    let violated = match replay.violated(trace).as_slice() {
         [] => "nothing".to_owned(),
         ids => trace.target.labels(ids.iter().map(|id| id.name())),
     };
@@ -119,25 +112,28 @@ fn conclusion(trace: &Trace, replay: &Replay) -> String {
 }
 
 #[derive(Serialize)]
-struct List {
-    traces: Vec<Listed>,
-}
-
-#[derive(Serialize)]
 struct Listed {
     trace: &'static str,
     story: String,
+    /// Whether clients can cause every step, so that `--bootstrap` accepts it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    drivable: Option<bool>,
 }
 
-/// Lists the built-in traces. `fencepost` has its own list, which also says what a broker can replay.
-pub fn list(json: bool) -> Result<Exit, Failure> {
-    let traces = builtin_traces::file_names().map(|trace| {
-        let story = Trace::read(Path::new(trace))?.description;
-        Ok(Listed { trace, story })
-    });
-    let traces = traces.collect::<Result<_, Failure>>()?;
-    print_report(json, true, &List { traces }, |List { traces }| {
-        let line = |it: &Listed| format!("{}  {}\n", it.trace, it.story);
-        String::from_iter(traces.iter().map(line))
-    })
+/// Lists the built-in traces. A binary that can replay on a broker passes its test of a trace.
+pub fn list(json: bool, is_drivable: Option<fn(&Trace) -> bool>) -> Result<Exit, Failure> {
+    let (mut traces, mut text) = (Vec::new(), String::new());
+    for trace in builtin_traces::file_names() {
+        let file = Trace::read(Path::new(trace))?;
+        let (drivable, story) = (is_drivable.map(|test| test(&file)), file.description);
+        text.extend(drivable.map(|is| if is { "* " } else { "  " }));
+        text += &format!("{trace}  {story}\n");
+        traces.push(Listed {
+            trace,
+            story,
+            drivable,
+        });
+    }
+    text.extend(is_drivable.map(|_| "* also runs against a broker: --bootstrap HOST:PORT\n"));
+    print_list(json, true, "traces", &traces, |_| text)
 }

@@ -4,17 +4,12 @@ use crate::args::Scenarios;
 use crate::bounds::Bounds;
 use crate::exit::{Exit, Failure};
 use crate::model::{self, Model, SCENARIOS, Target};
-use crate::output::{bold, print_json, print_report, print_text, print_verbatim};
+use crate::output::{bold, print_json, print_list, print_verbatim};
 use crate::wrap;
 use fencepost_spec::scenario::{Profile, overflow};
 use fencepost_spec::system::Fault;
 use serde::Serialize;
 use std::fmt::Write;
-
-#[derive(Serialize)]
-struct Report {
-    scenarios: Vec<Scenario>,
-}
 
 #[derive(Serialize)]
 struct Scenario {
@@ -41,27 +36,16 @@ pub(super) fn run(args: &Scenarios, json: bool) -> Result<Exit, Failure> {
     if args.variables {
         return super::variables::run(&args.names, json);
     }
-    let scenarios = match args.names.as_slice() {
+    let scenarios: Vec<_> = match args.names.as_slice() {
         [] => SCENARIOS.iter().map(listed).collect(),
         [name] if overflow::is_selected_by(name) => overflow::all()
             .map(|entry| listed(&entry.clone().into()))
             .collect(),
         names => return files(names, json),
     };
-    let report = Report { scenarios };
-    if json {
-        print_json(true, &report)?;
-    } else {
-        for scenario in &report.scenarios {
-            print_text(&text(scenario))?;
-        }
-    }
-    Ok(Exit::AsExpected)
-}
-
-#[derive(Serialize)]
-struct Faults {
-    faults: Vec<DescribedFault>,
+    print_list(json, true, "scenarios", &scenarios, |all| {
+        all.iter().map(text).collect()
+    })
 }
 
 #[derive(Serialize)]
@@ -75,8 +59,8 @@ fn faults(json: bool) -> Result<Exit, Failure> {
         name: fault.name(),
         description: fault.description(),
     };
-    let faults = Fault::ALL.iter().map(describe).collect();
-    print_report(json, true, &Faults { faults }, |Faults { faults }| {
+    let faults = Vec::from_iter(Fault::ALL.iter().map(describe));
+    print_list(json, true, "faults", &faults, |faults| {
         let width = faults.iter().map(|it| it.name.len()).max().unwrap_or(0);
         let line =
             |it: &DescribedFault| wrap::after(&format!("{:width$}  ", it.name), it.description);

@@ -3,16 +3,11 @@
 use crate::args::UserInputs;
 use crate::exit::{Exit, Failure};
 use crate::model::{self, scenario_files::is_scenario_file};
-use crate::output::{bold, print_report};
+use crate::output::{bold, print_list};
 use crate::wrap;
 use fencepost_spec::scenario::{RuleSet, Scenario};
 use fencepost_spec::view::{Field, Kind, Object, Type};
 use serde::Serialize;
-
-#[derive(Serialize)]
-struct Report {
-    objects: Vec<Objects>,
-}
 
 /// The objects of one kind.
 #[derive(Serialize)]
@@ -48,11 +43,8 @@ pub(super) fn run(names: &[String], json: bool) -> Result<Exit, Failure> {
     };
     let objects = Kind::ALL.into_iter();
     let objects = objects.filter_map(|kind| Objects::of(kind, scenario.as_ref()));
-    let report = Report {
-        objects: objects.collect(),
-    };
-    print_report(json, true, &report, |report| {
-        Vec::from_iter(report.objects.iter().map(Objects::text)).join("\n")
+    print_list(json, true, "objects", &Vec::from_iter(objects), |all| {
+        Vec::from_iter(all.iter().map(Objects::text)).join("\n")
     })
 }
 

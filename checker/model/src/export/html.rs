@@ -1,10 +1,11 @@
 //! A trace as HTML: the view that the Explorer shows, and one page with that view which needs neither Fencepost nor a network.
 
 use super::drawing;
-use super::palette;
+pub use super::drawing::legend;
 use super::timeline::timeline;
 use super::variables::variables;
-use crate::traces::{Difference, Execution, ProducerIds, Replay, Trace};
+use crate::model::Model;
+use crate::traces::{Difference, Execution, Replay, Trace, producer_ids};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 /// The style and the script that [`view`] needs.
@@ -56,14 +57,16 @@ fn details(trace: &Trace, replay: &Replay) -> Option<Markup> {
 
 /// A table of the transaction log's entries; `None` unless one of them has several producer IDs.
 fn producer_ids(run: &Execution) -> Option<Markup> {
-    let history = ProducerIds::history(run);
-    (!history.is_empty()).then(|| html! {
-        table.producer-ids {
-            caption { "Producer IDs in the transaction log" }
-            thead { tr { th { "Step" } @for name in ProducerIds::COLUMNS { th { (name) } } } }
-            tbody { @for (step, entry) in &history {
-                tr data-step=(step) { td { (step) } @for cell in entry.cells() { td { (cell) } } }
-            } }
+    let history = producer_ids::history(run);
+    (!history.is_empty()).then(|| {
+        html! {
+            table.producer-ids {
+                caption { "Producer IDs in the transaction log" }
+                thead { tr { th { "Step" } @for name in producer_ids::COLUMNS { th { (name) } } } }
+                tbody { @for (step, cells) in &history {
+                    tr data-step=(step) { td { (step) } @for cell in cells { td { (cell) } } }
+                } }
+            }
         }
     })
 }
@@ -82,7 +85,7 @@ fn references(names: &[&str]) -> Markup {
 /// A run's explanation, its chart, and its state at the selected step, which is the last until [`SCRIPT`] selects another.
 pub fn view(trace: &Trace, replay: &Replay) -> Markup {
     let model = trace.target.model();
-    let (world, steps) = (palette::system(&model), trace.lines.len());
+    let (world, steps) = (model.system(), trace.lines.len());
     html! {
         @if let Some(summary) = summary(trace, replay) {
             section #cause {
@@ -117,11 +120,6 @@ pub fn state(trace: &Trace, replay: &Replay) -> Markup {
         (drawing::of_last_state(&trace.target.model(), trace, replay))
         @if let Some(table) = producer_ids(&replay.execution) { (table) }
     }
-}
-
-/// What the drawing's symbols mean. It needs [`STYLE`].
-pub fn legend() -> Markup {
-    drawing::legend()
 }
 
 /// A trace's scenario and rules. If the scenario has no name, its defect or its description stands in.

@@ -4,7 +4,6 @@
 
 use super::responses::responses;
 use crate::traces::{Execution, Step, Trace};
-use fencepost_spec::trace::Fact;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
@@ -12,18 +11,20 @@ use std::collections::BTreeSet;
 pub fn itf(trace: &Trace, run: &Execution) -> Value {
     let mut variables = BTreeSet::from(["action".to_owned(), "responses".to_owned()]);
     variables.extend(run.states.iter().flatten().map(|fact| name(&fact.actor)));
-    let states: Vec<_> = run
-        .states
-        .iter()
-        .enumerate()
-        .map(|(i, state)| {
-            let step = i.checked_sub(1).and_then(|before| run.steps.get(before));
-            let action = step.map_or_else(|| "init".to_owned(), |step| step.line.to_string());
-            let mut state = one(i, state, &action, &variables);
-            state["responses"] = step.map_or_else(Vec::new, response_records).into();
-            state
-        })
-        .collect();
+    let mut states = Vec::new();
+    for (index, facts) in run.states.iter().enumerate() {
+        let mut state = json!({ "#meta": { "index": index } });
+        for variable in &variables {
+            // ITF writes a function as a list of pairs: an actor's facts are one.
+            let own = facts.iter().filter(|fact| name(&fact.actor) == *variable);
+            let pairs = Vec::from_iter(own.map(|fact| [&fact.field, &fact.value]));
+            state[variable] = json!({ "#map": pairs });
+        }
+        let step = index.checked_sub(1).map(|before| &run.steps[before]);
+        state["action"] = json!(step.map_or("init".to_owned(), |step| step.line.to_string()));
+        state["responses"] = step.map_or_else(Vec::new, response_records).into();
+        states.push(state);
+    }
     let mut itf = json!({
         "#meta": {
             "format": "ITF",
@@ -40,26 +41,6 @@ pub fn itf(trace: &Trace, run: &Execution) -> Value {
         itf["loop"] = start.into();
     }
     itf
-}
-
-fn one(i: usize, state: &[Fact], action: &str, variables: &BTreeSet<String>) -> Value {
-    let mut record = Map::new();
-    record.insert("#meta".to_owned(), json!({ "index": i }));
-    for variable in variables {
-        // ITF writes a function as a list of pairs: an actor's facts are one.
-        record.insert(variable.clone(), json!({ "#map": [] }));
-    }
-    record.insert("action".to_owned(), json!(action));
-    for fact in state {
-        let pairs = record
-            .get_mut(&name(&fact.actor))
-            .and_then(|map| map.get_mut("#map"))
-            .and_then(Value::as_array_mut);
-        if let Some(pairs) = pairs {
-            pairs.push(json!([fact.field, fact.value]));
-        }
-    }
-    Value::Object(record)
 }
 
 /// ITF writes every integer as a `#bigint`.

@@ -3,7 +3,7 @@
 use super::responses::responses;
 use crate::traces::{Execution, Trace};
 use fencepost_spec::trace::Fact;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 /// The trace.
 pub fn json(trace: &Trace, run: &Execution) -> Value {
@@ -40,15 +40,10 @@ pub fn json(trace: &Trace, run: &Execution) -> Value {
     })
 }
 
-fn state(state: &[Fact]) -> Value {
-    let mut actors = Map::new();
-    for fact in state {
-        let actor = actors
-            .entry(&fact.actor)
-            .or_insert_with(|| Value::Object(Map::new()));
-        if let Some(actor) = actor.as_object_mut() {
-            actor.insert(fact.field.clone(), Value::String(fact.value.clone()));
-        }
+fn state(facts: &[Fact]) -> Value {
+    let mut actors = json!({});
+    for fact in facts {
+        actors[&fact.actor][&fact.field] = json!(fact.value);
     }
-    Value::Object(actors)
+    actors
 }

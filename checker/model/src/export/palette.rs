@@ -1,9 +1,8 @@
 //! The label and colour of each transaction, which the chart and the drawing share.
 
-use crate::model::AnyModel;
-use crate::notation::Names;
-use fencepost_spec::system::System;
-use fencepost_spec::types::Ghost;
+use fencepost_spec::properties::commit_requested;
+use fencepost_spec::system::{Actors, System};
+use fencepost_spec::types::{ProducerIndex, TransactionResult};
 use fencepost_spec::view::{Kind, Object};
 use maud::{Markup, html};
 use std::fmt;
@@ -11,29 +10,31 @@ use std::fmt;
 /// The number of transaction colours in `page.css`.
 const COLOURS: usize = 6;
 
-/// The protocol model, if this model is it or wraps it.
-pub(super) fn system(model: &AnyModel) -> Option<&System> {
-    match model {
-        AnyModel::Protocol(system) => Some(system),
-        AnyModel::Journal(node) => Some(&node.system),
-        AnyModel::Cluster(cluster) => Some(&cluster.leader.system),
-        AnyModel::Replicas(replicas) => Some(&replicas.system),
-        AnyModel::Shards(shards) => Some(&shards.system),
-        AnyModel::Offsets(_) | AnyModel::ConsumerGroup(_) | AnyModel::Connections(_) => None,
-    }
-}
-
 /// A transaction's position among all those of the scenario. It is displayed as its short name, such as `T1`.
 #[derive(Clone, Copy)]
 pub(super) struct Label(pub usize);
 
 impl Label {
-    fn of(world: &System, transaction: Ghost) -> Option<Self> {
-        let (producer, number) = transaction.ghost_reveal(world.scenario.ghost_key)?;
-        let all = world.scenario.named(Kind::Transaction)?;
-        all.iter()
-            .position(|it| *it == Object::Transaction(producer, number))
-            .map(Self)
+    /// The label of a transaction, on a cell or a row that may decide it.
+    ///
+    /// A decision names the transaction that the coordinator had open. If that one's application has requested no commit, the
+    /// commit is another transaction's, and the state does not say whose.
+    pub(super) fn of(
+        world: &System,
+        state: &Actors,
+        (producer, number): (ProducerIndex, u8),
+        decision: Option<TransactionResult>,
+    ) -> Option<Self> {
+        if decision == Some(TransactionResult::Commit)
+            && !commit_requested(world, state, producer, number)
+        {
+            return None;
+        }
+        let (all, own) = (
+            world.scenario.named(Kind::Transaction)?,
+            Object::Transaction(producer, number),
+        );
+        all.iter().position(|it| *it == own).map(Self)
     }
 
     /// The value of `data-colour`.
@@ -51,14 +52,4 @@ impl fmt::Display for Label {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "T{}", self.0 + 1)
     }
-}
-
-/// The value of a transaction's `data-colour`.
-pub(super) fn colour(world: &System, transaction: Ghost) -> Option<usize> {
-    Label::of(world, transaction).map(Label::colour)
-}
-
-/// A transaction's short name on its colour.
-pub(super) fn badge(world: &System, transaction: Ghost) -> Markup {
-    html! { @if let Some(label) = Label::of(world, transaction) { (label.badge(&world.transaction(transaction))) } }
 }

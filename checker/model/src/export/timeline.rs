@@ -1,17 +1,15 @@
 //! A run as the rows of a sequence chart in HTML, which a page can fold to its key steps. `page.js` places them on the lanes.
 
 use super::chart::{Style, style};
-use super::palette;
-use crate::notation::{self, Actor, Meaning, Row};
+use super::palette::Label;
+use crate::notation::{self, Actor, Meaning, Names, Row};
 use crate::output::violation_title;
 use crate::traces::{Execution, Replay, Trace, key_steps, text};
 use fencepost_spec::actors::partition::RecordKind;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Message, RequestKind};
-use fencepost_spec::properties::{Kind, commit_requested};
+use fencepost_spec::properties::Kind;
 use fencepost_spec::system::{Actors, System};
-use fencepost_spec::types::Ghost;
-use fencepost_spec::types::TransactionResult::Commit;
 use maud::{Markup, html};
 use std::collections::BTreeSet;
 
@@ -48,12 +46,12 @@ pub(super) fn timeline(world: Option<&System>, trace: &Trace, replay: &Replay) -
                     data-step=(at + 1) data-sent=[sent[at].map(|sent| sent + 1)] {
                     span.number { (at + 1) }
                     @for (index, row) in step.rows().into_iter().enumerate() {
-                        @let transaction = world.and_then(|world| Some((world, label(world, run.actors.get(at + 1)?, row)?)));
+                        @let transaction = world.and_then(|world| label(world, run.actors.get(at + 1)?, row));
                         p class=(class(row)) data-sender=[row.sender.as_ref().map(lane)] data-lane=(lane(&row.actor))
-                            data-colour=[transaction.and_then(|(world, it)| palette::colour(world, it))] title=(row) {
+                            data-colour=[transaction.as_ref().map(|(label, _)| label.colour())] title=(row) {
                             span {
                                 @if index == 0 && step.is_fault { b.tag.fault { "⚡ fault" } " " }
-                                @if let Some((world, it)) = transaction { (palette::badge(world, it)) " " }
+                                @if let Some((label, name)) = &transaction { (label.badge(name)) " " }
                                 (row.text)
                             }
                         }
@@ -111,36 +109,25 @@ fn class(row: &Row) -> &'static str {
     }
 }
 
-/// The transaction with which to label a row. A commit names the transaction that the coordinator had open. If that one's
-/// application has requested no commit, the commit is another transaction's, and the state does not say whose.
-fn label(world: &System, state: &Actors, row: &Row) -> Option<Ghost> {
-    let ghost = transaction(row)?;
-    let is_commit = match row.meaning {
-        Meaning::Request(Message::WriteTxnMarkers(marker)) => marker.result == Commit,
-        Meaning::Appended(_, record) => record.kind == RecordKind::Marker(Commit),
-        Meaning::Logged(entry) | Meaning::Proposed(entry) => entry.state.prepared() == Some(Commit),
-        _ => false,
-    };
-    let (producer, number) = ghost.ghost_reveal(world.scenario.ghost_key)?;
-    if is_commit && !commit_requested(world, state, producer, number) {
-        return None;
-    }
-    Some(ghost)
-}
-
-/// The transaction that a row is about.
-fn transaction(row: &Row) -> Option<Ghost> {
-    match row.meaning {
-        Meaning::Request(Message::Produce(request)) => Some(request.ghost),
-        Meaning::Request(Message::EndTxn(request)) => Some(request.ghost),
-        Meaning::Request(Message::TxnOffsetCommit(request)) => Some(request.ghost),
-        Meaning::Request(Message::WriteTxnMarkers(request)) => Some(request.ghost),
+/// The label and the name of the transaction that a row is about.
+fn label(world: &System, state: &Actors, row: &Row) -> Option<(Label, String)> {
+    let (ghost, decision) = match row.meaning {
+        Meaning::Request(Message::Produce(request)) => (request.ghost, None),
+        Meaning::Request(Message::EndTxn(request)) => (request.ghost, None),
+        Meaning::Request(Message::TxnOffsetCommit(request)) => (request.ghost, None),
+        Meaning::Request(Message::WriteTxnMarkers(marker)) => (marker.ghost, Some(marker.result)),
         Meaning::Request(
             Message::AddPartitionsToTxn(request) | Message::AddOffsetsToTxn(request),
-        ) => Some(request.ghost),
-        Meaning::Appended(_, record) => Some(record.ghost),
-        Meaning::Logged(entry) | Meaning::Proposed(entry) => Some(entry.ghost),
-        Meaning::EndRequested(ghost) | Meaning::Outcome(ghost) => Some(ghost),
-        _ => None,
-    }
+        ) => (request.ghost, None),
+        Meaning::Appended(_, record) => match record.kind {
+            RecordKind::Marker(result) => (record.ghost, Some(result)),
+            RecordKind::Data | RecordKind::Emptied => (record.ghost, None),
+        },
+        Meaning::Logged(entry) | Meaning::Proposed(entry) => (entry.ghost, entry.state.prepared()),
+        Meaning::EndRequested(ghost) | Meaning::Outcome(ghost) => (ghost, None),
+        _ => return None,
+    };
+    let transaction = ghost.ghost_reveal(world.scenario.ghost_key)?;
+    let label = Label::of(world, state, transaction, decision)?;
+    Some((label, world.transaction(ghost)))
 }

@@ -1,21 +1,21 @@
 //! Every variable of a run's states, as a table in which a page shows the values of one step.
 
 use super::spans::spans;
+use crate::grouping::grouped;
 use crate::traces::Execution;
+use itertools::Itertools;
 use maud::{Markup, html};
 
 /// The actor whose facts are the messages in flight, each with its number of copies.
 const NETWORK: &str = "network";
 
 pub(super) fn variables(run: &Execution) -> Markup {
-    let mut actors: Vec<(&str, Vec<&str>)> = Vec::new();
-    for fact in run.states.iter().flatten() {
-        match actors.iter_mut().find(|(actor, _)| *actor == fact.actor) {
-            Some((_, fields)) if fields.contains(&fact.field.as_str()) => {}
-            Some((_, fields)) => fields.push(&fact.field),
-            None => actors.push((&fact.actor, vec![&fact.field])),
-        }
-    }
+    let facts = run.states.iter().flatten();
+    let actors = grouped(
+        facts
+            .map(|it| (it.actor.as_str(), it.field.as_str()))
+            .unique(),
+    );
     let values = |actor: &str, field: &str| {
         Vec::from_iter(run.states.iter().map(|state| {
             let fact = state

@@ -68,16 +68,16 @@ impl<S> History<'_, S> {
     pub(crate) fn evidence<'a>(
         &'a self,
         world: &'a System,
-        actors: fn(&S) -> &Actors,
-    ) -> Evidence<'a> {
+        actors: fn(&S) -> Option<&Actors>,
+    ) -> Option<Evidence<'a>> {
         let [before, after] = self.violating_step().map(actors);
-        Evidence {
+        Some(Evidence {
             world,
-            before,
-            after,
-            last: actors(self.last()),
+            before: before?,
+            after: after?,
+            last: actors(self.last())?,
             events: &self.events[..self.since],
-        }
+        })
     }
 }
 

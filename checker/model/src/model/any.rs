@@ -12,9 +12,9 @@ use fencepost_runs::dispatch;
 use fencepost_search::Fingerprint;
 use fencepost_spec::condition::Condition;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::properties::{Id, Place};
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::Invariant;
-use fencepost_spec::system::Actors;
+use fencepost_spec::system::{Actors, System};
 use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec_models::trace_file::Expect;
 
@@ -114,8 +114,8 @@ impl Model for AnyModel {
         })
     }
 
-    fn blamed(&self, state: &AnyState, id: Id) -> Vec<Place> {
-        dispatch!(Self, self, |model, M| model.blamed(M::state(state), id))
+    fn system(&self) -> Option<&System> {
+        dispatch!(Self, self, |model| model.system())
     }
 
     fn confirms(&self, claim: &Expect, actions: &[AnyAction], states: &[AnyState]) -> bool {
@@ -127,11 +127,7 @@ impl Model for AnyModel {
 }
 
 fn own_states<M: Model + Variant>(states: &[AnyState]) -> Vec<M::State> {
-    let mut own = Vec::new();
-    for state in states {
-        own.push(M::state(state).clone());
-    }
-    own
+    states.iter().map(M::state).cloned().collect()
 }
 
 impl Target {
@@ -139,13 +135,6 @@ impl Target {
     pub fn model(&self) -> AnyModel {
         dispatch!(Source, &self.scenario.source, |entry, M| {
             M::build(entry, self).into_any()
-        })
-    }
-
-    /// The same model with each of the rules that repair the known violations.
-    pub(crate) fn repaired_models(&self) -> Vec<AnyModel> {
-        dispatch!(Source, &self.scenario.source, |_, M| {
-            M::repaired(self).into_iter().map(M::into_any).collect()
         })
     }
 

@@ -1,6 +1,6 @@
 //! Scenarios and mutants, described in the same way for every model.
 
-use fencepost_spec::properties;
+use fencepost_runs::dispatch;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{Entry, Profile, RuleSet};
 use fencepost_spec_models::{
@@ -64,62 +64,33 @@ pub struct Scenario {
 /// The small scenarios of the shards model.
 const DEFAULT_SHARDS: [&str; 3] = ["shards-elections", "shards-pipeline", "shards-offsets"];
 
-const HOLDS: &[(RuleSet, &[properties::Id])] = &[(RuleSet::Tv1, &[]), (RuleSet::Tv2, &[])];
+const HOLDS: &[(RuleSet, &[Id])] = &[(RuleSet::Tv1, &[]), (RuleSet::Tv2, &[])];
 
 impl From<Source> for Scenario {
     fn from(source: Source) -> Self {
-        let (kind, name, description, profile, runs) = match source {
-            Source::Protocol(it) => {
-                return Self {
-                    name: it.name.clone(),
-                    description: it.description.clone(),
-                    profile: it.profile,
-                    runs: it.runs.clone(),
-                    kind: Kind::Protocol,
-                    source: Source::Protocol(it),
-                };
+        let owned = |runs: &[(RuleSet, &[Id])]| {
+            runs.iter()
+                .map(|(rules, ids)| (*rules, ids.to_vec()))
+                .collect()
+        };
+        let (kind, profile, runs) = match &source {
+            Source::Protocol(it) => (Kind::Protocol, it.profile, it.runs.clone()),
+            Source::Journal(it) => (Kind::Journal, it.profile, owned(it.runs)),
+            Source::Offsets(it) => (Kind::Offsets, Profile::Default, owned(it.runs)),
+            Source::Cluster(it) => (Kind::Cluster, it.profile, owned(it.runs)),
+            Source::Replicas(it) => (Kind::Replicas, it.profile, owned(it.runs)),
+            Source::ConsumerGroup(it) => (Kind::ConsumerGroup, Profile::Default, owned(it.runs)),
+            Source::Connections(it) => (Kind::Connections, it.profile, owned(it.runs)),
+            Source::Shards(it) if DEFAULT_SHARDS.contains(&it.name) => {
+                (Kind::Shards, Profile::Default, owned(HOLDS))
             }
-            Source::Journal(it) => (Kind::Journal, it.name, it.description, it.profile, it.runs),
-            Source::Offsets(it) => (
-                Kind::Offsets,
-                it.name,
-                it.description,
-                Profile::Default,
-                it.runs,
-            ),
-            Source::Cluster(it) => (Kind::Cluster, it.name, it.description, it.profile, it.runs),
-            Source::Replicas(it) => (Kind::Replicas, it.name, it.description, it.profile, it.runs),
-            Source::ConsumerGroup(it) => (
-                Kind::ConsumerGroup,
-                it.name,
-                it.description,
-                Profile::Default,
-                it.runs,
-            ),
-            Source::Connections(it) => (
-                Kind::Connections,
-                it.name,
-                it.description,
-                it.profile,
-                it.runs,
-            ),
-            Source::Shards(it) => (
-                Kind::Shards,
-                it.name,
-                it.description,
-                if DEFAULT_SHARDS.contains(&it.name) {
-                    Profile::Default
-                } else {
-                    Profile::Nightly
-                },
-                HOLDS,
-            ),
+            Source::Shards(_) => (Kind::Shards, Profile::Nightly, owned(HOLDS)),
         };
         Self {
-            name: name.to_owned(),
-            description: description.to_owned(),
+            name: dispatch!(Source, &source, |it| it.name.to_owned()),
+            description: dispatch!(Source, &source, |it| it.description.to_owned()),
             profile,
-            runs: Vec::from_iter(runs.iter().map(|(rules, known)| (*rules, known.to_vec()))),
+            runs,
             kind,
             source,
         }
@@ -141,16 +112,10 @@ impl Scenario {
 
     /// Its entry if it belongs to the protocol model, the only one with scenario files and rule changes.
     pub fn entry(&self) -> Option<&Entry> {
-        match &self.source {
-            Source::Protocol(entry) => Some(entry),
-            Source::Journal(_)
-            | Source::Offsets(_)
-            | Source::Cluster(_)
-            | Source::Replicas(_)
-            | Source::ConsumerGroup(_)
-            | Source::Connections(_)
-            | Source::Shards(_) => None,
-        }
+        let Source::Protocol(entry) = &self.source else {
+            return None;
+        };
+        Some(entry)
     }
 
     /// Its identifier in a trace or URL: its name, or the whole text of a user-defined scenario.

@@ -1,32 +1,24 @@
 //! The cluster model: the journal replicated by Raft, under elections.
 
-use super::catalogue::{Kind, Mutant, MutantPlan, Source};
+use super::catalogue::{Kind, Mutant, MutantPlan};
 use super::interface::{Catalogued, Model, split_line};
 use super::journal::journal_event;
 use super::target::Target;
 use crate::bounds::Bounds;
-use crate::harm::{self, Harm, History};
 use crate::modes::Codec;
 use crate::notation::{self, Actor, Event, Meaning, Row};
 use fencepost_spec::condition::Condition;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::properties::{Id, Place};
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::system::Actors;
+use fencepost_spec::system::{Actors, System};
 use fencepost_spec::trace::{Fact, Line};
-use fencepost_spec_models::cluster::{
-    self, Action, CATALOGUE, Cluster, Election, Entry, MUTANTS, State,
-};
+use fencepost_spec_models::cluster::{self, Action, Cluster, Election, Entry, MUTANTS, State};
 use fencepost_spec_models::journal::Node;
 
 impl Catalogued for Cluster {
     type Entry = Entry;
 
     const CODEC: Option<Codec<State>> = Some((State::encode, State::decode));
-
-    fn scenarios() -> Vec<Source> {
-        CATALOGUE.iter().map(Source::Cluster).collect()
-    }
 
     fn mutants() -> Vec<Mutant> {
         let describe = |it: &cluster::Mutant| {
@@ -87,16 +79,13 @@ impl Model for Cluster {
     }
 
     fn headline(&self, action: &Action) -> Row {
-        match action {
-            Action::Leader(step) => self.leader.headline(step),
+        let text = match action {
+            Action::Leader(step) => return self.leader.headline(step),
             Action::Deposed(step) => {
-                notation::headline(&self.leader.system, step).qualified("on the deposed leader")
+                let row = notation::headline(&self.leader.system, step);
+                return row.qualified("on the deposed leader");
             }
-            Action::Commit(records) => Row::at(
-                Actor::named("Raft"),
-                format!("replicates {records} write(s) to a majority"),
-                Meaning::Landmark,
-            ),
+            Action::Commit(records) => format!("replicates {records} write(s) to a majority"),
             Action::Elect(election, records) => {
                 let change = match election {
                     Election::Partition => {
@@ -105,31 +94,17 @@ impl Model for Cluster {
                     Election::Rejoin => "the deposed leader is elected again",
                     _ => "the leader stops or resigns",
                 };
-                Row::at(
-                    Actor::named("Raft"),
-                    format!("{change}; the new leader inherits {records} pending write(s)"),
-                    Meaning::Landmark,
-                )
+                format!("{change}; the new leader inherits {records} pending write(s)")
             }
-            Action::FallBehind => Row::at(
-                Actor::named("Raft"),
-                "the replica that will lead next falls behind, and must later install a snapshot of the leader's data",
-                Meaning::Landmark,
-            ),
-            Action::Load => Row::at(
-                Actor::named("Raft"),
-                "the new leader starts to serve from its own logs",
-                Meaning::Landmark,
-            ),
-            Action::Apply | Action::CommitTerm => {
-                Row::at(Actor::named("Raft"), action.description(), Meaning::Routine)
-            }
-            _ => Row::at(
-                Actor::named("Raft"),
-                action.description(),
-                Meaning::Landmark,
-            ),
-        }
+            Action::FallBehind => "the replica that will lead next falls behind, and must later install a snapshot of the leader's data".to_owned(),
+            Action::Load => "the new leader starts to serve from its own logs".to_owned(),
+            _ => action.description(),
+        };
+        let meaning = match action {
+            Action::Apply | Action::CommitTerm => Meaning::Routine,
+            _ => Meaning::Landmark,
+        };
+        Row::at(Actor::named("Raft"), text, meaning)
     }
 
     fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
@@ -141,11 +116,8 @@ impl Model for Cluster {
         )
     }
 
-    fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
-        harm::of_protocol(
-            property,
-            &run.evidence(&self.leader.system, |state| &state.leader.world),
-        )
+    fn system(&self) -> Option<&System> {
+        Some(&self.leader.system)
     }
 
     fn actors(state: &State) -> Option<&Actors> {
@@ -166,9 +138,5 @@ impl Model for Cluster {
             Action::Leader(step) => self.leader.result(&state.leader, step),
             _ => None,
         }
-    }
-
-    fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
-        self.leader.blamed(&state.leader, id)
     }
 }

@@ -1,6 +1,6 @@
 //! The connections model: late TV1 requests, and the fence that stops them.
 
-use super::catalogue::{Kind, Mutant, MutantPlan, Source};
+use super::catalogue::{Kind, Mutant, MutantPlan};
 use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
@@ -13,8 +13,7 @@ use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec::types::{BrokerId, ProducerIndex};
 use fencepost_spec::view::Object;
 use fencepost_spec_models::connections::{
-    self, Action, Api, CATALOGUE, Connections, Entry, Log, MAX_BATCHES, MUTANTS, Request, Response,
-    State, record,
+    self, Action, Api, Connections, Entry, Log, MAX_BATCHES, MUTANTS, Response, State, record,
 };
 use itertools::iproduct;
 
@@ -22,10 +21,6 @@ const PRODUCER: ProducerIndex = ProducerIndex(0);
 
 impl Catalogued for Connections {
     type Entry = Entry;
-
-    fn scenarios() -> Vec<Source> {
-        CATALOGUE.iter().map(Source::Connections).collect()
-    }
 
     fn mutants() -> Vec<Mutant> {
         let describe = |mutant: &connections::Mutant| {
@@ -72,35 +67,24 @@ impl Model for Connections {
 
     fn headline(&self, action: &Action) -> Row {
         let producer = Actor::Producer(PRODUCER);
-        let message = |id, request: Request| format!("{request} on connection {id}");
         match *action {
-            Action::Send(id, request) => Row::at(
-                producer,
-                format!("sends {}", message(id, request)),
-                Meaning::Internal,
-            ),
+            Action::Send(id, request) => {
+                let text = format!("sends {request} on connection {id}");
+                Row::at(producer, text, Meaning::Internal)
+            }
             Action::Receive(id, request) | Action::Reject(id, request) => {
-                Row::message(producer, broker(), message(id, request), Meaning::Landmark)
+                let text = format!("{request} on connection {id}");
+                Row::message(producer, broker(), text, Meaning::Landmark)
             }
-            Action::TimeOut(id) => Row::at(
-                producer,
-                format!("times out on connection {id}, and will retry"),
-                Meaning::Landmark,
-            ),
-            Action::Abandon(id) => Row::at(
-                producer,
-                format!("gives up its write on connection {id}, and will abort"),
-                Meaning::Landmark,
-            ),
-            Action::Elect(node) => Row::at(
-                broker(),
-                format!("{node} becomes the leader"),
-                Meaning::Landmark,
-            ),
-            Action::Restart(node) => {
-                Row::at(broker(), format!("{node} restarts"), Meaning::Landmark)
+            Action::TimeOut(id) => {
+                at_producer(format!("times out on connection {id}, and will retry"))
             }
-            Action::Evict => Row::at(broker(), "expires P's state", Meaning::Landmark),
+            Action::Abandon(id) => at_producer(format!(
+                "gives up its write on connection {id}, and will abort"
+            )),
+            Action::Elect(node) => at_broker(format!("{node} becomes the leader")),
+            Action::Restart(node) => at_broker(format!("{node} restarts")),
+            Action::Evict => at_broker("expires P's state".to_owned()),
         }
     }
 
@@ -113,19 +97,15 @@ impl Model for Connections {
             let index = before.index_of(id).expect("the action is enabled");
             for request in &before.connections[index].in_flight {
                 let text = format!("leaves {request} in flight there");
-                event
-                    .effects
-                    .push(Row::at(Actor::Producer(PRODUCER), text, Meaning::Landmark));
+                event.effects.push(at_producer(text));
             }
         }
         if let Action::Send(id, _) = *action
             && before.index_of(id).is_none()
         {
-            event.effects.push(Row::at(
-                Actor::Producer(PRODUCER),
-                format!("opens a new connection {id}"),
-                Meaning::Landmark,
-            ));
+            event
+                .effects
+                .push(at_producer(format!("opens a new connection {id}")));
         }
         event.effects.extend(retirements(self, [before, after]));
         let (Action::Receive(id, request) | Action::Reject(id, request)) = *action else {
@@ -156,18 +136,14 @@ impl Model for Connections {
                 },
             ));
         } else if response == Response::Retired {
-            event.effects.push(Row::at(
-                broker(),
-                format!("returns a retriable error on connection {id}"),
-                Meaning::Landmark,
-            ));
+            event.effects.push(at_broker(format!(
+                "returns a retriable error on connection {id}"
+            )));
         }
         if after.epoch() != before.epoch() {
-            event.effects.push(Row::at(
-                Actor::Producer(PRODUCER),
-                format!("bumps its epoch to {}", after.epoch()),
-                Meaning::Landmark,
-            ));
+            event
+                .effects
+                .push(at_producer(format!("bumps its epoch to {}", after.epoch())));
         }
         event
     }
@@ -223,6 +199,14 @@ fn broker() -> Actor {
     Actor::named("broker")
 }
 
+fn at_broker(text: String) -> Row {
+    Row::at(broker(), text, Meaning::Landmark)
+}
+
+fn at_producer(text: String) -> Row {
+    Row::at(Actor::Producer(PRODUCER), text, Meaning::Landmark)
+}
+
 fn response_text(response: Response) -> &'static str {
     match response {
         Response::Ok => "OK",
@@ -260,11 +244,10 @@ fn retirements(model: &Connections, [before, after]: [&State; 2]) -> Vec<Row> {
                 .filter(|(api, _)| is_retired(new, *api) && !is_retired(old, *api));
             let names = Vec::from_iter(changed.map(|(_, name)| *name));
             if !names.is_empty() {
-                rows.push(Row::at(
-                    broker(),
-                    format!("{verb} connection {id} for {}", names.join(", ")),
-                    Meaning::Landmark,
-                ));
+                rows.push(at_broker(format!(
+                    "{verb} connection {id} for {}",
+                    names.join(", ")
+                )));
             }
         }
     }
@@ -277,9 +260,7 @@ fn stored(old: &Log, new: &Log) -> Vec<Row> {
     if new.is_ongoing() && !old.is_ongoing() {
         texts.push("begins a transaction".to_owned());
     }
-    for (number, batch) in
-        (0..4).flat_map(|number| (0..MAX_BATCHES).map(move |batch| (number, batch)))
-    {
+    for (number, batch) in iproduct!(0..4, 0..MAX_BATCHES) {
         let has = |records| records & record(number, batch) != 0;
         let verb = match (has(old.pending_records), has(new.pending_records)) {
             (false, true) => "appends",
@@ -301,8 +282,5 @@ fn stored(old: &Log, new: &Log) -> Vec<Row> {
     if new.committed_offset != old.committed_offset {
         texts.push(format!("committed offset {}", new.committed_offset));
     }
-    texts
-        .into_iter()
-        .map(|text| Row::at(broker(), text, Meaning::Landmark))
-        .collect()
+    texts.into_iter().map(at_broker).collect()
 }

@@ -1,6 +1,6 @@
 //! The consumer group model: KIP-848 member epochs and transactional offset commits.
 
-use super::catalogue::{Kind, Mutant, MutantPlan, Source};
+use super::catalogue::{Kind, Mutant, MutantPlan};
 use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
@@ -12,15 +12,11 @@ use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec::types::{Offset, PartitionIndex, ProducerIndex};
 use fencepost_spec::view::Object;
 use fencepost_spec_models::consumer_group::{
-    self, Action, CATALOGUE, ConsumerGroup, Entry, Event, MUTANTS, State,
+    self, Action, ConsumerGroup, Entry, Event, MUTANTS, State,
 };
 
 impl Catalogued for ConsumerGroup {
     type Entry = Entry;
-
-    fn scenarios() -> Vec<Source> {
-        CATALOGUE.iter().map(Source::ConsumerGroup).collect()
-    }
 
     fn mutants() -> Vec<Mutant> {
         let describe = |it: &consumer_group::Mutant| {

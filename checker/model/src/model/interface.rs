@@ -1,17 +1,18 @@
 //! The interface that the commands require of a model.
 
-use super::catalogue::{Mutant, Source};
+use super::actors;
+use super::catalogue::Mutant;
 use super::target::Target;
 use crate::bounds::Bounds;
-use crate::harm::{Harm, History};
+use crate::harm::{self, Harm, History};
 use crate::modes::Codec;
 use crate::notation::{Event, Row};
 use fencepost_search::{Fingerprint, SearchModel};
 use fencepost_spec::condition::Condition;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::properties::{Id, NAMES, Place};
+use fencepost_spec::properties::{Id, NAMES};
 use fencepost_spec::scenario::Invariant;
-use fencepost_spec::system::Actors;
+use fencepost_spec::system::{Actors, System};
 use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec_models::query::Observable;
 use fencepost_spec_models::trace_file::Expect;
@@ -28,16 +29,9 @@ pub trait Catalogued: Model {
     /// The names of the properties, in the order of their bits.
     const PROPERTIES: &[&str] = NAMES;
 
-    fn scenarios() -> Vec<Source>;
-
     fn mutants() -> Vec<Mutant>;
 
     fn build(entry: &Self::Entry, target: &Target) -> Self;
-
-    /// The same model with each of the rules that repair the target's known violations.
-    fn repaired(_: &Target) -> Vec<Self> {
-        Vec::new()
-    }
 }
 
 /// A model with one initial state, its properties and its text forms.
@@ -63,8 +57,8 @@ pub trait Model:
     }
 
     /// Why a condition may hold between two steps of the model, where no search can see it.
-    fn blind_spot(&self, _: &Condition) -> Option<&'static str> {
-        None
+    fn blind_spot(&self, condition: &Condition) -> Option<&'static str> {
+        actors::blind_spot(self.system()?, condition)
     }
 
     /// Whether a step causes one of the known violations. The protocol model removes its causes by scenario lines instead.
@@ -98,7 +92,14 @@ pub trait Model:
     fn event(&self, action: &Self::Action, states: [&Self::State; 2]) -> Event;
 
     /// What an application would observe after a run that violates this property.
-    fn harm(&self, property: Id, run: &History<'_, Self::State>) -> Option<Harm>;
+    fn harm(&self, property: Id, run: &History<'_, Self::State>) -> Option<Harm> {
+        harm::of_protocol(property, &run.evidence(self.system()?, Self::actors)?)
+    }
+
+    /// The protocol model, if this model is it or wraps it.
+    fn system(&self) -> Option<&System> {
+        None
+    }
 
     /// The state of the protocol's actors, if the model has them.
     fn actors(_: &Self::State) -> Option<&Actors> {
@@ -123,11 +124,6 @@ pub trait Model:
     /// The result of the request that an action handles, if it handles one.
     fn result(&self, _: &Self::State, _: &Self::Action) -> Option<ErrorCode> {
         None
-    }
-
-    /// The records for which a violated property fails.
-    fn blamed(&self, _: &Self::State, _: Id) -> Vec<Place> {
-        Vec::new()
     }
 
     /// Whether a run is the witness or the lasso that a trace header claims.
@@ -156,7 +152,7 @@ pub trait Model:
 }
 
 /// Splits a printed action, `ACTOR VERB KEY=VALUE...`.
-pub(super) fn split_line(text: &str) -> Line {
+pub fn split_line(text: &str) -> Line {
     let mut words = text.split(' ');
     let field = |(key, value): (&str, &str)| (key.to_owned(), value.to_owned());
     Line {

@@ -1,22 +1,20 @@
 //! The journal model: one broker with a write-ahead journal, under power failures and kills.
 
 use super::actors;
-use super::catalogue::{Expected, Kind, Mutant, MutantPlan, Source};
+use super::catalogue::{Expected, Kind, Mutant, MutantPlan};
 use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
-use crate::harm::{self, Harm, History};
 use crate::modes::Codec;
 use crate::notation::{self, Actor, Event, Meaning, Names, Row};
 use fencepost_spec::actors::consumer::ConsumerStep;
 use fencepost_spec::condition::Condition;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
-use fencepost_spec::properties::{Id, Place, evidence};
 use fencepost_spec::system;
 use fencepost_spec::system::{Actors, System, World};
 use fencepost_spec::trace::{Fact, Line};
-use fencepost_spec_models::journal::catalogue::{CATALOGUE, Entry};
+use fencepost_spec_models::journal::catalogue::Entry;
 use fencepost_spec_models::journal::mutants::{self, Expect, MUTANTS};
 use fencepost_spec_models::journal::{Action, Node, Record, State, facts};
 
@@ -24,10 +22,6 @@ impl Catalogued for Node {
     type Entry = Entry;
 
     const CODEC: Option<Codec<State>> = Some((State::encode, State::decode));
-
-    fn scenarios() -> Vec<Source> {
-        CATALOGUE.iter().map(Source::Journal).collect()
-    }
 
     fn mutants() -> Vec<Mutant> {
         let plan = |plan: &mutants::Plan| MutantPlan {
@@ -148,23 +142,16 @@ impl Model for Node {
     }
 
     fn headline(&self, action: &Action) -> Row {
-        match action {
-            Action::Step(step) => notation::headline(&self.system, step),
-            Action::Fetch(consumer) => notation::headline(
-                &self.system,
-                &system::Action::Consume(*consumer, ConsumerStep::ReadBound),
-            ),
-            Action::ReserveProducerIds | Action::Write(_) => Row::at(
-                Actor::named("broker"),
-                action.description(),
-                Meaning::Routine,
-            ),
-            Action::Flush(_) | Action::CutPower | Action::Kill(_) => Row::at(
-                Actor::named("broker"),
-                action.description(),
-                Meaning::Landmark,
-            ),
-        }
+        let meaning = match action {
+            Action::Step(step) => return notation::headline(&self.system, step),
+            Action::Fetch(consumer) => {
+                let fetch = system::Action::Consume(*consumer, ConsumerStep::ReadBound);
+                return notation::headline(&self.system, &fetch);
+            }
+            Action::ReserveProducerIds | Action::Write(_) => Meaning::Routine,
+            Action::Flush(_) | Action::CutPower | Action::Kill(_) => Meaning::Landmark,
+        };
+        Row::at(Actor::named("broker"), action.description(), meaning)
     }
 
     fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
@@ -184,8 +171,8 @@ impl Model for Node {
         journal_event(&self.system, headline, [before, after], "fsynced")
     }
 
-    fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
-        harm::of_protocol(property, &run.evidence(&self.system, |state| &state.world))
+    fn system(&self) -> Option<&System> {
+        Some(&self.system)
     }
 
     fn actors(state: &State) -> Option<&Actors> {
@@ -205,10 +192,6 @@ impl Model for Node {
             Action::Step(step) => actors::result(&self.system, &state.world, step),
             _ => None,
         }
-    }
-
-    fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
-        evidence(&self.system, &state.world, id)
     }
 }
 

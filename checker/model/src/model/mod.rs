@@ -20,7 +20,7 @@ mod shards;
 mod target;
 
 pub use catalogue::{Expected, Kind, Mutant, MutantPlan, Scenario, Source};
-pub use fencepost_runs::any_model::{AnyAction, AnyModel, AnyState};
-pub use interface::{Catalogued, Model};
+pub use fencepost_runs::any_model::{AnyAction, AnyModel, AnyState, Variant};
+pub use interface::{Catalogued, Model, split_line};
 pub use registry::{MUTANTS, SCENARIOS, built_in, mutant, named_targets, scenario};
 pub use target::Target;

@@ -1,6 +1,6 @@
 //! The offsets model: one consumer group under plain commits and topic deletion.
 
-use super::catalogue::{Kind, Mutant, MutantPlan, Source};
+use super::catalogue::{Kind, Mutant, MutantPlan};
 use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
@@ -10,7 +10,7 @@ use fencepost_spec::properties::Id;
 use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec::types::{Offset, PartitionIndex, ProducerIndex};
 use fencepost_spec::view::Object;
-use fencepost_spec_models::offsets::catalogue::{CATALOGUE, Entry};
+use fencepost_spec_models::offsets::catalogue::Entry;
 use fencepost_spec_models::offsets::mutants::{self, MUTANTS};
 use fencepost_spec_models::offsets::{Action, Group, Phase, State, violated};
 
@@ -18,10 +18,6 @@ const MEMBER: Actor = Actor::Producer(ProducerIndex(0));
 
 impl Catalogued for Group {
     type Entry = Entry;
-
-    fn scenarios() -> Vec<Source> {
-        CATALOGUE.iter().map(Source::Offsets).collect()
-    }
 
     fn mutants() -> Vec<Mutant> {
         let describe = |it: &mutants::Mutant| {

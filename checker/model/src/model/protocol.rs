@@ -1,36 +1,26 @@
 //! The protocol model: producers, coordinators, partitions and the network.
 
-use super::actors;
-use super::catalogue::{Expected, Kind, Mutant, MutantPlan, Source};
+use super::catalogue::{Expected, Kind, Mutant, MutantPlan};
 use super::interface::{Catalogued, Model};
 use super::target::Target;
 use crate::bounds::Bounds;
 use crate::harm::{self, Harm, History};
 use crate::modes;
 use crate::notation::{self, Event, Row};
-use fencepost_spec::condition::Condition;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::properties::{Id, Place, evidence, witness};
+use fencepost_spec::properties::{Id, witness};
+use fencepost_spec::scenario::Entry;
 use fencepost_spec::scenario::Invariant;
-use fencepost_spec::scenario::{self, Entry};
 use fencepost_spec::system::{Action, Actors, NAMES, State, System};
 use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec_models::mutants;
 use fencepost_spec_models::mutants::{FAIR_PLANS, MUTANTS};
-use fencepost_spec_models::scenarios::Edit;
-use fencepost_spec_models::scenarios::known_violations;
 use fencepost_spec_models::trace_file::Expect;
-use std::sync::Arc;
 
 impl Catalogued for System {
     type Entry = Entry;
 
     const PROPERTIES: &[&str] = NAMES;
-
-    fn scenarios() -> Vec<Source> {
-        let entries = scenario::CATALOGUE.iter().cloned().map(Arc::new);
-        entries.map(Source::Protocol).collect()
-    }
 
     fn mutants() -> Vec<Mutant> {
         let describe = |it: &mutants::Mutant| Mutant {
@@ -66,21 +56,6 @@ impl Catalogued for System {
         }
         model
     }
-
-    fn repaired(target: &Target) -> Vec<Self> {
-        let Some((entry, rules)) = target.entry() else {
-            return Vec::new();
-        };
-        let remedy = known_violations::remedy(entry, rules).unwrap_or_default();
-        let changes = remedy.split(';').filter_map(|line| match line {
-            "routing: shared" => Some("rule: repair.coordinator_confirms_leadership=on"),
-            // Other lines would change the actors, and with them the states.
-            _ => line.starts_with("rule:").then_some(line),
-        });
-        changes
-            .map(|line| Self::build(&entry.with_line(line), target))
-            .collect()
-    }
 }
 
 impl Model for System {
@@ -97,10 +72,6 @@ impl Model for System {
 
     fn invariants(&self) -> &[Invariant] {
         &self.scenario.invariants
-    }
-
-    fn blind_spot(&self, condition: &Condition) -> Option<&'static str> {
-        actors::blind_spot(self, condition)
     }
 
     fn bounds(&self) -> Bounds {
@@ -142,7 +113,11 @@ impl Model for System {
         if let Some(invariant) = self.scenario.invariant(property) {
             return Some(harm::of_invariant(self, invariant, run));
         }
-        harm::of_protocol(property, &run.evidence(self, |state| &state.world))
+        harm::of_protocol(property, &run.evidence(self, Self::actors)?)
+    }
+
+    fn system(&self) -> Option<&System> {
+        Some(self)
     }
 
     fn actors(state: &State) -> Option<&Actors> {
@@ -163,10 +138,6 @@ impl Model for System {
 
     fn result(&self, state: &State, action: &Action) -> Option<ErrorCode> {
         Some(self.output(state, action).cell?.answer)
-    }
-
-    fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
-        evidence(self, &state.world, id)
     }
 
     fn confirms(&self, claim: &Expect, actions: &[Action], states: &[State]) -> bool {

@@ -6,48 +6,40 @@ use super::target::Target;
 use crate::args::RulesArg;
 use crate::exit::Failure;
 use crate::select;
-use fencepost_spec::scenario::Entry;
+use fencepost_spec::scenario::{self, Entry};
 use fencepost_spec::system::System;
-use fencepost_spec_models::cluster::Cluster;
-use fencepost_spec_models::connections::Connections;
-use fencepost_spec_models::consumer_group::ConsumerGroup;
-use fencepost_spec_models::journal::Node;
-use fencepost_spec_models::offsets::Group;
-use fencepost_spec_models::replicas::Replicas;
-use fencepost_spec_models::shards::Shards;
+use fencepost_spec_models::{
+    cluster, connections, consumer_group, journal, offsets, replicas, shards,
+};
+use itertools::chain;
 use std::sync::LazyLock;
 
-/// How to list one model's scenarios and mutants.
-struct Catalogue {
-    scenarios: fn() -> Vec<Source>,
-    mutants: fn() -> Vec<Mutant>,
-}
-
-const fn catalogue<M: Catalogued>() -> Catalogue {
-    Catalogue {
-        scenarios: M::scenarios,
-        mutants: M::mutants,
-    }
-}
-
-const MODELS: [Catalogue; 8] = [
-    catalogue::<System>(),
-    catalogue::<Node>(),
-    catalogue::<Group>(),
-    catalogue::<Cluster>(),
-    catalogue::<Replicas>(),
-    catalogue::<ConsumerGroup>(),
-    catalogue::<Shards>(),
-    catalogue::<Connections>(),
-];
-
 pub static SCENARIOS: LazyLock<Vec<Scenario>> = LazyLock::new(|| {
-    let sources = MODELS.iter().flat_map(|it| (it.scenarios)());
+    let sources = chain!(
+        (scenario::CATALOGUE.iter().cloned()).map(|entry| Source::Protocol(entry.into())),
+        journal::catalogue::CATALOGUE.iter().map(Source::Journal),
+        offsets::catalogue::CATALOGUE.iter().map(Source::Offsets),
+        cluster::CATALOGUE.iter().map(Source::Cluster),
+        replicas::CATALOGUE.iter().map(Source::Replicas),
+        consumer_group::CATALOGUE.iter().map(Source::ConsumerGroup),
+        shards::CATALOGUE.iter().map(Source::Shards),
+        connections::CATALOGUE.iter().map(Source::Connections),
+    );
     sources.map(Scenario::from).collect()
 });
 
-pub static MUTANTS: LazyLock<Vec<Mutant>> =
-    LazyLock::new(|| MODELS.iter().flat_map(|it| (it.mutants)()).collect());
+pub static MUTANTS: LazyLock<Vec<Mutant>> = LazyLock::new(|| {
+    Vec::from_iter(chain!(
+        System::mutants(),
+        journal::Node::mutants(),
+        offsets::Group::mutants(),
+        cluster::Cluster::mutants(),
+        replicas::Replicas::mutants(),
+        consumer_group::ConsumerGroup::mutants(),
+        shards::Shards::mutants(),
+        connections::Connections::mutants(),
+    ))
+});
 
 pub fn built_in(name: &str) -> Option<Scenario> {
     SCENARIOS

@@ -1,30 +1,23 @@
 //! The replicas model: Kafka's ISR, leader elections and log cleaner.
 
 use super::actors;
-use super::catalogue::{Kind, Mutant, MutantPlan, Source};
+use super::catalogue::{Kind, Mutant, MutantPlan};
 use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
-use crate::harm::{self, Harm, History};
 use crate::notation::{self, Actor, Meaning, Names, Row};
 use fencepost_search::Fingerprint;
-use fencepost_spec::condition::Condition;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::properties::{Id, Place, evidence};
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec_models::replicas::{
-    self, Action, CATALOGUE, Entry, Event, MUTANTS, Replicas, State, Topic,
+    self, Action, Entry, Event, MUTANTS, Replicas, State, Topic,
 };
 use fencepost_spec_models::scenarios::fencepost;
 
 impl Catalogued for Replicas {
     type Entry = Entry;
-
-    fn scenarios() -> Vec<Source> {
-        CATALOGUE.iter().map(Source::Replicas).collect()
-    }
 
     fn mutants() -> Vec<Mutant> {
         let describe = |it: &replicas::Mutant| {
@@ -56,10 +49,6 @@ impl Model for Replicas {
             "A former leader stops serving at once, and conditions on a log refer to its leader. The scenario `stale-coordinator` lifts this for the transaction log; a former leader of a data partition cannot advance its high watermark (KIP-101).",
         );
         all
-    }
-
-    fn blind_spot(&self, condition: &Condition) -> Option<&'static str> {
-        actors::blind_spot(&self.system, condition)
     }
 
     /// An unclean election that loses a record, or a cleaner that does not wait for a replica.
@@ -164,8 +153,8 @@ impl Model for Replicas {
         event
     }
 
-    fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
-        harm::of_protocol(property, &run.evidence(&self.system, |state| &state.world))
+    fn system(&self) -> Option<&System> {
+        Some(&self.system)
     }
 
     fn actors(state: &State) -> Option<&Actors> {
@@ -190,10 +179,6 @@ impl Model for Replicas {
             Action::Step(step) => actors::result(&self.system, &state.world, step),
             _ => None,
         }
-    }
-
-    fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
-        evidence(&self.system, &state.world, id)
     }
 }
 

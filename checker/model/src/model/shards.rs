@@ -1,7 +1,7 @@
 //! The shards model: transactions across two Raft groups.
 
 use super::actors;
-use super::catalogue::{Kind, Mutant, MutantPlan, Source};
+use super::catalogue::{Kind, Mutant, MutantPlan};
 use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
@@ -9,20 +9,16 @@ use crate::harm::{self, Evidence, Harm, History};
 use crate::notation::{self, Actor, Event, Meaning, Names, Row};
 use fencepost_spec::condition::Condition;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::properties::{Id, Place, evidence};
+use fencepost_spec::properties::Id;
 use fencepost_spec::system;
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec::types::PartitionIndex;
 use fencepost_spec::view::Object;
-use fencepost_spec_models::shards::{self, Action, CATALOGUE, Entry, MUTANTS, Shards, State};
+use fencepost_spec_models::shards::{self, Action, Entry, MUTANTS, Shards, State};
 
 impl Catalogued for Shards {
     type Entry = Entry;
-
-    fn scenarios() -> Vec<Source> {
-        CATALOGUE.iter().map(Source::Shards).collect()
-    }
 
     fn mutants() -> Vec<Mutant> {
         let describe = |it: &shards::Mutant| {
@@ -113,47 +109,34 @@ impl Model for Shards {
     }
 
     fn headline(&self, action: &Action) -> Row {
+        use shards::Event::*;
         let delivery = |message| notation::delivery(&self.system, message);
-        let controller = |text| Row::at(Actor::named("controller"), text, Meaning::Landmark);
-        match *action {
-            Action::Step(step) => notation::headline(&self.system, &step),
+        let (actor, text) = match *action {
+            Action::Step(step) => return notation::headline(&self.system, &step),
             Action::ProduceToDeleted(message) => {
-                delivery(message).qualified("for the deleted topic")
+                return delivery(message).qualified("for the deleted topic");
             }
-            Action::Receive(message, 0) => delivery(message),
-            Action::Receive(message, _) => delivery(message).qualified("out of order"),
-            Action::Shard(number, shards::Event::Commit) => Row::at(
-                shard(number),
-                "replicates what it has written",
-                Meaning::Landmark,
-            ),
-            Action::Shard(number, shards::Event::Elect) => Row::at(
-                shard(number),
-                "elects a leader that has only what was replicated",
-                Meaning::Landmark,
-            ),
-            Action::Shard(number, shards::Event::ElectUpToDate) => Row::at(
-                shard(number),
-                "elects a leader that also has the unreplicated writes",
-                Meaning::Landmark,
-            ),
-            Action::Shard(number, shards::Event::FenceProducers) => Row::at(
-                shard(number),
-                "fences the producers from before the recovery",
-                Meaning::Landmark,
-            ),
-            Action::Shard(_, shards::Event::Consume) => Row::at(
+            Action::Receive(message, 0) => return delivery(message),
+            Action::Receive(message, _) => return delivery(message).qualified("out of order"),
+            Action::Shard(_, Consume) => (
                 Actor::Consumer(None),
                 "passes the next offset of p0, which it delivers only if that is a committed record",
-                Meaning::Landmark,
             ),
             Action::Shard(number, event) => {
-                Row::at(shard(number), event.description(), Meaning::Landmark)
+                let text = match event {
+                    Commit => "replicates what it has written",
+                    Elect => "elects a leader that has only what was replicated",
+                    ElectUpToDate => "elects a leader that also has the unreplicated writes",
+                    FenceProducers => "fences the producers from before the recovery",
+                    _ => return Row::at(shard(number), event.description(), Meaning::Landmark),
+                };
+                (shard(number), text)
             }
-            Action::DeleteTopic => controller("deletes the topic of p0"),
-            Action::RecreateTopic => controller("recreates the topic of p0"),
+            Action::DeleteTopic => (Actor::named("controller"), "deletes the topic of p0"),
+            Action::RecreateTopic => (Actor::named("controller"), "recreates the topic of p0"),
             _ => unreachable!("{action:?} has no headline"),
-        }
+        };
+        Row::at(actor, text, Meaning::Landmark)
     }
 
     fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
@@ -191,7 +174,7 @@ impl Model for Shards {
     }
 
     fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
-        let evidence = run.evidence(&self.system, |state| &state.world);
+        let evidence = run.evidence(&self.system, Self::actors)?;
         let last = run.last();
         if property == Id::S6
             && let Some(record) = last.skipped_record()
@@ -215,6 +198,10 @@ impl Model for Shards {
         harm
     }
 
+    fn system(&self) -> Option<&System> {
+        Some(&self.system)
+    }
+
     fn actors(state: &State) -> Option<&Actors> {
         Some(&state.world)
     }
@@ -234,10 +221,6 @@ impl Model for Shards {
             first.get_or_insert_with(|| actors::result(&self.system, before, step));
         });
         first?.filter(|_| !matches!(action, Action::Shard(..)))
-    }
-
-    fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
-        evidence(&self.system, &state.world, id)
     }
 }
 

@@ -4,7 +4,7 @@ use super::catalogue::{Expected, Mutant, Scenario, Source};
 use crate::args::{RulesArg, user_inputs};
 use crate::exit::Failure;
 use crate::select::Run;
-use crate::{output, run, select};
+use crate::{output, select};
 use fencepost_spec::properties::{Id, WITH_LASSOS};
 use fencepost_spec::rules::{ProtocolRules, Setting};
 use fencepost_spec::scenario::Invariant;
@@ -266,13 +266,12 @@ impl Target {
 
     /// The mutant's id and the changed rules; `None` under the unmodified rules.
     pub fn modification(&self) -> Option<String> {
-        let changes = self.scenario.entry().and_then(run::changes);
-        let parts = self
-            .mutant_id()
-            .map(str::to_owned)
-            .into_iter()
-            .chain(changes);
-        parts.reduce(|mutant, changes| format!("{mutant} with {changes}"))
+        let changes = self.changed_rules().join(" ");
+        match self.mutant_id() {
+            Some(mutant) if changes.is_empty() => Some(mutant.to_owned()),
+            Some(mutant) => Some(format!("{mutant} with {changes}")),
+            None => (!changes.is_empty()).then_some(changes),
+        }
     }
 
     pub fn description(&self) -> &str {

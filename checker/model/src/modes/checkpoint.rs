@@ -34,11 +34,8 @@ impl<S> Checkpoint<S> {
                 (directory, resume, None)
             }
             How::Bfs(None) if method.spill.is_some() || method.visited_memory.is_some() => {
-                let folder = tempfile::tempdir().map_err(|source| Failure::File {
-                    verb: "write",
-                    path: std::env::temp_dir().display().to_string(),
-                    source,
-                })?;
+                let folder = tempfile::tempdir()
+                    .map_err(|source| Failure::writing(&std::env::temp_dir(), source))?;
                 (folder.path().to_owned(), false, Some(folder))
             }
             How::Bfs(None) | How::Dfs | How::Simulate(_) => return Ok(None),
@@ -66,11 +63,9 @@ impl<S> Checkpoint<S> {
     /// Converts a storage error to a command failure.
     pub(crate) fn failed(&self, source: StorageError) -> Failure {
         match source {
-            StorageError::Io { path, source } if !self.storage.resume => Failure::File {
-                verb: "write",
-                path: path.display().to_string(),
-                source,
-            },
+            StorageError::Io { path, source } if !self.storage.resume => {
+                Failure::writing(&path, source)
+            }
             source => Failure::Checkpoint {
                 run: self.storage.label.clone(),
                 source,

@@ -139,36 +139,22 @@ fn fit_engine(args: &Check) -> Result<(), Failure> {
 }
 
 fn check_compatible(args: &Check) -> Result<(), Failure> {
-    let wrong = |flag: &str, needs: Mode| {
-        Err(Failure::Usage(format!(
-            "{flag} cannot be used with --mode {}; expected --mode {}",
-            args.mode().name(),
-            needs.name()
-        )))
-    };
-    if args.mode() != Mode::Simulate {
-        if args.seed.is_some() {
-            return wrong("--seed", Mode::Simulate);
-        }
-        if args.walks.is_some() {
-            return wrong("--walks", Mode::Simulate);
-        }
-    }
-    if args.mode() != Mode::Bfs {
-        if args.checkpoint.is_some() {
-            return wrong("--checkpoint", Mode::Bfs);
-        }
-        if args.resume.is_some() {
-            return wrong("--resume", Mode::Bfs);
-        }
-        if args.spill.is_some() {
-            return wrong("--spill", Mode::Bfs);
-        }
-        if args.visited_memory.is_some() {
-            return wrong("--visited-memory", Mode::Bfs);
-        }
-        if args.limits.threads.is_some_and(|threads| threads > 1) {
-            return wrong("--threads above 1", Mode::Bfs);
+    let is_parallel = args.limits.threads.is_some_and(|threads| threads > 1);
+    let flags = [
+        ("--seed", args.seed.is_some(), Mode::Simulate),
+        ("--walks", args.walks.is_some(), Mode::Simulate),
+        ("--checkpoint", args.checkpoint.is_some(), Mode::Bfs),
+        ("--resume", args.resume.is_some(), Mode::Bfs),
+        ("--spill", args.spill.is_some(), Mode::Bfs),
+        ("--visited-memory", args.visited_memory.is_some(), Mode::Bfs),
+        ("--threads above 1", is_parallel, Mode::Bfs),
+    ];
+    for (flag, is_given, needed) in flags {
+        if is_given && args.mode() != needed {
+            let (mode, needed) = (args.mode().name(), needed.name());
+            return Err(Failure::Usage(format!(
+                "{flag} cannot be used with --mode {mode}; expected --mode {needed}"
+            )));
         }
     }
     Ok(())

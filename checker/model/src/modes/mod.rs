@@ -16,7 +16,7 @@ use crate::exit::Failure;
 use crate::select::Run;
 use fencepost_runs::FaultCoverage;
 use fencepost_runs::protocol::{self, FaultInteraction, Found, Instrumented, Search};
-use fencepost_search::{Options, Storage, StorageError};
+use fencepost_search::{Options, StorageError};
 use fencepost_spec::condition::Coverage;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{RuleSet, Seed};
@@ -93,28 +93,19 @@ pub(crate) fn search(
                 found.trim_end_matches(" with aborts that overtake a batch") == earlier_label
                     || found == name && run.0.has_internal_faults()
             };
-            let found = match search.stored(&kept.storage, kept.visited_memory) {
-                Err(StorageError::OtherLabel { found, .. }) if is_revised && is_earlier(&found) => {
-                    eprintln!(
-                        "warning: the checkpoint of {name} is from a model with fewer steps, so the search starts again"
-                    );
-                    resumed = false;
-                    search.stored(
-                        &Storage {
-                            resume: false,
-                            ..kept.storage.clone()
-                        },
-                        kept.visited_memory,
-                    )
+            let mut storage = kept.storage.clone();
+            let found = match search.stored(&storage, kept.visited_memory) {
+                Err(StorageError::OtherLabel { found, .. }) if is_earlier(&found) => {
+                    if is_revised {
+                        eprintln!(
+                            "warning: the checkpoint of {name} is from a model with fewer steps, so the search starts again"
+                        );
+                        (resumed, storage.resume) = (false, false);
+                    } else {
+                        storage.label = found;
+                    }
+                    search.stored(&storage, kept.visited_memory)
                 }
-                Err(StorageError::OtherLabel { found: label, .. }) if is_earlier(&label) => search
-                    .stored(
-                        &Storage {
-                            label,
-                            ..kept.storage.clone()
-                        },
-                        kept.visited_memory,
-                    ),
                 found => found,
             };
             found.map_err(|source| kept.failed(source))?

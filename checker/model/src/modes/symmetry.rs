@@ -60,9 +60,7 @@ impl Orbits {
             0
         };
         let none: [&str; 0] = [];
-        checks
-            .witnesses(none, count)
-            .map_err(|error| Failure::Internal(error.to_string()))
+        checks.witnesses(none, count).map_err(Failure::internal)
     }
 
     /// Reports the reduction for a run that visited `distinct` states. The factor requires that each was visited once.

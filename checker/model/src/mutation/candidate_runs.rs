@@ -1,17 +1,17 @@
 //! The runs in which rule values are tested, and which of them can distinguish a value from Kafka's.
 
 use super::value::Value;
-use crate::args::Limits;
+use crate::args::{Limits, RulesArg};
 use crate::exit::Failure;
 use crate::run;
-use crate::select::Run;
+use crate::select::{Run, runs_of};
 use fencepost_search::Digest;
 use fencepost_spec::actors::coordinator::EndTxnRow;
 use fencepost_spec::coverage::{Cell, CellRequest, CellState};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::rules::precedence::Precedence;
 use fencepost_spec::rules::{Clients, ProtocolRules, Setting};
-use fencepost_spec::scenario::{CATALOGUE, Entry, Profile};
+use fencepost_spec::scenario::{CATALOGUE, Profile};
 use fencepost_spec::types::{TransactionResult, TransactionVersion};
 use fencepost_spec_models::mutants::{MUTANTS, Mutant};
 use fencepost_spec_models::scenarios::built_in;
@@ -57,14 +57,17 @@ impl CandidateRuns {
         let default =
             default.filter(|it| !it.has_internal_faults() && it.clients() == Clients::DEFAULT);
         let more = Vec::from_iter(MORE.into_iter().filter_map(built_in));
-        let mut runs: Vec<Run> = default.chain(&more).flat_map(runs_of).collect();
+        let mut runs: Vec<Run> = default
+            .chain(&more)
+            .flat_map(|entry| runs_of(entry, RulesArg::All))
+            .collect();
         let searched = runs.len();
         runs.extend(of_mutants());
         let orders: Vec<_> = values.iter().filter_map(Value::order).collect();
         let has_rules = orders.len() < values.len();
         let candidate = |at: usize| -> Result<_, Failure> {
             let run = &runs[at];
-            let options = run::options(&run::name(run, None), limits, 1, false);
+            let options = run::options(&run::name(run), limits, 1, false);
             let world = run::world(run, None);
             let mut candidate = CandidateRun {
                 run: run.clone(),
@@ -126,13 +129,6 @@ impl CandidateRuns {
     }
 }
 
-fn runs_of(entry: &Entry) -> impl Iterator<Item = Run> {
-    entry
-        .runs
-        .iter()
-        .map(move |(rules, _)| (entry.clone(), *rules))
-}
-
 /// The runs that only catalogued mutants use.
 fn of_mutants() -> impl Iterator<Item = Run> {
     let plans = MUTANTS.iter().flat_map(|mutant| mutant.plans);
@@ -141,7 +137,7 @@ fn of_mutants() -> impl Iterator<Item = Run> {
         let named = matches!(entry.profile, Profile::Named);
         named && names.contains(entry.name.as_str())
     });
-    entries.flat_map(runs_of)
+    entries.flat_map(|entry| runs_of(entry, RulesArg::All))
 }
 
 /// The scenarios in which the mutant catalogue checks mutants of the same rule.

@@ -3,6 +3,7 @@
 use crate::args::Limits;
 use crate::exit::Failure;
 use crate::model::{self, Target};
+use crate::output::kind_name;
 use crate::run;
 use crate::search::search;
 use fencepost_spec::properties::{Id, Kind};
@@ -91,7 +92,7 @@ pub(crate) fn show(
         .into_iter()
         .filter(|id| id.row().kind == kind && !known.contains(id));
     Ok(Shown {
-        kind: name(kind),
+        kind: kind_name(kind),
         mutant: cannot.mutant,
         scenario: cannot.scenario,
         rules: cannot.rules.name(),
@@ -120,11 +121,4 @@ pub(crate) fn rows(shown: Vec<(&'static str, Shown)>) -> Vec<GuardRow> {
             .collect(),
     });
     rows.collect()
-}
-
-fn name(kind: Kind) -> &'static str {
-    match kind {
-        Kind::Safety => "safety",
-        Kind::Liveness => "liveness",
-    }
 }

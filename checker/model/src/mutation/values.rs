@@ -127,7 +127,7 @@ pub(crate) fn try_value(
     for most in [Some(FIRST), limits.max_states] {
         let runs = std::mem::take(&mut left);
         for candidate in runs {
-            let name = format!("{value} {}", run::name(&candidate.run, None));
+            let name = format!("{value} {}", run::name(&candidate.run));
             let options = Options {
                 max_states: most,
                 ..run::options(&name, limits, 1, false)
@@ -162,7 +162,7 @@ pub(crate) fn try_value(
 
 /// Tests a value in one run. Returns `None` if it causes no violation there.
 pub(crate) fn try_at(at: &Run, value: &Value, limits: &Limits) -> Result<Option<Trial>, Failure> {
-    let name = format!("{value} {}", run::name(at, None));
+    let name = format!("{value} {}", run::name(at));
     let found = search(at, value, &run::options(&name, limits, 1, false))?;
     Ok(killed(at, &found).map(|killed| Trial {
         killed: Some(killed),

@@ -136,14 +136,14 @@ impl Search {
             // With its reductions, our engine covers at least as much in as many states.
             let mut options = options.clone();
             options.max_states = Some(searched.stats.generated + 1);
-            searched.observed.idle = idle::search(target, &options)?;
+            searched.observed.idle = idle::search(target, &options);
         } else if searched.observed.idle.is_none() && !target.fair && idle::is_possible(target) {
             // A resumed search does not record who acts.
             let mut options = options.clone();
             if !is_complete {
                 options.max_states = Some(idle::FIRST_PASS);
             }
-            searched.observed.idle = idle::search(target, &options)?;
+            searched.observed.idle = idle::search(target, &options);
         }
         let mut missing = self.required.clone();
         missing.retain(|id| searched.trace(*id).is_none());

@@ -5,7 +5,7 @@ use crate::model::Model;
 use crate::notation::{Event, Meaning, Row};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
-use fencepost_spec::properties::Id;
+use fencepost_spec::properties::{Id, Place, evidence};
 use fencepost_spec::scenario::Invariant;
 use fencepost_spec::system::Actors;
 use fencepost_spec::trace::{Change, Fact, Line, changes};
@@ -25,8 +25,8 @@ pub struct Execution {
     pub actors: Vec<Actors>,
     /// The properties that the last state violates.
     pub violated: Vec<Id>,
-    /// The records for which those properties fail: property, partition name, offset.
-    pub blamed: Vec<(Id, String, u8)>,
+    /// The records for which those properties fail.
+    pub blamed: Vec<(Id, Place)>,
     /// The harm of each violation, including that of a cycle. Only a replay computes them.
     pub(super) harms: Vec<(Id, Harm)>,
 }
@@ -73,10 +73,12 @@ impl Execution {
             defect: None,
         };
         let violated: Vec<_> = Id::in_mask(masks[actions.len()]).collect();
-        let blamed = violated.iter().flat_map(|id| {
-            let records = model.blamed(last, *id).into_iter();
-            records.map(|(partition, offset)| (*id, format!("p{}", partition.0), offset.0))
-        });
+        let mut blamed = Vec::new();
+        if let Some((system, actors)) = model.system().zip(M::actors(last)) {
+            for &id in &violated {
+                blamed.extend(evidence(system, actors, id).into_iter().map(|at| (id, at)));
+            }
+        }
         let mut steps: Vec<_> = actions.iter().enumerate().map(step).collect();
         draw_responses_once(&mut steps);
         if let Some(actors) = M::actors(last) {
@@ -88,7 +90,7 @@ impl Execution {
             harms: Vec::new(),
             setting: model.setting(),
             invariants: model.invariants().to_vec(),
-            blamed: blamed.collect(),
+            blamed,
             states: facts,
             violated,
         }
@@ -128,22 +130,20 @@ impl Execution {
         Some(harm)
     }
 
-    /// The evidence for the harm of a violated property. `states` are those that the run was built from.
-    pub(super) fn history<'a, S>(&'a self, states: &'a [S], property: Id) -> History<'a, S> {
+    /// The evidence for the harm of a property that the last of these states violates. They are the first that the run was built from.
+    pub(crate) fn history<'a, S>(&'a self, states: &'a [S], property: Id) -> History<'a, S> {
+        let steps = &self.steps[..states.len() - 1];
         let violates = |step: &Step| step.violates.contains(&property);
-        let violating = self.steps.iter().rposition(violates);
+        let since = match steps.iter().rposition(violates) {
+            Some(at) => at + 1,
+            // No step violates an invariant that is false from the start.
+            None if property.is_invariant() => 0,
+            None => steps.len(),
+        };
         History {
             states,
-            events: self.steps.iter().map(|step| &step.event).collect(),
-            // No step violates an invariant that is false from the start.
-            since: violating.map_or(
-                if property.is_invariant() {
-                    0
-                } else {
-                    self.steps.len()
-                },
-                |at| at + 1,
-            ),
+            events: steps.iter().map(|step| &step.event).collect(),
+            since,
         }
     }
 

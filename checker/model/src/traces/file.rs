@@ -206,11 +206,7 @@ fn trace_in_page(page: &str) -> Option<String> {
 
 /// Writes a file.
 pub fn write(path: &Path, text: &str) -> Result<(), Failure> {
-    let wrong = |source| Failure::File {
-        verb: "write",
-        path: path.display().to_string(),
-        source,
-    };
+    let wrong = |source| Failure::writing(path, source);
     if let Some(directory) = path.parent() {
         fs::create_dir_all(directory).map_err(wrong)?;
     }

@@ -10,7 +10,7 @@ mod file;
 mod key_steps;
 mod known_defects;
 mod path;
-mod producer_ids;
+pub(crate) mod producer_ids;
 mod remarks;
 mod replay;
 mod run;
@@ -23,5 +23,5 @@ pub use divergence::Difference;
 pub use execution::{Execution, Step};
 pub use file::{Trace, write};
 pub use key_steps::key_steps;
-pub use producer_ids::ProducerIds;
+
 pub use replay::{NotEnabled, Replay, from_choices, replay, replay_states};

@@ -5,9 +5,10 @@ use super::known_defects::{has_phrases, text_of};
 use super::path::Path;
 use super::run::Run;
 use crate::defects::Defect;
-use crate::model::{Model, Target};
+use crate::model::{AnyModel, Model, Target};
 use crate::notation::{Event, Row};
 use fencepost_spec::trace::changes;
+use fencepost_spec_models::scenarios::known_violations;
 
 /// Enough to show both what a step stores and what it sends.
 const MAX_ROWS: usize = 2;
@@ -63,7 +64,7 @@ pub(super) fn mark_defect(run: &Run, defect: Option<&Defect>, execution: &mut Ex
     let target = &run.trace.target;
     let repaired = match defect.and_then(|defect| defect.signs.repairs.first()) {
         Some(repair) if target.entry().is_some() => vec![target.with_lines(repair).model()],
-        Some(_) | None => target.repaired_models(),
+        Some(_) | None => repaired_models(target),
     };
     for repaired in repaired {
         mark(&|at| {
@@ -71,6 +72,20 @@ pub(super) fn mark_defect(run: &Run, defect: Option<&Defect>, execution: &mut Ex
             divergence(model, &repaired, "the defect", actions[at], states)
         });
     }
+}
+
+/// The target's model with each of the rules that repair its known violations.
+fn repaired_models(target: &Target) -> Vec<AnyModel> {
+    let remedy = target
+        .entry()
+        .and_then(|(entry, rules)| known_violations::remedy(entry, rules));
+    let lines = remedy.iter().flat_map(|remedy| remedy.split(';'));
+    let changes = lines.filter_map(|line| match line {
+        "routing: shared" => Some("rule: repair.coordinator_confirms_leadership=on"),
+        // Other lines would change the actors, and with them the states.
+        _ => line.starts_with("rule:").then_some(line),
+    });
+    Vec::from_iter(changes.map(|line| target.with_lines(line).model()))
 }
 
 /// A remark on a step that `change` affects; `None` if the step would be the same without it.

@@ -10,16 +10,17 @@ use super::path::{Path, lines};
 use super::remarks::{mark_changes, mark_defect};
 use super::run::Run;
 use crate::exit::Failure;
-use crate::harm::Harm;
 use crate::model::{AnyAction, AnyModel, AnyState, Model, Target};
 use fencepost_spec::properties::{Id, WITH_LASSOS};
 use fencepost_spec_models::trace_file::Expect;
+use itertools::Itertools;
 use serde::Serialize;
 use stateright::Model as _;
 use thiserror::Error;
 
 pub struct Replay {
     pub execution: Execution,
+    pub actions: Vec<AnyAction>,
     /// The initial state, then the state after each step.
     pub states: Vec<AnyState>,
     /// The index of each action among those enabled.
@@ -35,6 +36,12 @@ impl Replay {
     pub fn violation(&self, trace: &Trace) -> Option<Id> {
         let claimed = trace.violates().filter(|_| self.as_expected);
         claimed.or(self.execution.violated.first().copied())
+    }
+
+    /// The properties that the last state violates, then the one that a cycle violates as a whole.
+    pub fn violated(&self, trace: &Trace) -> Vec<Id> {
+        let at_end = self.execution.violated.iter().copied();
+        at_end.chain(self.violation(trace)).unique().collect()
     }
 }
 
@@ -110,26 +117,32 @@ pub fn replay_states(
 fn explained(run: &Run) -> (Replay, Contrast) {
     let Run { trace, model, path } = run;
     let Path { actions, states } = path;
-    let mut execution = Execution::of(model, actions, states);
+    let execution = Execution::of(model, actions, states);
     let as_expected = match &trace.expect {
         Expect::Holds => execution.violated.is_empty(),
         Expect::Violates(ids) => ids.iter().all(|id| execution.violated.contains(id)),
         Expect::Witness(_) | Expect::Lasso(..) => model.confirms(&trace.expect, actions, states),
     };
-    // A cycle violates its property as a whole, not in its last state.
-    let on_cycle = trace
-        .violates()
-        .filter(|id| as_expected && !execution.violated.contains(id));
-    let violated = Vec::from_iter(execution.violated.iter().copied().chain(on_cycle));
-    execution.harms = harms(model, trace, path, &execution, &violated);
     let mut replay = Replay {
         execution,
+        actions: actions.clone(),
         states: states.clone(),
         choices: Vec::new(),
         as_expected,
         cause: None,
     };
     let target = &trace.target;
+    for property in replay.violated(trace) {
+        let history = replay.execution.history(states, property);
+        let Some(mut harm) = model.harm(property, &history) else {
+            continue;
+        };
+        if trace.violates() == Some(property) {
+            let known = target.known_violations();
+            harm.consequence = consequence(model, property, &known, actions, states);
+        }
+        replay.execution.harms.push((property, harm));
+    }
     let (cause, contrast) = match (replay.violation(trace), target.modification()) {
         (Some(property), _) => Cause::with_contrast(run, property),
         (None, Some(changes)) => {
@@ -143,24 +156,6 @@ fn explained(run: &Run) -> (Replay, Contrast) {
     };
     replay.cause = cause;
     (replay, contrast)
-}
-
-fn harms(
-    model: &AnyModel,
-    trace: &Trace,
-    Path { actions, states }: &Path,
-    run: &Execution,
-    violated: &[Id],
-) -> Vec<(Id, Harm)> {
-    let explain = |property| {
-        let mut harm = model.harm(property, &run.history(states, property))?;
-        if trace.violates() == Some(property) {
-            let known = trace.target.known_violations();
-            harm.consequence = consequence(model, property, &known, actions, states);
-        }
-        Some((property, harm))
-    };
-    violated.iter().copied().filter_map(explain).collect()
 }
 
 /// The trace that makes these choices, with a header that states what it violates, `preferred` first.

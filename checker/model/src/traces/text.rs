@@ -5,9 +5,10 @@ use super::divergence::Difference;
 use super::execution::{Execution, Step};
 use super::file::Trace;
 use super::key_steps::key_steps;
-use super::producer_ids::ProducerIds;
+use super::producer_ids::{COLUMNS, history};
 use crate::wrap;
 use fencepost_spec::properties::Id;
+use std::fmt::Display;
 
 /// The legend for the names in a run.
 pub const NAMES: &str = "P is a producer, p0 a partition, and 1/0 is producer ID 1 at epoch 0.\n";
@@ -47,27 +48,18 @@ fn listing(
 
 /// A table of the transaction log's entries, if one of them has several producer IDs.
 fn producer_ids(run: &Execution) -> String {
-    let history = ProducerIds::history(run);
+    let history = history(run);
     if history.is_empty() {
         return String::new();
     }
-    let line = |step: &str, cells: [String; 5]| {
-        let widths =
-            ProducerIds::COLUMNS.map(|it| if it == "State" { "CompleteCommit" } else { it }.len());
-        let cells = cells
-            .iter()
-            .zip(widths)
-            .map(|(cell, width)| format!("  {cell:width$}"));
-        format!("  {step:>4}{}\n", String::from_iter(cells).trim_end())
+    let line = |step: &dyn Display, [id, state, current, previous, next]: [&str; 5]| {
+        format!("  {step:>4}  {id:5}  {state:14}  {current:8}  {previous:14}  {next}\n")
     };
-    let rows = history
-        .iter()
-        .map(|(step, it)| line(&step.to_string(), it.cells()));
-    format!(
-        "  Producer IDs in the transaction log:\n{}{}",
-        line("Step", ProducerIds::COLUMNS.map(str::to_owned)),
-        String::from_iter(rows)
-    )
+    let mut text = "  Producer IDs in the transaction log:\n".to_owned() + &line(&"Step", COLUMNS);
+    for (step, cells) in &history {
+        text += &line(step, cells.each_ref().map(String::as_str));
+    }
+    text
 }
 
 /// The key steps.

@@ -18,7 +18,7 @@ use crate::args::{Cluster, ClusterAccess, ClusterInit, ClusterRecover};
 use crate::{bootstrap, failure};
 use fencepost_admin::cluster::{Admin, Status, StoredTopic, preview};
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::{print_json, print_text};
+use fencepost_model::output::{print_json, print_report, print_text};
 use fencepost_model::progress;
 
 pub(super) fn run(args: &Cluster, json: bool) -> Result<Exit, Failure> {
@@ -54,15 +54,7 @@ pub(super) fn run(args: &Cluster, json: bool) -> Result<Exit, Failure> {
         Cluster::Balance { .. } => status.has_leaders(),
         _ => true,
     };
-    report(is_ok, &status, json)
-}
-
-fn report(is_ok: bool, status: &Status, json: bool) -> Result<Exit, Failure> {
-    match json {
-        true => print_json(is_ok, status)?,
-        false => print_text(&status.to_string())?,
-    }
-    Ok(Exit::of_report(is_ok))
+    print_report(json, is_ok, &status, Status::to_string)
 }
 
 fn await_voters(access: &ClusterAccess, timeout: Duration, json: bool) -> Result<Exit, Failure> {
@@ -73,7 +65,7 @@ fn await_voters(access: &ClusterAccess, timeout: Duration, json: bool) -> Result
                     "not every voter has responded and caught up within {timeout:?}, or a warning remains"
                 ));
             }
-            report(is_done, &status, json)
+            print_report(json, is_done, &status, Status::to_string)
         }
         Err(fencepost_admin::Error::Unreachable(reason)) => {
             progress::note(&format!(
@@ -115,7 +107,7 @@ pub(super) fn init(args: &ClusterInit) -> Result<fencepost_cluster::Identity, Fa
             controllers: args.controllers.clone().unwrap_or_default(),
         },
     )
-    .map_err(|error| Failure::Usage(error.to_string()))
+    .map_err(Failure::usage)
 }
 
 fn report_init(args: &ClusterInit, json: bool) -> Result<Exit, Failure> {
@@ -150,13 +142,12 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
             args.data_dir.display()
         )));
     }
-    let usage = |error: std::io::Error| Failure::Usage(error.to_string());
     let unchanged: Arc<dyn Disk> =
         Arc::new(DryRun::new(Arc::new(RealDisk::read_only(&args.data_dir))));
     if replica::holds_single_node(&args.data_dir) {
         return salvage_single_broker(args, unchanged, json);
     }
-    let (mut identity, last) = fencepost_cluster::inspect(&unchanged).map_err(usage)?;
+    let (mut identity, last) = fencepost_cluster::inspect(&unchanged).map_err(Failure::usage)?;
     let (term, index) = (last.term, last.index);
     let mut text = format!("Its last entry has term {term} and index {index}. ");
     let mut fields = json!({ "last_term": term, "last_index": index });
@@ -180,7 +171,7 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
         };
         let dropped = fencepost_cluster::drop_corrupt_records(&disk)
             .map(corruption::named)
-            .map_err(usage)?;
+            .map_err(Failure::usage)?;
         text += "\n";
         text.extend(dropped.iter().map(corruption::Segment::describe_loss));
         fields["dropped_segments"] = json!(dropped);
@@ -194,21 +185,22 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
         ))
     })?;
     let caveats = caveats::of(identity.sharding.shard, &contents);
-    corruption::check_internal_topics(&unchanged, &contents).map_err(usage)?;
+    corruption::check_internal_topics(&unchanged, &contents).map_err(Failure::usage)?;
     if let Some(voters) = args.voters.as_ref().filter(|_| !args.dry_run) {
         let disk = open(&args.data_dir)?;
         // An interruption must not leave a recovered copy with the original's ID.
         if let Some(cluster) = &args.cluster_id {
-            fencepost_cluster::set_cluster_id(&disk, cluster).map_err(usage)?;
+            fencepost_cluster::set_cluster_id(&disk, cluster).map_err(Failure::usage)?;
         }
         // The term and the producer IDs come from the clock's second, which no earlier recovery may share.
         std::thread::sleep(Duration::from_secs(1));
-        identity = fencepost_cluster::recover(&disk, voters, SystemTime::now()).map_err(usage)?;
+        identity =
+            fencepost_cluster::recover(&disk, voters, SystemTime::now()).map_err(Failure::usage)?;
         text += "The node is now the only voter, and fences every producer that its transaction log has. Stop all clients before you start it with `fencepost serve`, and add the other nodes on empty directories.";
     } else {
         let corrupt = (args.verify && exit == Exit::AsExpected)
             .then(|| corruption::find(&unchanged, &contents, |_| true));
-        let corrupt = corrupt.transpose().map_err(usage)?;
+        let corrupt = corrupt.transpose().map_err(Failure::usage)?;
         let topics = stored_topics(contents);
         text += "Recover the directory with the highest term, and among those the highest index.\n";
         text += &describe_topics(&topics);
@@ -267,15 +259,16 @@ fn salvage_single_broker(
     };
     let dropped = replica::drop_corrupt_records(disk.as_ref())
         .map(corruption::named)
-        .map_err(|error| Failure::Usage(error.to_string()))?;
+        .map_err(Failure::usage)?;
     let is_ok = !args.dry_run || dropped.is_empty();
     let losses = dropped.iter().map(corruption::Segment::describe_loss);
-    match json {
-        true => print_json(is_ok, &json!({ "dropped_segments": dropped }))?,
-        false if dropped.is_empty() => print_text("No segment is missing or corrupt.\n")?,
-        false => print_text(&String::from_iter(losses))?,
+    let mut text = String::from_iter(losses);
+    if dropped.is_empty() {
+        text += "No segment is missing or corrupt.\n";
     }
-    Ok(Exit::of_report(is_ok))
+    print_report(json, is_ok, &json!({ "dropped_segments": dropped }), |_| {
+        text
+    })
 }
 
 /// The broker could not open the files that root creates.

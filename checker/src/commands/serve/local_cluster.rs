@@ -27,10 +27,7 @@ pub(super) fn run(
 ) -> Result<Exit, Failure> {
     init(root, shards, per_shard)?;
     let nodes = shards * per_shard;
-    let start = |index| {
-        Broker::start(&member(settings, root, index)?)
-            .map_err(|error| Failure::Usage(error.to_string()))
-    };
+    let start = |index| Broker::start(&member(settings, root, index)?).map_err(Failure::usage);
     let brokers = (0..nodes).map(start).collect::<Result<Vec<_>, _>>()?;
     if let Some((index, _)) = (0..)
         .zip(&brokers)
@@ -41,7 +38,6 @@ pub(super) fn run(
             directory(root, index).display()
         )));
     }
-    let internal = |error: std::io::Error| Failure::Internal(error.to_string());
     let began = Instant::now();
     while !brokers.iter().all(Broker::is_in_service) {
         if began.elapsed() > START_TIMEOUT {
@@ -54,7 +50,7 @@ pub(super) fn run(
     brokers
         .iter()
         .try_for_each(Broker::stop_on_signals)
-        .map_err(internal)?;
+        .map_err(Failure::internal)?;
     let addresses: Vec<_> = brokers.iter().map(|it| it.address().to_string()).collect();
     print_verbatim(&format!("ready {}\n", addresses.join(",")))?;
     if reads_orders {
@@ -147,7 +143,7 @@ fn member(settings: &Settings, root: &Path, index: u16) -> Result<Settings, Fail
     settings.data_dir = Some(directory(root, index));
     settings
         .set("node.id", &(index + 1).to_string(), "--nodes")
-        .map_err(|error| Failure::Internal(error.to_string()))?;
+        .map_err(Failure::internal)?;
     settings.shift_ports(index).map_err(|port| {
         Failure::Usage(format!("--nodes needs consecutive ports from {port} on"))
     })?;

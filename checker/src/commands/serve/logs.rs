@@ -30,7 +30,7 @@ pub(super) fn begin(requested: Option<&str>, format: LogFormat) -> Result<(), Fa
         ))
     })?;
     tracing::subscriber::set_global_default(subscriber(filter, format, io::stderr))
-        .map_err(|error| Failure::Internal(error.to_string()))
+        .map_err(Failure::internal)
 }
 
 /// Writes the error that stops the broker as JSON, whatever the filter, and even before [`begin`].

@@ -88,7 +88,7 @@ pub(super) fn files(directories: &[PathBuf], json: bool) -> Result<Exit, Failure
     let read = |directory: &Path| {
         let mut audit = LogAudit::default();
         let read = read_partition(directory, &mut audit);
-        read.map_err(|error| Failure::Usage(error.to_string()))?;
+        read.map_err(Failure::usage)?;
         Ok::<_, Failure>(audit)
     };
     let mut report = Report::default();

@@ -6,8 +6,8 @@ use fencepost_runs::FaultCoverage;
 use fencepost_spec::properties::Id;
 use fencepost_spec::system::Fault;
 use fencepost_spec_models::scenarios::pairs::{Faults, reasons};
+use itertools::Itertools;
 use serde::Serialize;
-use std::fmt::Write;
 
 /// The coverage of fault combinations of one size.
 #[derive(Debug, Serialize)]
@@ -38,20 +38,15 @@ impl CombinationCoverage {
 
 /// Formats the coverage as one line.
 pub(super) fn summary(sets: &[CombinationCoverage]) -> String {
-    let parts = sets.iter().map(|it| {
+    if sets.is_empty() {
+        return String::new();
+    }
+    let part = |it: &CombinationCoverage| {
         let sets = several(it.of, "set");
         format!("{} of {sets} of {} faults", it.struck, it.faults)
-    });
-    let mut text = String::new();
-    if !sets.is_empty() {
-        // Writing to a string does not fail.
-        let _ = writeln!(
-            text,
-            "  Fault combinations injected in one walk: {}",
-            parts.collect::<Vec<_>>().join(", ")
-        );
-    }
-    text
+    };
+    let parts = sets.iter().map(part).join(", ");
+    format!("  Fault combinations injected in one walk: {parts}\n")
 }
 
 /// Whether the sampled faults are known to violate a property.

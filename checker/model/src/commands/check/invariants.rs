@@ -2,26 +2,20 @@
 
 use super::invariant_verdict::InvariantReport;
 use super::report::{Report, RunReport};
+use crate::grouping::grouped;
 use crate::model::Model;
 use crate::wrap;
 use itertools::Itertools;
 
 /// Each invariant once, with its result in every run that has it.
 fn by_invariant(report: &Report) -> Vec<Vec<(&RunReport, &InvariantReport)>> {
-    let mut groups: Vec<Vec<(&RunReport, &InvariantReport)>> = Vec::new();
-    for run in &report.runs {
-        for own in &run.invariants {
-            let is_same = |other: &InvariantReport| {
-                (other.property, &other.name, &other.condition)
-                    == (own.property, &own.name, &own.condition)
-            };
-            match groups.iter_mut().find(|group| is_same(group[0].1)) {
-                Some(group) => group.push((run, own)),
-                None => groups.push(vec![(run, own)]),
-            }
-        }
-    }
-    groups
+    let all = report
+        .runs
+        .iter()
+        .flat_map(|run| run.invariants.iter().map(move |own| (run, own)));
+    let groups =
+        grouped(all.map(|(run, own)| ((own.property, &own.name, &own.condition), (run, own))));
+    groups.into_iter().map(|(_, group)| group).collect()
 }
 
 /// Whether each invariant holds, or is violated, in at least one run. One about TV2 need not be exercised under TV1.

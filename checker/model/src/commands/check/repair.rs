@@ -2,10 +2,11 @@
 
 use super::report::RunReport;
 use crate::args::{Check, RulesArg};
+use crate::grouping::grouped;
 use crate::warnings::S7_RULE;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::KEYS;
-use std::fmt::Write;
+use itertools::Itertools;
 
 /// Adjusts the report of a run with changed rules: a known violation need not occur, and counts as repaired if the property
 /// holds. A scenario's own declared violations apply to its own rules.
@@ -49,33 +50,18 @@ pub(super) fn apply(args: &Check, mut report: RunReport) -> RunReport {
 }
 
 /// Lists the properties that the changed rules repair, one line per run.
-pub(super) fn summary(text: &mut String, runs: &[RunReport]) {
-    let mut rows: Vec<(&RunReport, Vec<&str>)> = Vec::new();
-    for run in runs.iter().filter(|run| !run.repaired.is_empty()) {
-        let is_same =
-            |known: &RunReport| known.scenario == run.scenario && known.rules == run.rules;
-        match rows.iter_mut().find(|(known, _)| is_same(known)) {
-            // A run is checked twice: for safety and for liveness.
-            Some((_, ids)) => ids.extend(&run.repaired),
-            None => rows.push((run, run.repaired.clone())),
-        }
+pub(super) fn summary(runs: &[RunReport]) -> String {
+    let repaired = runs.iter().filter(|run| !run.repaired.is_empty());
+    // A run is checked twice: for safety and for liveness.
+    let rows = grouped(repaired.map(|run| ((&run.scenario, run.rules), run)));
+    if rows.is_empty() {
+        return String::new();
     }
-    if !rows.is_empty() {
-        text.push_str("\nKnown violations that the change repairs:\n");
+    let mut text = "\nKnown violations that the change repairs:\n".to_owned();
+    for ((scenario, rules), runs) in rows {
+        let ids = runs.iter().flat_map(|run| &run.repaired).unique();
+        let labels = runs[0].target.labels(ids.sorted_by_key(|id| Id::parse(id)));
+        text += &format!("  {scenario:<18} {rules:<8} {labels}\n");
     }
-    for (run, ids) in rows {
-        let (scenario, rules) = (&run.scenario, run.rules);
-        let _ = writeln!(
-            text,
-            "  {scenario:<18} {rules:<8} {}",
-            run.target.labels(once(ids))
-        );
-    }
-}
-
-/// Deduplicates the IDs and sorts them in property order.
-fn once(mut ids: Vec<&str>) -> Vec<&str> {
-    ids.sort_by_key(|id| Id::parse(id));
-    ids.dedup();
-    ids
+    text
 }

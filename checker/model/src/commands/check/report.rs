@@ -379,31 +379,19 @@ impl Violation {
     ) -> Result<Self, Failure> {
         let (trace, id) = (&found.trace, found.property);
         let program = program::name();
-        let (known, explore, page) = match target.run().zip(found.sampled_faults) {
+        let arguments = scenario_files::arguments(&args.inputs, target);
+        let mut explore = format!("{program} explore {arguments} --at {}", id.name());
+        let mut known = target.known_violations().contains(&id);
+        if let Some((run, faults)) = target.run().zip(found.sampled_faults) {
+            known = fault_sampling::is_known(&run, faults, id);
             // The Explorer's breadth-first search would take too long to find it again.
-            Some((run, faults)) => (
-                fault_sampling::is_known(&run, faults, id),
-                format!("{check} --traces DIR, then {program} explore the trace in it"),
-                address::end_of(trace, &replay(trace)?.choices),
-            ),
-            None if args.engine == Engine::Stateright => (
-                target.known_violations().contains(&id),
-                format!(
-                    "{program} explore {} --at {} --ui stateright",
-                    scenario_files::arguments(&args.inputs, target),
-                    id.name()
-                ),
-                address::end_of(trace, &replay(trace)?.choices),
-            ),
-            None => (
-                target.known_violations().contains(&id),
-                format!(
-                    "{program} explore {} --at {}",
-                    scenario_files::arguments(&args.inputs, target),
-                    id.name()
-                ),
-                address::counterexample(target, id),
-            ),
+            explore = format!("{check} --traces DIR, then {program} explore the trace in it");
+        } else if args.engine == Engine::Stateright {
+            explore += " --ui stateright";
+        }
+        let page = match found.sampled_faults.is_some() || args.engine == Engine::Stateright {
+            true => address::end_of(trace, &replay(trace)?.choices),
+            false => address::counterexample(target, id),
         };
         let limit = if known && trace.target.is_on_fencepost() {
             trace.target.limit(id)

@@ -105,7 +105,7 @@ pub(super) fn details(args: &Check, report: &Report, outcome: &Outcome) -> Resul
         out.extend((!held.is_empty()).then(|| format!("\n{held}")));
         out += &invariants::summary(report);
     }
-    repair::summary(&mut out, &report.runs);
+    out += &repair::summary(&report.runs);
     if !args.is_of_all() {
         out += &idle_warnings(report);
         if !report.warnings.is_empty() {

@@ -4,18 +4,13 @@ mod evidence;
 
 use crate::args::RulesArgs;
 use crate::exit::{Exit, Failure};
-use crate::output::{bold, print_json, print_text};
+use crate::output::{bold, print_list};
 use crate::wrap;
 use evidence::{Evidence, Status};
 use fencepost_spec::rules::{ProtocolRules, Rule};
 use fencepost_spec::types::TransactionVersion;
 use serde::Serialize;
 use std::fmt::Write;
-
-#[derive(Serialize)]
-struct Report {
-    rules: Vec<Row>,
-}
 
 #[derive(Serialize)]
 struct Row {
@@ -46,24 +41,17 @@ pub(super) fn run(args: &RulesArgs, json: bool) -> Result<Exit, Failure> {
             description: rule.description(),
         }
     };
-    let all = || Rule::all();
+
     for word in &args.words {
-        if !all().any(|rule| mentions(rule, word)) {
-            let keys = all().map(|rule| rule.key);
+        if !Rule::all().any(|rule| mentions(rule, word)) {
+            let keys = Rule::all().map(|rule| rule.key);
             return Err(Failure::unlisted("rule", word, keys, "rules"));
         }
     }
     let is_meant =
         |rule: &&Rule| args.words.is_empty() || args.words.iter().any(|word| mentions(rule, word));
-    let report = Report {
-        rules: all().filter(is_meant).map(row).collect(),
-    };
-    if json {
-        print_json(true, &report)?;
-    } else {
-        print_text(&wrap::lines(&text(&report.rules)))?;
-    }
-    Ok(Exit::AsExpected)
+    let rules = Vec::from_iter(Rule::all().filter(is_meant).map(row));
+    print_list(json, true, "rules", &rules, |all| wrap::lines(&text(all)))
 }
 
 /// Whether the rule's key, source or description contains the word.

@@ -3,7 +3,8 @@
 use crate::export::palette::Label;
 use maud::{Markup, html};
 
-pub(in crate::export) fn legend() -> Markup {
+/// What the drawing's symbols mean. It needs [`STYLE`](crate::export::html::STYLE).
+pub fn legend() -> Markup {
     let cell = |class: &str, text: &str| html! { span class={ "cell " (class) } data-colour=(Label(0).colour()) { (text) } };
     let fate = |class: &str, text: &str| html! { b class={ "fate " (class) } { (text) } };
     let rows = [

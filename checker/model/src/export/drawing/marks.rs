@@ -1,6 +1,5 @@
 //! The parts of a state that show its violations.
 
-use crate::harm::History;
 use crate::model::{AnyModel, Model};
 use crate::output::violation_title;
 use crate::traces::{Replay, Trace};
@@ -26,16 +25,9 @@ pub(super) fn marks(model: &AnyModel, trace: &Trace, replay: &Replay, at: usize)
     if replay.as_expected && trace.loop_start().is_some_and(|start| at >= start) {
         violated |= subject.map_or(0, Id::bit);
     }
-    let (steps, mut marks) = (&run.steps[..at], Vec::new());
+    let mut marks = Vec::new();
     for property in Id::in_mask(violated) {
-        let violating = steps
-            .iter()
-            .rposition(|step| step.violates.contains(&property));
-        let history = History {
-            states: &replay.states[..=at],
-            events: steps.iter().map(|step| &step.event).collect(),
-            since: violating.map_or(at, |index| index + 1),
-        };
+        let history = run.history(&replay.states[..=at], property);
         let mut parts = model
             .harm(property, &history)
             .map_or(Vec::new(), |harm| harm.marks);

@@ -14,10 +14,10 @@ mod storage;
 #[cfg(test)]
 mod tests;
 
-pub(super) use legend::legend;
+pub use legend::legend;
 
 use super::spans::spans;
-use crate::model::{AnyModel, AnyState};
+use crate::model::{AnyModel, AnyState, Model};
 use crate::traces::{Replay, Trace};
 use fencepost_runs::any_model::Variant;
 use fencepost_spec::system::System;
@@ -74,27 +74,19 @@ pub(super) fn of_last_state(model: &AnyModel, trace: &Trace, replay: &Replay) ->
 }
 
 fn scene(model: &AnyModel, state: &AnyState) -> Scene {
-    match model {
-        AnyModel::Protocol(system) => {
-            actors::scene(system, &Storage::of(&System::state(state).world))
+    let storage = match model {
+        AnyModel::Protocol(_) => Storage::of(&System::state(state).world),
+        AnyModel::Journal(_) => Storage::of_node(Node::state(state)),
+        AnyModel::Cluster(_) => Storage::of_cluster(Cluster::state(state)),
+        AnyModel::Replicas(_) => Storage::of_replicas(Replicas::state(state)),
+        AnyModel::Shards(shards) => Storage::of_shards(shards, Shards::state(state)),
+        AnyModel::Offsets(group) => return groups::classic(group, Group::state(state)),
+        AnyModel::ConsumerGroup(group) => {
+            return groups::consumer(group, ConsumerGroup::state(state));
         }
-        AnyModel::Journal(node) => {
-            actors::scene(&node.system, &Storage::of_node(Node::state(state)))
+        AnyModel::Connections(model) => {
+            return connections::scene(model, Connections::state(state));
         }
-        AnyModel::Cluster(cluster) => actors::scene(
-            &cluster.leader.system,
-            &Storage::of_cluster(Cluster::state(state)),
-        ),
-        AnyModel::Replicas(replicas) => actors::scene(
-            &replicas.system,
-            &Storage::of_replicas(Replicas::state(state)),
-        ),
-        AnyModel::Shards(shards) => actors::scene(
-            &shards.system,
-            &Storage::of_shards(shards, Shards::state(state)),
-        ),
-        AnyModel::Offsets(group) => groups::classic(group, Group::state(state)),
-        AnyModel::ConsumerGroup(group) => groups::consumer(group, ConsumerGroup::state(state)),
-        AnyModel::Connections(model) => connections::scene(model, Connections::state(state)),
-    }
+    };
+    actors::scene(model.system().expect("a model with actors"), &storage)
 }

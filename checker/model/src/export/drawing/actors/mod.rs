@@ -9,7 +9,6 @@ mod partitions;
 use super::scene::{Log, Scene};
 use super::storage::{Follower, Storage};
 use crate::export::palette::Label;
-use fencepost_spec::properties::commit_requested;
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::TransactionResult;
 use fencepost_spec::view::{Object, Value};
@@ -80,20 +79,11 @@ impl Reader<'_> {
     }
 
     /// The label of a transaction, on a cell that may decide it.
-    ///
-    /// A decision names the transaction that the coordinator had open. If that one's application has requested no commit, the
-    /// commit is another transaction's, and the state does not say whose.
     fn label(self, transaction: &Value, decision: Option<TransactionResult>) -> Option<Label> {
-        let Value::Object(object @ Object::Transaction(producer, number)) = *transaction else {
+        let Value::Object(Object::Transaction(producer, number)) = *transaction else {
             return None;
         };
-        if decision == Some(TransactionResult::Commit)
-            && !commit_requested(self.world, self.state, producer, number)
-        {
-            return None;
-        }
-        let all = self.list(Object::State, "transactions");
-        all.iter().position(|it| *it == object).map(Label)
+        Label::of(self.world, self.state, (producer, number), decision)
     }
 }
 

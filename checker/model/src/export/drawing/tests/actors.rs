@@ -1,7 +1,7 @@
 //! Compares a drawing with the structs of the protocol's actors, without the view and without the scene.
 
 use super::element::{Element, Shown};
-use crate::export::palette::system;
+
 use crate::model::{AnyModel, AnyState, Model};
 use crate::notation::{Actor, Names};
 use fencepost_spec::actors::coordinator::{Role, TransactionMetadata};
@@ -27,7 +27,7 @@ impl<'a> Oracle<'a> {
         Some(Self {
             model,
             state,
-            world: system(model)?,
+            world: model.system()?,
             actors: AnyModel::actors(state)?,
         })
     }
@@ -51,8 +51,11 @@ impl<'a> Oracle<'a> {
         for it in &self.actors.coordinators {
             let mut drawn = shown.clauses(&format!("coordinator/{}", it.broker.0));
             drawn.retain(|clause| clause.starts_with("in memory"));
-            let slots = it.slots.iter().filter(|_| it.role == Role::Leader);
-            let entries = slots.map(|slot| {
+            if it.role != Role::Leader {
+                assert!(drawn.is_empty(), "{drawn:?}");
+                continue;
+            }
+            let entries = it.slots.iter().map(|slot| {
                 slot.metadata
                     .map_or("nothing".to_owned(), |it| self.world.entry(Some(&it)))
             });
