@@ -9,7 +9,7 @@ use bytes::Bytes;
 use fencepost_broker::backup::{self, Error, Manifest, Network, Options, format_bytes};
 use fencepost_client::{Connection, Endpoint, Frame, WireError};
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::{print_json, print_text};
+use fencepost_model::output::print_report;
 use fencepost_model::progress::{self, Pace};
 use fencepost_storage::{Disk, RealDisk};
 use itertools::Itertools;
@@ -54,37 +54,33 @@ pub(super) fn run(args: &Backup, json: bool) -> Result<Exit, Failure> {
         generation, shards, ..
     } = &summary.manifest;
     let pause_ms = summary.pause.as_millis();
-    if json {
-        let fields = json!({
-            "generation": generation,
-            "shards": shards,
-            "total_bytes": summary.total_bytes,
-            "copied_bytes": summary.copied_bytes,
-            "pause_ms": pause_ms,
-            "pruned": summary.pruned,
-            "pruning_error": summary.pruning_error,
-        });
-        print_json(true, &fields)?;
-    } else {
-        let mut text = format!(
-            "{} holds generation {generation} of cluster {}.\nIt has {}, of which {} were copied now.\n",
-            args.to.display(),
-            shards[0].cluster_id.escape_debug(),
-            format_bytes(summary.total_bytes),
-            format_bytes(summary.copied_bytes.min(summary.total_bytes)),
-        );
-        if shards.len() > 1 {
-            text += &format!("Responses were held for at most {pause_ms} ms.\n");
-        }
-        if !summary.pruned.is_empty() {
-            text += &format!(
-                "Pruned generations: {}.\n",
-                summary.pruned.iter().join(", ")
-            );
-        }
-        print_text(&text)?;
+    let fields = json!({
+        "generation": generation,
+        "shards": shards,
+        "total_bytes": summary.total_bytes,
+        "copied_bytes": summary.copied_bytes,
+        "pause_ms": pause_ms,
+        "pruned": summary.pruned,
+        "pruning_error": summary.pruning_error,
+    });
+
+    let mut text = format!(
+        "{} holds generation {generation} of cluster {}.\nIt has {}, of which {} were copied now.\n",
+        args.to.display(),
+        shards[0].cluster_id.escape_debug(),
+        format_bytes(summary.total_bytes),
+        format_bytes(summary.copied_bytes.min(summary.total_bytes)),
+    );
+    if shards.len() > 1 {
+        text += &format!("Responses were held for at most {pause_ms} ms.\n");
     }
-    Ok(Exit::AsExpected)
+    if !summary.pruned.is_empty() {
+        text += &format!(
+            "Pruned generations: {}.\n",
+            summary.pruned.iter().join(", ")
+        );
+    }
+    print_report(json, true, &fields, |_| text)
 }
 
 /// From now on, only their owner can read the files that this process creates. They hold records and credentials.

@@ -6,6 +6,7 @@ use fencepost_junit::{Case, Verdict};
 use fencepost_lockstep::{Deviation, Run};
 use fencepost_model::model::Kind;
 use fencepost_model::output::bold;
+use itertools::Itertools;
 use serde::Serialize;
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -235,22 +236,17 @@ pub(super) fn text(
 
 /// The crash points by kind of write. Each was tested before, during (torn) and after the write.
 fn of_kinds(run: &Run) -> String {
-    let mut by_kind: Vec<(&str, u64)> = Vec::new();
-    for row in &run.crash_points {
-        match by_kind.iter_mut().find(|(kind, _)| *kind == row.write) {
-            Some((_, count)) => *count += row.count,
-            None => by_kind.push((row.write, row.count)),
-        }
+    if run.crash_points.is_empty() {
+        return String::new();
     }
-    let kinds: Vec<String> = by_kind
-        .into_iter()
-        .map(|(kind, count)| format!("{count} {kind}"))
-        .collect();
-    if kinds.is_empty() {
-        String::new()
-    } else {
-        format!(" ({})", kinds.join(", "))
-    }
+    let mut kinds = run
+        .crash_points
+        .chunk_by(|a, b| a.write == b.write)
+        .map(|rows| {
+            let count: u64 = rows.iter().map(|row| row.count).sum();
+            format!("{count} {}", rows[0].write)
+        });
+    format!(" ({})", kinds.join(", "))
 }
 
 fn list(run: &Run, names: &[&str]) -> String {

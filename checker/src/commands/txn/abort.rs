@@ -4,7 +4,7 @@ use fencepost_admin::txn::{self, Abort, Outcome};
 use fencepost_client::Cluster;
 use fencepost_incident::evidence::printable;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::{print_json, print_text};
+use fencepost_model::output::print_report;
 use serde::Serialize;
 
 use crate::failure;
@@ -28,21 +28,16 @@ pub(super) fn run(cluster: &mut Cluster, id: &str, json: bool) -> Result<Exit, F
         Outcome::Aborted => failure::about(&format!("{shown} is still aborting"), &error),
         Outcome::NothingOpen | Outcome::Unknown => failure::about(&shown, &error),
     })?;
-    if json {
-        let report = Report {
-            transactional_id: id,
-            producer_id: producer.id,
-            producer_epoch: producer.epoch,
-            outcome,
-        };
-        print_json(true, &report)?;
-    } else {
+    let report = Report {
+        transactional_id: id,
+        producer_id: producer.id,
+        producer_epoch: producer.epoch,
+        outcome,
+    };
+    print_report(json, true, &report, |_| {
         let (epoch, outcome) = (producer.epoch, text(outcome));
-        print_text(&format!(
-            "Fenced the producer of {shown}; the epoch is now {epoch}.\n{outcome}\n"
-        ))?;
-    }
-    Ok(Exit::AsExpected)
+        format!("Fenced the producer of {shown}; the epoch is now {epoch}.\n{outcome}\n")
+    })
 }
 
 const fn text(outcome: Outcome) -> &'static str {
