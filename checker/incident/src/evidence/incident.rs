@@ -87,7 +87,7 @@ pub(super) enum Source {
     Recording,
     /// The partition's name is that of a directory, to which the file may have been copied.
     Segment,
-    /// As for a segment; also, it shows the state when a segment was rolled or the broker stopped.
+    /// The partition's name is that of a directory, and the state is that of a segment roll or a broker shutdown.
     Snapshot,
     /// A dump that omits a later batch, which may be the marker.
     BeforeGap,

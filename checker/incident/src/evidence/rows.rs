@@ -69,7 +69,7 @@ impl Row {
         self.0.get(column).map(String::as_str)
     }
 
-    /// The same as a number.
+    /// The integer in a column, if it has one.
     pub(super) fn number(&self, column: &str) -> Option<i64> {
         whole(self.text(column)?)
     }

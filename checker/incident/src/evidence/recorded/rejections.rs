@@ -3,9 +3,7 @@
 use super::named;
 use crate::evidence::incident::Rejection;
 use crate::evidence::summary::printable;
-use fencepost_conformance::recording::{
-    PartitionId, RecordedRequest, RecordedResponse, is_rejection,
-};
+use fencepost_conformance::recording::{RecordedRequest, RecordedResponse, is_rejection};
 use fencepost_spec::error_code::ErrorCode;
 
 /// The name of a request in query syntax.
@@ -50,28 +48,21 @@ pub(super) fn rejections(
         | RecordedRequest::TxnOffsetCommit { id, .. } => Some(id.as_str()),
         _ => None,
     };
-    let rejection = |place: Option<&PartitionId>, error: i16| {
-        let to = place.map(|at| format!(" to {}", printable(&named(at))));
-        let to = to.unwrap_or_default();
-        is_rejection(error).then(|| Rejection {
-            id: id.map(printable),
-            request: format!("{word}{to}"),
-            error: fencepost_client::ErrorCode(error),
-            exchange,
-        })
+    let rejection = |request: String, error: i16| Rejection {
+        id: id.map(printable),
+        request,
+        error: fencepost_client::ErrorCode(error),
+        exchange,
     };
-    match response {
-        RecordedResponse::Produce { written } => {
-            let written = written.iter();
-            written
-                .filter_map(|it| rejection(Some(&it.at), it.error))
-                .collect()
-        }
-        _ => errors(response)
-            .into_iter()
-            .filter_map(|it| rejection(None, it))
-            .collect(),
+    if let RecordedResponse::Produce { written } = response {
+        let rejected = written.iter().filter(|batch| is_rejection(batch.error));
+        return Vec::from_iter(rejected.map(|batch| {
+            let partition = printable(&named(&batch.at));
+            rejection(format!("{word} to {partition}"), batch.error)
+        }));
     }
+    let rejected = errors(response).into_iter().filter(|it| is_rejection(*it));
+    Vec::from_iter(rejected.map(|error| rejection(word.to_owned(), error)))
 }
 
 /// The coordinator reports fencing to older clients with a different error code (KIP-588); the model uses the newest versions.
@@ -85,9 +76,6 @@ pub(super) fn newest(word: &str, error: ErrorCode) -> ErrorCode {
 
 /// The error code, if it is a fatal one whose cause the model is searched for.
 pub(super) fn fatal_error(number: i16) -> Option<ErrorCode> {
-    let known = ErrorCode::ALL
-        .iter()
-        .find(|error| error.number() == number)?;
     let rendered = [
         ErrorCode::OutOfOrderSequenceNumber,
         ErrorCode::InvalidProducerEpoch,
@@ -95,5 +83,5 @@ pub(super) fn fatal_error(number: i16) -> Option<ErrorCode> {
         ErrorCode::InvalidProducerIdMapping,
         ErrorCode::ProducerFenced,
     ];
-    rendered.contains(known).then_some(*known)
+    rendered.into_iter().find(|error| error.number() == number)
 }

@@ -53,7 +53,7 @@ fn table(random: &mut Random) -> Vec<Vec<String>> {
     rows
 }
 
-/// As the tool prints it: each cell is padded to its column's width and followed by a tab.
+/// Formats a table as the tool does: each cell is padded to its column's width and followed by a tab.
 fn printed(rows: &[Vec<String>]) -> Vec<String> {
     let width = |column: usize| rows.iter().map(|row| row[column].len()).max().unwrap_or(0);
     let widths: Vec<usize> = (0..rows[0].len()).map(width).collect();
