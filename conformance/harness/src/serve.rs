@@ -45,7 +45,7 @@ impl Serve {
         Self::start_in(program, arguments, tempfile::tempdir()?)
     }
 
-    /// As [`Self::start`], on a prepared data directory.
+    /// Starts `program` on a prepared data directory.
     ///
     /// # Errors
     /// As [`Self::start`].
@@ -58,7 +58,7 @@ impl Serve {
         )
     }
 
-    /// As [`Self::start_in`], with this client address.
+    /// Starts `program` on a prepared data directory, with this client address.
     ///
     /// # Errors
     /// As [`Self::start`].
@@ -166,7 +166,7 @@ impl Serve {
         Ok(())
     }
 
-    /// The same, adding these arguments to this and later starts.
+    /// Restarts it on the same data and address, adding these arguments to this and later starts.
     ///
     /// # Errors
     /// As [`Self::start`].

@@ -22,7 +22,7 @@ pub fn poll_until(timeout: Duration, mut condition: impl FnMut() -> bool) -> boo
     poll(timeout, || condition().then_some(())).is_some()
 }
 
-/// As [`poll`], for tests.
+/// Repeats `attempt` until it returns a value, for tests.
 ///
 /// # Panics
 /// After the timeout, naming `what`.
@@ -34,7 +34,7 @@ pub fn wait_for<T>(what: &str, timeout: Duration, attempt: impl FnMut() -> Optio
     }
 }
 
-/// As [`poll_until`], for tests.
+/// Waits until `condition` is true, for tests.
 ///
 /// # Panics
 /// After the timeout, naming `what`.

@@ -49,7 +49,7 @@ impl Backoff {
         self.wait_at_most(Duration::MAX)
     }
 
-    /// As [`Self::wait`], if only `limit` is left of another timeout.
+    /// Sleeps until the next attempt, for at most `limit`. Returns false at once if that is zero or the timeout has passed.
     pub(crate) fn wait_at_most(&mut self, limit: Duration) -> bool {
         let elapsed = self.since.get_or_insert_with(Instant::now).elapsed();
         let remaining = self.timeout.saturating_sub(elapsed).min(limit);

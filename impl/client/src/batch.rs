@@ -47,7 +47,7 @@ impl Batch {
         self.encode_at(UNIX_EPOCH)
     }
 
-    /// The same with this timestamp.
+    /// The batch's bytes with this timestamp.
     #[doc(hidden)]
     #[must_use]
     pub fn encode_at(&self, time: SystemTime) -> Bytes {
@@ -195,7 +195,7 @@ pub fn read_batches(log: &Bytes) -> Result<Vec<BatchView>, WireError> {
     read_all(log, Tolerance::Nothing)
 }
 
-/// As [`read_batches`], but a compressed batch is returned without its records.
+/// Reads all complete batches from part of a log. A compressed batch is returned without its records.
 ///
 /// # Errors
 /// As [`read_batches`], compressed batches excepted.

@@ -243,7 +243,7 @@ impl Cluster {
         }
     }
 
-    /// As [`Self::on_leaders`], one partition at a time.
+    /// Sends one request for each partition to its leader, and retries after retriable errors.
     pub fn on_each_leader<T>(
         &mut self,
         partitions: Vec<TopicPartition>,

@@ -56,7 +56,7 @@ impl Connection {
         Self::connect(&address.into(), timeout)
     }
 
-    /// As [`Self::open`], under a client ID of the caller's choice. Kafka lets `__admin_client` write to internal topics.
+    /// Opens a connection under a client ID of the caller's choice. Kafka lets `__admin_client` write to internal topics.
     ///
     /// # Errors
     /// As [`Self::open`].
@@ -71,7 +71,7 @@ impl Connection {
         })
     }
 
-    /// As [`Self::open`], with the endpoint's TLS and SASL settings. An expiring session is renewed between requests.
+    /// Opens a connection with the endpoint's TLS and SASL settings. An expiring session is renewed between requests.
     ///
     /// # Errors
     /// As [`Self::open`]. A rejected certificate or credential has the kind [`std::io::ErrorKind::PermissionDenied`].
@@ -101,10 +101,10 @@ impl Connection {
         self.take::<R>(version)
     }
 
-    /// As [`Self::call`], in the version that [`Self::version`] selects.
+    /// Sends a request in the version that [`Self::version`] selects, and waits for its response.
     ///
     /// # Errors
-    /// As those two.
+    /// As [`Self::version`] and [`Self::call`].
     pub fn call_within<R: Request>(
         &mut self,
         versions: RangeInclusive<i16>,
@@ -113,8 +113,8 @@ impl Connection {
         self.call(self.version::<R>(versions)?, request)
     }
 
-    /// As [`Self::call`], for any API and version of the protocol crate. Only for a trusted broker: the lengths in the response
-    /// are not validated before they are allocated.
+    /// Sends a request of any API and version of the protocol crate, and waits for its response. Only for a trusted broker: the
+    /// lengths in the response are not validated before they are allocated.
     ///
     /// # Errors
     /// As [`Self::call`].
@@ -229,10 +229,10 @@ impl Connection {
         self.receive_up_to(frame, MAX_FRAME)
     }
 
-    /// As [`Self::receive`], with another limit on the frame's length.
+    /// Reads the response to the oldest request that has none yet, if its frame has at most `max_bytes`.
     ///
     /// # Errors
-    /// The same.
+    /// As [`Self::receive`].
     #[doc(hidden)]
     pub fn receive_up_to(&mut self, frame: Frame, max_bytes: usize) -> Result<Bytes, WireError> {
         let mut length = [0; 4];

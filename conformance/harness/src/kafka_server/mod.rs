@@ -147,7 +147,7 @@ impl KafkaServer {
         Self::start_with(None, config, COMMON, QUICK_START, "", &Ok)
     }
 
-    /// As [`Self::start`], with one more listener on node 1 for each security protocol, named after it. Returns their addresses.
+    /// Starts Kafka with one more listener on node 1 for each security protocol, named after it. Returns their addresses.
     ///
     /// Stores, users and the authorizer belong in `config.properties`. Kafka's own connections stay on PLAINTEXT.
     ///
@@ -174,7 +174,7 @@ impl KafkaServer {
         }
     }
 
-    /// As [`Self::start`], but every listener, including the controller's, advertises the address that `proxy` returns for it.
+    /// Starts Kafka so that every listener, including the controller's, advertises the address that `proxy` returns for it.
     /// Traffic between nodes then passes through the proxy, which [`Self::address`] bypasses.
     ///
     /// # Errors
@@ -186,7 +186,7 @@ impl KafkaServer {
         Self::start_with(None, config, COMMON, QUICK_START, "", &proxy)
     }
 
-    /// As [`Self::start`] with another release, such as `3.7.2`. Kafka 3 ignores the configured `transaction.version`.
+    /// Starts this release of Kafka, such as `3.7.2`. Kafka 3 ignores the configured `transaction.version`.
     ///
     /// # Errors
     /// As [`Self::start`].
@@ -202,7 +202,7 @@ impl KafkaServer {
         Self::start_one_node(properties, AS_RELEASED)
     }
 
-    /// As [`Self::start_as_released`], with JVM options for a short test.
+    /// One node with JVM options for a short test, and Kafka's default for each setting not given.
     ///
     /// # Errors
     /// As [`Self::start`].

@@ -182,7 +182,7 @@ impl<'a> Session<'a> {
         self.send_version(api, version, body)
     }
 
-    /// As `fuzz`, without a boundary value.
+    /// Sends the body to both brokers unchanged, in a version that both support.
     pub(super) fn send(&mut self, api: &'static str, body: Value) -> Step<Value> {
         let version = self.version(api);
         self.send_version(api, version, body)
@@ -201,7 +201,7 @@ impl<'a> Session<'a> {
         self.conclude(&original, kafka, fencepost)
     }
 
-    /// As `send_version`, from the unprivileged user.
+    /// Sends a request to both brokers as the unprivileged user.
     pub(super) fn send_as_user(
         &mut self,
         api: &'static str,

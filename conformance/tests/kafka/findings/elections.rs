@@ -86,7 +86,7 @@ fn unreplicated_begin(mut p: Client<'_>, fault: bool) -> String {
     p.produce(1)
 }
 
-/// As `violations::after_takeover`: a deposed leader of shard 0 is the partition's leader too, and receives the first batch.
+/// A deposed leader of shard 0 is the partition's leader too, and receives the first batch.
 pub(super) fn produce_at_deposed_leader(
     p: &mut Client<'_>,
     fault: bool,
@@ -105,7 +105,7 @@ pub(super) fn produce_at_deposed_leader(
     final_error(response.map(|response| response.error)).unwrap_or_else(|| p.produce(0))
 }
 
-/// As `violations::abort_during_completion`, with a leader of shard 0 that loses its quorum.
+/// The experiment `violations::abort_during_completion`, with a leader of shard 0 that loses its quorum.
 pub(super) fn abort_during_completion(mut p: Client<'_>, fault: bool) -> String {
     p.open_transaction();
     let markers = p.kafka.proxy.delay(Markers);

@@ -81,7 +81,7 @@ impl Proxy {
         relay::listen(move |client| drop(proxy.forward(&client, node, address)))
     }
 
-    /// The same for a Fencepost member.
+    /// Opens a loopback port that forwards to a Fencepost member.
     pub(super) fn listen_for_peers(&self, node: i32, address: SocketAddr) -> SocketAddr {
         let proxy = self.clone();
         relay::listen(move |peer| drop(proxy.forward_to_member(&peer, node, address))).unwrap()
@@ -93,7 +93,7 @@ impl Proxy {
         self.add_gate(traffic, None)
     }
 
-    /// The same for one node: the follower of Kafka's fetches, either end within a shard, and otherwise the receiver.
+    /// Delays `traffic` at one node: the follower of Kafka's fetches, either end within a shard, and otherwise the receiver.
     pub(super) fn delay_at(&self, traffic: Traffic, node: i32) -> Delay {
         println!("  proxy: delays {traffic:?} at broker {node}");
         self.add_gate(traffic, Some(node))

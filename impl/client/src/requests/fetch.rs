@@ -65,7 +65,7 @@ impl Connection {
         Ok(response)
     }
 
-    /// The same with a byte limit. Also returns the number of bytes fetched.
+    /// Fetch without a session or a wait: up to `max_bytes` from `offset`. Also returns the number of bytes fetched.
     ///
     /// # Errors
     /// As [`Connection::fetch`].

@@ -43,7 +43,7 @@ impl Connection {
         )
     }
 
-    /// The same with another protocol and session.
+    /// JoinGroup v5 with this protocol and session timeout.
     ///
     /// # Errors
     /// As [`Connection::call`].

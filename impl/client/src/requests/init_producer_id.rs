@@ -34,7 +34,7 @@ impl<'a> InitProducerId<'a> {
         }
     }
 
-    /// The same request with an expected producer ID and epoch (KIP-360).
+    /// Adds an expected producer ID and epoch (KIP-360).
     #[must_use]
     pub const fn expecting(mut self, expected: Producer) -> Self {
         self.expected = expected;

@@ -37,7 +37,7 @@ impl Connection {
         self.commit_offset(version, group_id, member, committed, "")
     }
 
-    /// The same with offset metadata.
+    /// OffsetCommit v7 of one offset with metadata.
     ///
     /// # Errors
     /// As [`Connection::call`].

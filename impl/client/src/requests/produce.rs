@@ -33,7 +33,7 @@ impl Connection {
         self.produce_bytes(version, id, partition, batch.encode())
     }
 
-    /// The same with the batch's bytes as they are.
+    /// Produce with acks=all, v3 to v12, of a batch that is already encoded.
     ///
     /// # Errors
     /// As [`Connection::produce`].

@@ -55,7 +55,7 @@ impl Session {
         }
     }
 
-    /// As [`Self::authenticate`], on a stream that has no request in flight.
+    /// Runs [`Self::authenticate`] on a stream that has no request in flight.
     pub(super) fn authenticate_on(&mut self, stream: &Stream) -> io::Result<()> {
         self.authenticate(|request| {
             stream.write_frame(request)?;
