@@ -114,24 +114,6 @@ fn in_parallel<T: Send>(
 mod tests {
     use super::*;
 
-    fn result(case: &Case, verdict: Verdict) -> CaseResult {
-        CaseResult {
-            id: case.id.to_owned(),
-            name: case.name.to_owned(),
-            level: case.level.name().to_owned(),
-            requirement: case.requirement.name().to_owned(),
-            source: case.source.to_owned(),
-            title: case.title.to_owned(),
-            verdict,
-            reason: String::new(),
-            seconds: 0.0,
-            steps: 0,
-            exchanges: Vec::new(),
-            left: Vec::new(),
-            reproduce: String::new(),
-        }
-    }
-
     #[test]
     fn results_are_in_order_and_disruptive_cases_run_alone() {
         let all = super::super::all();
@@ -146,7 +128,7 @@ mod tests {
             let is_right = !is_alone(&case) || beside == 0;
             running.fetch_sub(1, Ordering::SeqCst);
             let verdict = [Verdict::Fail, Verdict::Pass][usize::from(is_right)];
-            result(&case, verdict)
+            CaseResult::new(&case, verdict)
         };
         let mut reported = 0;
         let results = cases(all.clone(), pace, run_case, |_| reported += 1);
@@ -166,7 +148,12 @@ mod tests {
         };
         let bad = all[3].id;
         let verdict = |case: &Case| [Verdict::Pass, Verdict::Fail][usize::from(case.id == bad)];
-        let results = cases(all, pace, |case| result(&case, verdict(&case)), |_| {});
+        let results = cases(
+            all,
+            pace,
+            |case| CaseResult::new(&case, verdict(&case)),
+            |_| {},
+        );
         assert_eq!(results.last().map(|it| it.id.as_str()), Some(bad));
         assert_eq!(results.len(), 4);
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::case::Requirement;
+use super::case::{Case, Requirement};
 use super::context::Exchange;
 use super::guarantees::{GuaranteeResult, Status, Verdicts};
 use super::watchdog::{BROKER_GONE, GIVEN_UP, OUT_OF_TIME};
@@ -83,6 +83,25 @@ pub struct CaseResult {
 }
 
 impl CaseResult {
+    /// A result without a reason or any steps.
+    pub(super) fn new(case: &Case, verdict: Verdict) -> Self {
+        Self {
+            id: case.id.to_owned(),
+            name: case.name.to_owned(),
+            level: case.level.name().to_owned(),
+            requirement: case.requirement.name().to_owned(),
+            source: case.source.to_owned(),
+            title: case.title.to_owned(),
+            verdict,
+            reason: String::new(),
+            seconds: 0.0,
+            steps: 0,
+            exchanges: Vec::new(),
+            left: Vec::new(),
+            reproduce: String::new(),
+        }
+    }
+
     /// Whether the result is conclusive, or concerns only optional behaviour (MAY).
     #[must_use]
     pub fn is_settled(&self) -> bool {

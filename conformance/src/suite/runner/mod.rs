@@ -349,19 +349,13 @@ fn one(
         Verdict::Pass | Verdict::Skip | Verdict::UnexpectedPass => Vec::new(),
     };
     CaseResult {
-        id: case.id.to_owned(),
-        name: case.name.to_owned(),
-        level: case.level.name().to_owned(),
-        requirement: case.requirement.name().to_owned(),
-        source: case.source.to_owned(),
-        title: case.title.to_owned(),
-        verdict,
         reason,
         seconds: begun.elapsed().as_secs_f64(),
         steps,
         exchanges: kept,
         left: outcome.left,
         reproduce: reproduce(setting, &case),
+        ..CaseResult::new(&case, verdict)
     }
 }
 

@@ -41,20 +41,12 @@ fn a_skipped_or_inconclusive_case_is_not_a_failure() {
 
 #[test]
 fn an_inconclusive_must_or_should_case_keeps_the_run_from_passing() {
-    let case = |requirement: Requirement, verdict| CaseResult {
-        id: String::new(),
-        name: String::new(),
-        level: String::new(),
-        requirement: requirement.name().to_owned(),
-        source: String::new(),
-        title: String::new(),
-        verdict,
-        reason: String::new(),
-        seconds: 0.0,
-        steps: 0,
-        exchanges: Vec::new(),
-        left: Vec::new(),
-        reproduce: String::new(),
+    let case = |requirement, verdict| {
+        let case = Case {
+            requirement,
+            ..first(Level::Core)
+        };
+        CaseResult::new(&case, verdict)
     };
     assert!(!case(Requirement::Must, Verdict::Inconclusive).is_settled());
     assert!(!case(Requirement::Should, Verdict::Inconclusive).is_settled());

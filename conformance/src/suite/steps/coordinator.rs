@@ -62,15 +62,26 @@ pub(crate) fn init_timed(
         ..wire::InitProducerId::plain(&id).expecting(sent)
     };
     let observed = s.check(&request, &message, fenced_below(version, 4), |router| {
-        let response = router
-            .coordinator(CoordinatorKey::Transaction(&id))?
-            .init_producer_id(version, init)?;
-        Ok(Observed {
-            producer: response.producer,
-            ..Observed::error(response.error)
-        })
+        send_init(router, version, init)
     })?;
     Ok(adopted(s, &observed))
+}
+
+/// Sends InitProducerId to the coordinator of its transactional ID, or without one to any broker.
+fn send_init(
+    router: &mut wire::Router,
+    version: i16,
+    request: wire::InitProducerId<'_>,
+) -> Result<Observed, wire::WireError> {
+    let broker = match request.transactional_id {
+        Some(id) => router.coordinator(CoordinatorKey::Transaction(id))?,
+        None => router.any()?,
+    };
+    let response = broker.init_producer_id(version, request)?;
+    Ok(Observed {
+        producer: response.producer,
+        ..Observed::error(response.error)
+    })
 }
 
 /// The default request for the active ID.
@@ -102,13 +113,7 @@ pub(crate) fn init_idempotent(s: &mut TestContext) -> Result<Identity, Stop> {
         request,
         &message,
         |error| error,
-        |router| {
-            let response = router.any()?.init_producer_id(2, plain)?;
-            Ok(Observed {
-                producer: response.producer,
-                ..Observed::error(response.error)
-            })
-        },
+        |router| send_init(router, 2, plain),
     )?;
     match s.oracle.named(observed.producer.id) {
         Some(id) => Ok(Identity::new(id, ProducerEpoch(observed.producer.epoch))),
@@ -142,14 +147,9 @@ pub(crate) fn init_two_phase(
         &message,
         |error| error,
         |router| {
-            let response = router
-                .coordinator(CoordinatorKey::Transaction(&id))?
-                .init_producer_id(6, flags)?;
-            lacking = lacks_two_phase(response.error, is_managed);
-            Ok(Observed {
-                producer: response.producer,
-                ..Observed::error(response.error)
-            })
+            let observed = send_init(router, 6, flags)?;
+            lacking = lacks_two_phase(observed.error, is_managed);
+            Ok(observed)
         },
     );
     if let Some(reason) = lacking {
@@ -176,15 +176,7 @@ pub(crate) fn init_with_timeout(s: &mut TestContext, timeout_ms: i32) -> Outcome
         &request,
         &message,
         |error| error,
-        |router| {
-            let response = router
-                .coordinator(CoordinatorKey::Transaction(&id))?
-                .init_producer_id(version, plain)?;
-            Ok(Observed {
-                producer: response.producer,
-                ..Observed::error(response.error)
-            })
-        },
+        |router| send_init(router, version, plain),
     )?;
     adopted(s, &observed);
     Ok(())

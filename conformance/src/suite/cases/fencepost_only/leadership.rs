@@ -10,6 +10,14 @@ use crate::suite::steps::{
     unmodelled::{self, Api},
 };
 
+const COORDINATOR_APIS: [Api; 5] = [
+    Api::Init,
+    Api::Add,
+    Api::AddOffsets,
+    Api::End,
+    Api::Describe,
+];
+
 pub(super) const CASES: &[Case] = &[
     fencepost_case(
         "lead/01",
@@ -26,13 +34,7 @@ pub(super) const CASES: &[Case] = &[
             s.faults.apply(FaultCommand::ResignLate)?;
             compare::transaction(s)?;
             s.faults.apply(FaultCommand::Resign)?;
-            for api in [
-                Api::Init,
-                Api::Add,
-                Api::AddOffsets,
-                Api::End,
-                Api::Describe,
-            ] {
+            for api in COORDINATOR_APIS {
                 unmodelled::expect_error(s, api, "NOT_COORDINATOR")?;
             }
             broker::restart(s, false)?;
@@ -52,13 +54,7 @@ pub(super) const CASES: &[Case] = &[
             s.faults.apply(FaultCommand::Unload)?;
             // A load for the previous epoch is ignored.
             s.faults.apply(FaultCommand::LoadLate)?;
-            for api in [
-                Api::Init,
-                Api::Add,
-                Api::AddOffsets,
-                Api::End,
-                Api::Describe,
-            ] {
+            for api in COORDINATOR_APIS {
                 unmodelled::expect_error(s, api, "COORDINATOR_LOAD_IN_PROGRESS")?;
             }
             unmodelled::expect_error(s, Api::Stage(1), "COORDINATOR_NOT_AVAILABLE")?;
