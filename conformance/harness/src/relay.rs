@@ -25,7 +25,7 @@ pub fn accept(listener: TcpListener, serve: impl Fn(TcpStream) + Send + Sync + '
     spawn_acceptor(listener, || false, serve);
 }
 
-/// As [`accept`], but closes the listener once `is_stopped` returns true. Open connections continue.
+/// Serves each connection on its own thread, and closes the listener once `is_stopped` returns true. Open connections continue.
 ///
 /// # Errors
 /// If the listener cannot be made non-blocking.
@@ -120,4 +120,22 @@ pub fn read_frame(mut from: impl Read) -> io::Result<Vec<u8>> {
 pub fn write_frame(mut to: impl Write, frame: &[u8]) -> io::Result<()> {
     let length = u32::try_from(frame.len()).map_err(io::Error::other)?;
     to.write_all(&[&length.to_be_bytes(), frame].concat())
+}
+
+/// Replaces the broker's address with the proxy's in a response, such as that of Metadata. Both must have the same host.
+pub fn advertise(response: &mut [u8], broker: SocketAddr, proxy: SocketAddr) {
+    let [old, new] = [broker, proxy].map(|address| {
+        let port = i32::from(address.port()).to_be_bytes();
+        [address.ip().to_string().as_bytes(), &port].concat()
+    });
+    replace(response, &old, &new);
+}
+
+/// Replaces each occurrence of `old` with `new`, which has the same length.
+pub fn replace(frame: &mut [u8], old: &[u8], new: &[u8]) {
+    for at in 0..frame.len().saturating_sub(old.len() - 1) {
+        if frame[at..].starts_with(old) {
+            frame[at..at + new.len()].copy_from_slice(new);
+        }
+    }
 }

@@ -14,3 +14,5 @@ mod neighbour;
 mod report;
 #[path = "../shared/tape.rs"]
 mod tape;
+#[path = "../shared/traffic.rs"]
+mod traffic;

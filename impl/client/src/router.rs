@@ -206,6 +206,18 @@ impl Router {
         self.at(address)
     }
 
+    /// Whether this coordinator also leads the partition, so that their requests share a connection.
+    pub fn leads(
+        &mut self,
+        coordinator: CoordinatorKey<'_>,
+        partition: &TopicPartition,
+    ) -> Result<bool, WireError> {
+        self.coordinator(coordinator)?;
+        let address = self.last.clone();
+        self.leader(partition)?;
+        Ok(self.last == address)
+    }
+
     /// Keeps a partition's cached leader across resets, for requests after Metadata has stopped listing the partition.
     pub fn pin_leader(&mut self, partition: &TopicPartition) {
         if let Some(address) = self.leaders.get(partition) {

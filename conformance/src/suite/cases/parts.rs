@@ -1,5 +1,7 @@
 //! AddPartitionsToTxn and AddOffsetsToTxn.
 
+use kafka_protocol::messages::ApiKey;
+
 use super::*;
 use crate::suite::context::Outcome;
 use crate::suite::context::{Abort, Commit, TestContext};
@@ -46,7 +48,12 @@ fn client(s: &mut TestContext, epoch: i16) -> Outcome {
 }
 
 fn broker(s: &mut TestContext, epoch: i16) -> Outcome {
-    coordinator::add_by_broker(s, 4, who(s, epoch))
+    // @platformatic/kafka sends v5, although it is meant for brokers.
+    let version = s
+        .features
+        .supported(ApiKey::AddPartitionsToTxn, 4..=5)
+        .pop();
+    coordinator::add_by_broker(s, version.unwrap_or(4), who(s, epoch))
 }
 
 fn verify(s: &mut TestContext, epoch: i16) -> Outcome {

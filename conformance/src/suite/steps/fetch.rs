@@ -8,8 +8,12 @@ use fencepost_client::{ErrorCode, PartitionLeader, TopicPartition, WireError};
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use kafka_protocol::messages::offset_for_leader_epoch_request::{
+    OffsetForLeaderPartition, OffsetForLeaderTopic,
+};
 use kafka_protocol::messages::{
-    ApiKey, FetchRequest, FetchResponse, ListOffsetsRequest, ListOffsetsResponse, TopicName,
+    ApiKey, FetchRequest, FetchResponse, ListOffsetsRequest, ListOffsetsResponse,
+    OffsetForLeaderEpochRequest, TopicName,
 };
 
 use super::partition_log::PartitionLog;
@@ -23,6 +27,8 @@ pub(crate) const MAX_TIMESTAMP: i64 = -3;
 const FIRST_MAX_TIMESTAMP_VERSION: i16 = 7;
 /// The first version of ListOffsets that has a timeout.
 const FIRST_TIMEOUT_VERSION: i16 = 10;
+/// The first version of Fetch with the epoch of the consumer's last batch (KIP-595).
+const FIRST_LAST_EPOCH_VERSION: i16 = 12;
 /// The first version of Fetch that identifies topics by ID (KIP-516).
 const FIRST_TOPIC_ID_VERSION: i16 = 13;
 const MAX_BYTES: i32 = 1 << 20;
@@ -55,8 +61,38 @@ pub(crate) fn from_every_offset(s: &mut TestContext) -> Outcome {
                 }
             }
         }
-        Ok(())
+        expect_no_truncation(s, &log)
     })
+}
+
+/// A consumer that resumes from a committed offset asks where its leader epoch ends, and rewinds to a lower offset (KIP-320).
+fn expect_no_truncation(s: &mut TestContext, log: &PartitionLog) -> Outcome {
+    const VERSION: i16 = 4;
+    let partition = s.topics.partition();
+    let epoch = leader(s, &partition)?.leader_epoch;
+    if epoch < 0 || !s.features.supports(ApiKey::OffsetForLeaderEpoch, VERSION) {
+        return Ok(());
+    }
+    let wanted = OffsetForLeaderPartition::default()
+        .with_partition(partition.partition)
+        .with_current_leader_epoch(epoch)
+        .with_leader_epoch(epoch);
+    let topic = OffsetForLeaderTopic::default()
+        .with_topic(topic_name(s))
+        .with_partitions(vec![wanted]);
+    let request = OffsetForLeaderEpochRequest::default()
+        .with_replica_id((-1).into())
+        .with_topics(vec![topic]);
+    let (error, ends) = s.retry(|router| {
+        let topics = router.leader(&partition)?.call(VERSION, &request)?.topics;
+        let results = Vec::from_iter(topics.iter().flat_map(|topic| &topic.partitions));
+        let error = first_error(results.iter().map(|result| result.error_code));
+        let ends = Vec::from_iter(results.iter().map(|result| result.end_offset));
+        Ok((error, ends))
+    })?;
+    let text = format!("OffsetForLeaderEpoch v{VERSION} of the current epoch");
+    let expected = format!("NONE [{}]", log.end);
+    s.expect(&text, &format!("{error} {ends:?}"), &[&expected], "KIP-320")
 }
 
 fn expect_log(
@@ -83,16 +119,25 @@ fn expect_log(
 
 /// A `read_committed` Fetch of the active partition from offset 0, which does not wait.
 fn request(s: &mut TestContext, version: i16) -> Result<FetchRequest, Stop> {
-    let partition = FetchPartition::default()
+    let epoch = leader(s, &s.topics.partition())?.leader_epoch;
+    let mut request = FetchRequest::default();
+    let mut partition = FetchPartition::default()
         .with_partition(s.topics.index().into())
-        .with_current_leader_epoch(leader(s, &s.topics.partition())?.leader_epoch)
+        .with_current_leader_epoch(epoch)
         .with_partition_max_bytes(MAX_BYTES);
+    if version >= FIRST_LAST_EPOCH_VERSION {
+        partition.last_fetched_epoch = epoch;
+    } else {
+        // kafka-go and sarama send these instead of the defaults, and Kafka ignores both.
+        request.session_id = -1;
+        partition.log_start_offset = 0;
+    }
     let mut topic = FetchTopic::default().with_partitions(vec![partition]);
     match version {
         ..FIRST_TOPIC_ID_VERSION => topic.topic = topic_name(s),
         FIRST_TOPIC_ID_VERSION.. => topic.topic_id = group::topic_id(s)?,
     }
-    Ok(FetchRequest::default()
+    Ok(request
         .with_max_bytes(MAX_BYTES)
         .with_isolation_level(ReadCommitted.code())
         .with_topics(vec![topic]))

@@ -29,6 +29,7 @@ const LARGE_BYTES: usize = 40 << 10;
 const HEADER: usize = 61;
 /// The length counts the bytes after it.
 const LENGTH: Range<usize> = 8..12;
+const LEADER_EPOCH: Range<usize> = 12..16;
 /// The CRC covers the bytes after it.
 const CRC: Range<usize> = 17..21;
 /// The low byte of the attributes, and two of its fields.
@@ -75,7 +76,12 @@ impl Batch {
         encoder.write_all(&plain[HEADER..])?;
         encoder.finish()?;
         let attributes = plain[ATTRIBUTES] | self.codec as u8;
-        Ok(rewrite(&plain, attributes, &records))
+        let mut batch = rewrite(&plain, attributes, &records);
+        // The broker assigns the leader epoch. Kafka's producer sends -1, and most others send 0.
+        if self.values.start.is_multiple_of(2) {
+            batch[LEADER_EPOCH].fill(0);
+        }
+        Ok(batch.into())
     }
 }
 
@@ -126,7 +132,7 @@ pub(super) fn decode(mut log: Bytes) -> Result<Vec<BatchView>, WireError> {
             .read_to_end(&mut records)?;
         // The shared reader handles no compression, and would require a whole control record. It gets a plain data batch.
         let plain = rewrite(&batch, batch[ATTRIBUTES] & !(CODEC | CONTROL), &records);
-        for mut view in wire::read_batches(&plain)? {
+        for mut view in wire::read_batches(&plain.into())? {
             if is_control {
                 let key = view.records.drain(..).find_map(|record| record.key);
                 view.control = key.map(|key| ControlRecord {
@@ -141,12 +147,12 @@ pub(super) fn decode(mut log: Bytes) -> Result<Vec<BatchView>, WireError> {
 }
 
 /// Copies a batch with other attributes and records, and corrects its length and CRC.
-fn rewrite(batch: &[u8], attributes: u8, records: &[u8]) -> Bytes {
+fn rewrite(batch: &[u8], attributes: u8, records: &[u8]) -> Vec<u8> {
     let mut batch = [&batch[..HEADER], records].concat();
     let length = (batch.len() - LENGTH.end) as u32;
     batch[LENGTH].copy_from_slice(&length.to_be_bytes());
     batch[ATTRIBUTES] = attributes;
     let crc = crc32c::crc32c(&batch[CRC.end..]);
     batch[CRC].copy_from_slice(&crc.to_be_bytes());
-    batch.into()
+    batch
 }

@@ -14,9 +14,12 @@ use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::{ApiKey, MetadataRequest, TopicName};
 use uuid::Uuid;
 
+use super::additions::Addition;
 use super::batches::CODECS;
 use super::history::{Entry, FIRST_ORDINARY_VALUE, Fact, History, PARTITIONS, Subject};
-use crate::suite::context::{MAX_DISCONNECTS, Stop, TestContext, is_busy, is_one_of, is_retriable};
+use crate::suite::context::{
+    MAX_DISCONNECTS, Outcome, Stop, TestContext, is_busy, is_one_of, is_retriable,
+};
 use crate::suite::steps::setup;
 
 /// A producer recovers by an epoch bump or an abort.
@@ -110,6 +113,8 @@ pub(super) struct Client<'a> {
     pub valid_until: Option<Instant>,
     pub random: Random,
     pub router: Router,
+    /// These accompany the next Produce request to their coordinator, or wait for [`Self::complete_additions`].
+    pub additions: Vec<Addition>,
     /// The broker ID of each partition's leader, once it has been looked up.
     leaders: BTreeMap<usize, i32>,
     /// The topics' IDs, as far as the broker has reported them.
@@ -125,6 +130,7 @@ impl<'a> Client<'a> {
             valid_until: None,
             random: Random::new(Random::new(run.seed).number() ^ u64::from(number)),
             router: s.router.fork(s.router.timeout()),
+            additions: Vec::new(),
             leaders: BTreeMap::new(),
             topic_ids: BTreeMap::new(),
         }
@@ -206,6 +212,44 @@ impl<'a> Client<'a> {
             if !topic.topic_id.is_nil() {
                 self.topic_ids.insert(name, topic.topic_id);
             }
+        }
+        Ok(())
+    }
+
+    /// Sends each addition once, without waiting for the previous responses, and completes them. They must have one coordinator.
+    pub(super) fn pipeline_additions(&mut self) -> Outcome {
+        let mut additions = std::mem::take(&mut self.additions);
+        let Some(api) = additions.first().map(Addition::api) else {
+            return Ok(());
+        };
+        self.retry(api, |client| {
+            if !additions[0].is_sent() {
+                let broker = client.router.coordinator(additions[0].coordinator())?;
+                additions.iter_mut().try_for_each(|it| it.put(broker))?;
+                for addition in &mut additions {
+                    addition.take(broker)?;
+                }
+            }
+            Ok(ErrorCode::NONE)
+        })?;
+        self.additions = additions;
+        self.complete_additions()
+    }
+
+    /// Sends the additions that are not acknowledged yet, one at a time. To repeat the others would repair a lost one.
+    pub(super) fn complete_additions(&mut self) -> Outcome {
+        for mut addition in std::mem::take(&mut self.additions) {
+            let api = addition.api();
+            match addition.error {
+                Some(ErrorCode::NONE) => continue,
+                Some(error) if !is_retriable(error) => return Err(self.rejected(api, error)),
+                Some(_) | None => {}
+            }
+            self.retry(api, |client| {
+                let broker = client.router.coordinator(addition.coordinator())?;
+                addition.put(broker)?;
+                addition.take(broker)
+            })?;
         }
         Ok(())
     }

@@ -160,7 +160,7 @@ impl Consumer {
         for mut partitions in client.by_leader(0..PARTITIONS)? {
             // Applications pause partitions, which removes them from the session.
             if !is_idle && client.random.chance(20) {
-                partitions.truncate(partitions.len().div_ceil(2));
+                partitions.truncate(1 + client.random.below(partitions.len() as u64) as usize);
             }
             let wanted = |index: &usize| (*index, (self.positions[*index].offset, max_bytes));
             let wanted = BTreeMap::from_iter(partitions.iter().map(wanted));

@@ -3,6 +3,7 @@
 //!
 //! The seed determines what each producer sends. How the clients interleave depends on the broker.
 
+mod additions;
 mod batches;
 mod client;
 mod consumer;

@@ -8,6 +8,7 @@ use kafka_protocol::messages::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
 
+use super::additions::{Addition, Request};
 use super::client::{BACKOFF, Client};
 use super::history::{Fact, PARTITIONS, Subject};
 use crate::suite::context::{Outcome, Stop, first_error};
@@ -29,22 +30,29 @@ fn details(offset: i64) -> (i32, Option<String>) {
     }
 }
 
-/// Adds a new offset for each of the partitions to the transaction, for every group.
-pub(super) fn commit(
+/// Queues the AddOffsetsToTxn request of every group.
+pub(super) fn add_groups(client: &mut Client<'_>, (id, producer): (&str, Producer)) {
+    for name in &client.run.groups {
+        let mut request = messages::AddOffsetsToTxnRequest::default();
+        request.transactional_id.0 = id.to_owned().into();
+        request.group_id.0 = name.clone().into();
+        request.producer_id.0 = producer.id;
+        request.producer_epoch = producer.epoch;
+        client
+            .additions
+            .push(Addition::new(Request::Group(request)));
+    }
+}
+
+/// Queues a TxnOffsetCommit request for every group, with a new offset for each of the partitions.
+pub(super) fn add_offsets(
     client: &mut Client<'_>,
     (id, producer): (&str, Producer),
     is_tv2: bool,
     partitions: &[usize],
-) -> Outcome {
+) {
     let run = client.run;
     for (group, name) in run.groups.iter().enumerate() {
-        if !is_tv2 {
-            client.retry("AddOffsetsToTxn", |client| {
-                let coordinator = client.router.coordinator(CoordinatorKey::Transaction(id))?;
-                let version = coordinator.version::<messages::AddOffsetsToTxnRequest>(0..=3)?;
-                coordinator.add_offsets_to_txn(version, id, producer, name)
-            })?;
-        }
         let mut request = messages::TxnOffsetCommitRequest::default();
         request.transactional_id.0 = id.to_owned().into();
         request.group_id.0 = name.clone().into();
@@ -78,17 +86,9 @@ pub(super) fn commit(
             true => 5..=5,
             false => LEADER_EPOCH_VERSION..=4,
         };
-        client.retry("TxnOffsetCommit", |client| {
-            let coordinator = client.router.coordinator(CoordinatorKey::Group(name))?;
-            let response = coordinator.call_within(versions.clone(), &request)?;
-            let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
-            Ok(first_error(
-                partitions.map(|partition| partition.error_code),
-            ))
-        })?;
+        let request = Request::Offsets(request, versions);
+        client.additions.push(Addition::new(request));
     }
-    // A consumer that starts now must not see the pending offsets.
-    fetch(client).map(drop)
 }
 
 /// Fetches until a producer's own offsets are stable, so that the next transaction does not hide a lost one.
@@ -149,7 +149,7 @@ pub(super) fn await_stable(client: &mut Client<'_>) -> Outcome {
 }
 
 /// Records the stable offsets of every group and partition, and returns those that have none.
-fn fetch(client: &mut Client<'_>) -> Result<Vec<(usize, usize)>, Stop> {
+pub(super) fn fetch(client: &mut Client<'_>) -> Result<Vec<(usize, usize)>, Stop> {
     let run = client.run;
     let mut unstable = Vec::new();
     for group in 0..run.groups.len() {

@@ -182,13 +182,14 @@ fn record_rejected(
     rejected
 }
 
-/// Sends one leader all the requests, and then reads their responses. Returns the results up to the first failure, and that failure.
+/// Sends one leader all the requests, between the client's new additions that it coordinates, and then reads the responses. Returns
+/// the results up to the first failure, and that failure.
 fn exchange(
     client: &mut Client<'_>,
     sender: Sender<'_>,
     requests: &[Request],
 ) -> (Vec<Results>, Result<(), WireError>) {
-    let mut results = Vec::new();
+    let mut responses = Vec::new();
     let mut run = || {
         let Some(first) = requests.first().and_then(|request| request.keys().next()) else {
             return Ok(());
@@ -209,20 +210,32 @@ fn exchange(
             .iter()
             .map(|request| encode(client, sender, version, request));
         let encoded = encoded.collect::<Result<Vec<_>, _>>()?;
-        for request in &encoded {
-            client.router.leader(partition)?.put(version, request)?;
+        let mut additions = Vec::new();
+        for addition in &mut client.additions {
+            if !addition.is_sent() && client.router.leads(addition.coordinator(), partition)? {
+                additions.push(addition);
+            }
+        }
+        let half = additions.len() / 2;
+        let (before, after) = additions.split_at_mut(half);
+        let leader = client.router.leader(partition)?;
+        before.iter_mut().try_for_each(|it| it.put(leader))?;
+        encoded.iter().try_for_each(|it| leader.put(version, it))?;
+        after.iter_mut().try_for_each(|it| it.put(leader))?;
+        for addition in before {
+            addition.take(leader)?;
         }
         for _ in &encoded {
-            let response = client
-                .router
-                .leader(partition)?
-                .take::<ProduceRequest>(version)?;
-            results.push(decode(client, response));
+            responses.push(leader.take::<ProduceRequest>(version)?);
+        }
+        for addition in after {
+            addition.take(leader)?;
         }
         Ok(())
     };
     let failure = run();
-    (results, failure)
+    let results = responses.into_iter().map(|it| decode(client, it));
+    (results.collect(), failure)
 }
 
 fn encode(

@@ -133,7 +133,7 @@ fn a_broker_that_stops_between_two_cases_is_not_cleared() {
 fn a_missing_transaction_api_is_reported() {
     let without: Change = |_, answer| {
         // In ApiVersions, replace EndTxn v0 to v5 with an unknown API key.
-        proxy::replace(answer, &[0, 26, 0, 0, 0, 5], &[3, 231, 0, 0, 0, 5]);
+        fencepost_harness::relay::replace(answer, &[0, 26, 0, 0, 0, 5], &[3, 231, 0, 0, 0, 5]);
         true
     };
     let timeout = Options::default().timeout;

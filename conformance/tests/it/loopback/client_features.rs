@@ -1,7 +1,6 @@
 //! Bugs that only an ordinary feature of real clients reveals. Most imitate a published bug of another broker.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Mutex;
 use std::thread::{scope, sleep};
 use std::time::{Duration, Instant};
 
@@ -26,7 +25,7 @@ enum Effect {
 use Effect::{Breaks, Differs};
 
 /// Each with the case that must find it.
-const BUGS: [(&str, Effect, Layer); 19] = [
+const BUGS: [(&str, Effect, Layer); 21] = [
     ("fetch/01", Differs("the aborted transactions"), |hop| {
         // Redpanda 18852: read_uncommitted gets the list of aborted transactions.
         hop.on::<FetchRequest>(|request, send| {
@@ -110,9 +109,8 @@ const BUGS: [(&str, Effect, Layer); 19] = [
     ),
     ("topic/03", Differs("OUT_OF_ORDER_SEQUENCE_NUMBER"), |hop| {
         // kfake 3825bbc1: sequence numbers survive the deletion of a topic.
-        static HAS_DELETED: Mutex<bool> = Mutex::new(false);
-        hop.before::<DeleteTopicsRequest>(|_| *HAS_DELETED.lock().unwrap() = true);
-        hop.on::<ProduceRequest>(|request, send| match *HAS_DELETED.lock().unwrap() {
+        hop.before::<DeleteTopicsRequest>(|_| *hop.state() = true);
+        hop.on::<ProduceRequest>(|request, send| match *hop.state() {
             true => rejection(&request, OutOfOrderSequenceNumber),
             false => send(&request),
         });
@@ -150,6 +148,19 @@ const BUGS: [(&str, Effect, Layer); 19] = [
             });
         },
     ),
+    ("workload", Breaks(Offsets), |hop| {
+        // A connection's requests are handled concurrently, and a Produce request overwrites the transaction's new offsets.
+        hop.on::<TxnOffsetCommitRequest>(|request, send| match hop.is_pipelined() {
+            true => TxnOffsetCommitResponse::default(),
+            false => send(&request),
+        });
+    }),
+    ("fetch/01", Differs("OffsetForLeaderEpoch"), |hop| {
+        // The end of a leader epoch leaves out the last batch.
+        hop.after::<OffsetForLeaderEpochRequest>(|_, response| {
+            response.topics[0].partitions[0].end_offset -= 1;
+        });
+    }),
     (
         "workload",
         Differs("fails with INVALID_PRODUCER_EPOCH"),
@@ -175,9 +186,8 @@ fn make_anonymous(request: &mut TxnOffsetCommitRequest) {
 
 /// KoP 1388: a transaction is never completed once one of its topics has been deleted.
 fn deleted_topic_stalls_markers(hop: &Hop<'_>) {
-    static HAS_DELETED: Mutex<bool> = Mutex::new(false);
-    hop.before::<DeleteTopicsRequest>(|_| *HAS_DELETED.lock().unwrap() = true);
-    hop.on::<EndTxnRequest>(|request, send| match *HAS_DELETED.lock().unwrap() {
+    hop.before::<DeleteTopicsRequest>(|_| *hop.state() = true);
+    hop.on::<EndTxnRequest>(|request, send| match *hop.state() {
         true => EndTxnResponse::default(),
         false => send(&request),
     });
@@ -185,19 +195,16 @@ fn deleted_topic_stalls_markers(hop: &Hop<'_>) {
 
 /// A producer is fenced one transaction timeout after its InitProducerId, whenever its transaction began.
 fn timeout_counts_from_init(hop: &Hop<'_>) {
-    static DEADLINES: Mutex<BTreeMap<TransactionalId, Instant>> = Mutex::new(BTreeMap::new());
+    let deadlines = || hop.state::<BTreeMap<TransactionalId, Instant>>();
     hop.after::<InitProducerIdRequest>(|request, _| {
         let deadline =
             Instant::now() + Duration::from_millis(request.transaction_timeout_ms as u64);
         let id = request.transactional_id.clone();
-        DEADLINES
-            .lock()
-            .unwrap()
-            .extend(id.map(|id| (id, deadline)));
+        deadlines().extend(id.map(|id| (id, deadline)));
     });
     hop.on::<ProduceRequest>(|request, send| {
         let id = request.transactional_id.clone().unwrap_or_default();
-        let deadline = DEADLINES.lock().unwrap().get(&id).copied();
+        let deadline = deadlines().get(&id).copied();
         match deadline {
             Some(deadline) if deadline < Instant::now() => {
                 rejection(&request, InvalidProducerEpoch)
@@ -209,20 +216,20 @@ fn timeout_counts_from_init(hop: &Hop<'_>) {
 
 /// Redpanda 18324: a transaction blocks its partitions once it has added them, and only its first batch starts its timeout.
 fn empty_transactions_never_expire(hop: &Hop<'_>) {
-    static EMPTY: Mutex<BTreeSet<TransactionalId>> = Mutex::new(BTreeSet::new());
+    let empty = || hop.state::<BTreeSet<TransactionalId>>();
     hop.before::<AddPartitionsToTxnRequest>(|request| {
         let id = request.v3_and_below_transactional_id.clone();
-        EMPTY.lock().unwrap().insert(id);
+        empty().insert(id);
     });
     hop.before::<ProduceRequest>(|request| {
         let id = request.transactional_id.clone().unwrap_or_default();
-        EMPTY.lock().unwrap().remove(&id);
+        empty().remove(&id);
     });
     hop.before::<EndTxnRequest>(|request| {
-        EMPTY.lock().unwrap().remove(&request.transactional_id);
+        empty().remove(&request.transactional_id);
     });
     hop.after::<FetchRequest>(|request, response| {
-        if !EMPTY.lock().unwrap().is_empty() {
+        if !empty().is_empty() {
             fetched(response).for_each(|data| hold_back(request, data, 0));
         }
     });
@@ -230,19 +237,19 @@ fn empty_transactions_never_expire(hop: &Hop<'_>) {
 
 /// Only a batch starts a transaction's timeout, so the offsets of a producer that has never written one stay pending.
 fn offsets_without_records_never_expire(hop: &Hop<'_>) {
-    static WRITERS: Mutex<BTreeSet<TransactionalId>> = Mutex::new(BTreeSet::new());
-    static IS_STUCK: Mutex<bool> = Mutex::new(false);
-    hop.before::<ProduceRequest>(|request| {
-        WRITERS
-            .lock()
-            .unwrap()
-            .extend(request.transactional_id.clone())
-    });
+    #[derive(Default)]
+    struct Seen {
+        writers: BTreeSet<TransactionalId>,
+        is_stuck: bool,
+    }
+    let seen = || hop.state::<Seen>();
+    hop.before::<ProduceRequest>(|request| seen().writers.extend(request.transactional_id.clone()));
     hop.before::<TxnOffsetCommitRequest>(|request| {
-        *IS_STUCK.lock().unwrap() |= !WRITERS.lock().unwrap().contains(&request.transactional_id);
+        let mut seen = seen();
+        seen.is_stuck |= !seen.writers.contains(&request.transactional_id);
     });
     hop.after::<OffsetFetchRequest>(|_, response| {
-        if !*IS_STUCK.lock().unwrap() {
+        if !seen().is_stuck {
             return;
         }
         for topic in &mut response.topics {

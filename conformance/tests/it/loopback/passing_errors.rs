@@ -1,8 +1,6 @@
 //! Behaviour that clients recover from by retrying or waiting fails no case. The same behaviour does if it never passes.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
-use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 
 use bytes::Buf;
@@ -95,17 +93,14 @@ pub(super) fn rejection(request: &ProduceRequest, error: ResponseError) -> Produ
 }
 
 fn new_topics_are_unknown(hop: &Hop<'_>) {
-    static CREATED: Mutex<BTreeMap<TopicName, Instant>> = Mutex::new(BTreeMap::new());
+    let created = || hop.state::<BTreeMap<TopicName, Instant>>();
     let is_new = |name: &TopicName| {
-        let created = CREATED.lock().unwrap().get(name).copied();
-        created.is_some_and(|time| time.elapsed() < NEW_TOPIC_DELAY)
+        let time = created().get(name).copied();
+        time.is_some_and(|time| time.elapsed() < NEW_TOPIC_DELAY)
     };
     hop.after::<CreateTopicsRequest>(|request, _| {
         let names = request.topics.iter().map(|topic| topic.name.clone());
-        CREATED
-            .lock()
-            .unwrap()
-            .extend(names.map(|name| (name, Instant::now())));
+        created().extend(names.map(|name| (name, Instant::now())));
     });
     hop.on::<ProduceRequest>(|request, send| {
         if request.topic_data.iter().any(|topic| is_new(&topic.name)) {
@@ -152,7 +147,7 @@ fn coordinator_fails(hop: &Hop<'_>) {
 /// Fetch shows a last stable offset only some time after the first Fetch that could have shown it.
 fn stable_offset_lags(hop: &Hop<'_>) {
     /// When each last stable offset was first seen, by topic name or ID and partition.
-    static SEEN: Mutex<BTreeMap<String, BTreeMap<i64, Instant>>> = Mutex::new(BTreeMap::new());
+    type Seen = BTreeMap<String, BTreeMap<i64, Instant>>;
     hop.after::<FetchRequest>(|request, response| {
         for topic in &mut response.responses {
             for data in topic
@@ -164,7 +159,7 @@ fn stable_offset_lags(hop: &Hop<'_>) {
                     "{:?} {} {}",
                     topic.topic, topic.topic_id, data.partition_index
                 );
-                let mut seen = SEEN.lock().unwrap();
+                let mut seen = hop.state::<Seen>();
                 let seen = seen.entry(key).or_default();
                 seen.entry(data.last_stable_offset)
                     .or_insert_with(Instant::now);
@@ -233,9 +228,10 @@ fn the_full_level_and_walks_pass_behind_each_passing_error() {
 #[test]
 fn a_late_high_watermark_is_read_again() {
     let lags: Layer = |hop| {
-        static FETCHES: AtomicU32 = AtomicU32::new(0);
         hop.after::<FetchRequest>(|request, response| {
-            if request.isolation_level == 0 && FETCHES.fetch_add(1, SeqCst) < 3 {
+            let mut late_fetches = hop.state::<u32>();
+            if request.isolation_level == 0 && *late_fetches < 3 {
+                *late_fetches += 1;
                 fetched(response).for_each(|data| (data.high_watermark, data.records) = (0, None));
             }
         });
@@ -248,10 +244,10 @@ fn a_late_high_watermark_is_read_again() {
 #[test]
 fn a_request_that_was_applied_despite_its_error_may_be_applied_twice() {
     let fails_first: Layer = |hop| {
-        static HAS_FAILED: Mutex<bool> = Mutex::new(false);
         hop.after::<InitProducerIdRequest>(|_, response| {
-            if response.error_code == 0 && !std::mem::replace(&mut HAS_FAILED.lock().unwrap(), true)
-            {
+            let mut has_failed = hop.state::<bool>();
+            if response.error_code == 0 && !*has_failed {
+                *has_failed = true;
                 response.error_code = RequestTimedOut.code();
             }
         });

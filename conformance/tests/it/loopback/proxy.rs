@@ -1,9 +1,11 @@
 //! A proxy between the suite and a broker, which alters requests and responses.
 
+use std::any::Any;
 use std::cell::Cell;
 use std::io;
 use std::net::{SocketAddr, TcpStream};
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use std::sync::{Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
 use fencepost_harness::relay;
@@ -18,7 +20,7 @@ pub(super) fn start(broker: SocketAddr, change: Change) -> SocketAddr {
     let serve = move |client: TcpStream| {
         let own = client.local_addr().expect("an address");
         let on_response = |request: &[u8], response: &mut Vec<u8>| {
-            rename(response, broker, own);
+            relay::advertise(response, broker, own);
             Ok(change(
                 i16::from_be_bytes([request[0], request[1]]),
                 response,
@@ -38,7 +40,7 @@ pub(super) fn dying(broker: SocketAddr, requests: usize) -> SocketAddr {
             if served.fetch_add(1, SeqCst) >= requests {
                 return Err(io::ErrorKind::ConnectionReset.into());
             }
-            rename(response, broker, own);
+            relay::advertise(response, broker, own);
             Ok(true)
         };
         let _ = relay::exchanges(&client, broker, |_| Ok(()), on_response);
@@ -49,15 +51,27 @@ pub(super) fn dying(broker: SocketAddr, requests: usize) -> SocketAddr {
 /// One change to a broker's behaviour. A request that it does not handle passes through.
 pub(super) type Layer = fn(&Hop<'_>);
 
+/// What a layer remembers across the requests and connections of one proxy.
+type State = OnceLock<Box<dyn Any + Send + Sync>>;
+
 /// A request on its way through a layer.
 pub(super) struct Hop<'a> {
     pub broker: SocketAddr,
+    client: &'a TcpStream,
+    state: &'a State,
     request: &'a [u8],
     next: &'a dyn Fn(&[u8]) -> Vec<u8>,
     response: Cell<Option<Vec<u8>>>,
 }
 
 impl Hop<'_> {
+    /// The layer's state, which begins as the default and must always have the same type.
+    pub(super) fn state<T: Default + Send + 'static>(&self) -> MutexGuard<'_, T> {
+        let state = self.state.get_or_init(|| Box::new(Mutex::<T>::default()));
+        let state: &Mutex<T> = state.downcast_ref().expect("one type for each layer");
+        state.lock().unwrap()
+    }
+
     /// Handles requests of this type, given a function that sends one to the next layer.
     pub(super) fn on<R: Request>(
         &self,
@@ -114,14 +128,9 @@ impl Hop<'_> {
         i16::from_be_bytes([self.request[2], self.request[3]])
     }
 
-    /// The request, if it has this type.
-    pub(super) fn decode<R: Request>(&self) -> Option<R> {
-        if self.key() as i16 != R::KEY {
-            return None;
-        }
-        let mut body = self.request;
-        RequestHeader::decode(&mut body, R::header_version(self.version())).unwrap();
-        Some(R::decode(&mut body, self.version()).unwrap())
+    /// Whether the client sends another request without waiting for this one's response.
+    pub(super) fn is_pipelined(&self) -> bool {
+        has_next_request(self.client).unwrap()
     }
 
     /// Selects every `n`th request of a connection, by its correlation ID.
@@ -130,18 +139,19 @@ impl Hop<'_> {
     }
 }
 
-/// As [`start`]. The first layer is nearest to the client.
+/// Returns the address of a proxy with these layers. The first is nearest to the client.
 pub(super) fn layered(broker: SocketAddr, layers: Vec<Layer>) -> SocketAddr {
+    let layers = Vec::from_iter(layers.into_iter().map(|layer| (layer, State::new())));
     let serve = move |client: TcpStream| {
         let server = TcpStream::connect(broker).unwrap();
         // Pipelined responses would otherwise wait for the client's delayed acknowledgement.
         client.set_nodelay(true).unwrap();
         while let Ok(request) = relay::read_frame(&client) {
-            let mut response = forward(&layers, &server, &request);
+            let mut response = forward(&layers, &client, &server, &request);
             if response.is_empty() {
                 return;
             }
-            rename(&mut response, broker, client.local_addr().unwrap());
+            relay::advertise(&mut response, broker, client.local_addr().unwrap());
             let _ = relay::write_frame(&client, &response);
         }
     };
@@ -150,27 +160,22 @@ pub(super) fn layered(broker: SocketAddr, layers: Vec<Layer>) -> SocketAddr {
 
 /// A proxy that swaps each Produce request with the next, if the client sends that without waiting for a response.
 pub(super) fn swapping(broker: SocketAddr) -> SocketAddr {
-    /// Every Produce request that is not pipelined is delayed by this long.
-    const WAIT: Duration = Duration::from_millis(30);
     let serve = move |client: TcpStream| -> io::Result<()> {
         let server = TcpStream::connect(broker)?;
         client.set_nodelay(true)?;
         loop {
             let mut requests = vec![relay::read_frame(&client)?];
-            client.set_read_timeout(Some(WAIT))?;
             let is_produce = requests[0].starts_with(&(ApiKey::Produce as i16).to_be_bytes());
-            let is_pipelined = is_produce && client.peek(&mut [0]).is_ok();
-            client.set_read_timeout(None)?;
-            if is_pipelined {
+            if is_produce && has_next_request(&client)? {
                 requests.insert(0, relay::read_frame(&client)?);
             }
             let responses = Vec::from_iter(
                 requests
                     .iter()
-                    .map(|request| forward(&[], &server, request)),
+                    .map(|request| forward(&[], &client, &server, request)),
             );
             for mut response in responses.into_iter().rev() {
-                rename(&mut response, broker, client.local_addr()?);
+                relay::advertise(&mut response, broker, client.local_addr()?);
                 relay::write_frame(&client, &response)?;
             }
         }
@@ -178,36 +183,33 @@ pub(super) fn swapping(broker: SocketAddr) -> SocketAddr {
     relay::listen(move |client| drop(serve(client))).expect("a free port of 127.0.0.1")
 }
 
-fn forward(layers: &[Layer], server: &TcpStream, request: &[u8]) -> Vec<u8> {
-    let Some((layer, rest)) = layers.split_first() else {
+/// Waits briefly for the client's next request, which delays a request that is not pipelined.
+fn has_next_request(client: &TcpStream) -> io::Result<bool> {
+    client.set_read_timeout(Some(Duration::from_millis(30)))?;
+    let has_next = client.peek(&mut [0]).is_ok();
+    client.set_read_timeout(None)?;
+    Ok(has_next)
+}
+
+fn forward(
+    layers: &[(Layer, State)],
+    client: &TcpStream,
+    server: &TcpStream,
+    request: &[u8],
+) -> Vec<u8> {
+    let Some(((layer, state), rest)) = layers.split_first() else {
         relay::write_frame(server, request).unwrap();
         return relay::read_frame(server).unwrap();
     };
-    let next = &|request: &[u8]| forward(rest, server, request);
+    let next = &|request: &[u8]| forward(rest, client, server, request);
     let hop = Hop {
         broker: server.peer_addr().unwrap(),
+        client,
+        state,
         request,
         next,
         response: Cell::new(None),
     };
     layer(&hop);
     hop.response.take().unwrap_or_else(|| next(request))
-}
-
-/// FindCoordinator and Metadata name a host, then its port.
-fn rename(answer: &mut [u8], from: SocketAddr, to: SocketAddr) {
-    let named = |it: SocketAddr| {
-        let port = u32::from(it.port()).to_be_bytes();
-        [it.ip().to_string().as_bytes(), &port].concat()
-    };
-    replace(answer, &named(from), &named(to));
-}
-
-/// Replaces each occurrence of `old` with `new`, which has the same length.
-pub(super) fn replace(bytes: &mut [u8], old: &[u8], new: &[u8]) {
-    for at in 0..bytes.len().saturating_sub(old.len() - 1) {
-        if bytes[at..].starts_with(old) {
-            bytes[at..at + new.len()].copy_from_slice(new);
-        }
-    }
 }

@@ -3,7 +3,7 @@
 use std::io;
 use std::net::{SocketAddr, TcpStream};
 
-use fencepost_harness::relay::{listen, read_frame, write_frame};
+use fencepost_harness::relay::{advertise, listen, read_frame, write_frame};
 use kafka_protocol::messages::{ApiKey, RequestHeader};
 use kafka_protocol::protocol::Decodable;
 
@@ -80,20 +80,4 @@ fn transactional_id(api: ApiKey, mut frame: &[u8]) -> Option<String> {
     };
     let id = &frame[start..][..usize::try_from(length).ok()?];
     Some(String::from_utf8_lossy(id).into_owned())
-}
-
-/// Replaces the broker's address with the proxy's. Both have the same host.
-fn advertise(response: &mut [u8], broker: SocketAddr, proxy: SocketAddr) {
-    let [from, to] = [broker, proxy].map(|address| {
-        let port = i32::from(address.port()).to_be_bytes();
-        [address.ip().to_string().as_bytes(), &port].concat()
-    });
-    replace(response, &from, &to);
-}
-
-/// `from` and `to` have the same length.
-pub(super) fn replace(frame: &mut [u8], from: &[u8], to: &[u8]) {
-    while let Some(at) = frame.windows(from.len()).position(|bytes| bytes == from) {
-        frame[at..][..to.len()].copy_from_slice(to);
-    }
 }

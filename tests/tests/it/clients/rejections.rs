@@ -9,6 +9,7 @@ use std::time::Duration;
 use fencepost_conformance::suite::wire::{
     Connection, ErrorCode, InitProducerId, TransactionResult,
 };
+use fencepost_harness::relay::replace;
 use fencepost_tests::clients::{CLIENTS, Client, Missing, Outcome, SARAMA, concurrently};
 use fencepost_tests::cluster::{eventually, expect};
 use fencepost_tests::cpu;
@@ -17,7 +18,7 @@ use fencepost_tests::serve::{Serve, restartable};
 use fencepost_tests::setup::skip;
 use kafka_protocol::messages::ApiKey;
 
-use super::proxy::{self, Request, i16_at, replace};
+use super::proxy::{self, Request, i16_at};
 
 /// The step `recover` needs fewer transactional requests than this, unless its client retries an error that is final.
 const MAX_REQUESTS: usize = 20;

@@ -1,6 +1,7 @@
 //! The client trial: real clients commit and abort through faults. `docs/reference/compatibility.md` describes it.
 
 mod application;
+mod coverage;
 mod ledger;
 mod monitor;
 mod outcome;

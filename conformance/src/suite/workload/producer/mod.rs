@@ -9,13 +9,15 @@ use fencepost_client::TransactionResult::{self, Abort, Commit};
 use fencepost_client::{self as wire, CoordinatorKey, ErrorCode, InitProducerId};
 use fencepost_simulation::history::Kind;
 use kafka_protocol::messages;
+use kafka_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 
+use super::additions::{self, Addition};
 use super::batches::Batch;
 use super::client::Client;
 use super::history::{Fact, PARTITIONS, Subject, sentinel};
 use super::offsets;
 use super::writes::{self, Request, Sender};
-use crate::suite::context::{Outcome, Stop, TestContext, first_error};
+use crate::suite::context::{Outcome, Stop, TestContext};
 use crate::suite::steps::coordinator::DEFAULT_TIMEOUT_MS;
 use crate::suite::steps::partition::MAX_IN_FLIGHT;
 
@@ -173,7 +175,8 @@ impl<'a> Producer<'a> {
     fn transact_without_records(&mut self) -> Outcome {
         for result in [Abort, Commit] {
             self.begin();
-            self.add_partitions(Vec::from_iter(0..PARTITIONS))?;
+            self.add_partitions(&Vec::from_iter(0..PARTITIONS));
+            self.client.complete_additions()?;
             self.end_txn(self.identity, result)?;
         }
         Ok(())
@@ -246,6 +249,7 @@ impl<'a> Producer<'a> {
     /// Numbers the next transaction, and starts its timeout.
     fn begin(&mut self) {
         self.client.txn = self.client.run.numbers(1).start;
+        self.client.additions.clear();
         // Only a transaction can time out.
         self.client.valid_until = None;
         if self.id.is_some() {
@@ -269,17 +273,24 @@ impl<'a> Producer<'a> {
             1
         };
         let mut added = BTreeSet::new();
-        for requests in in_flight.chunks(at_once) {
+        let mut new_partitions = |requests: &[Request]| {
             let partitions = requests.iter().flat_map(Request::keys).copied();
-            self.add_partitions(
-                partitions
-                    .filter(|partition| added.insert(*partition))
-                    .collect(),
-            )?;
+            Vec::from_iter(partitions.filter(|partition| added.insert(*partition)))
+        };
+        self.add_partitions(&new_partitions(&in_flight[..at_once]));
+        self.add_groups();
+        self.client.pipeline_additions()?;
+        let mut rounds = in_flight.chunks(at_once).peekable();
+        while let Some(requests) = rounds.next() {
+            match rounds.peek() {
+                Some(next) => self.add_partitions(&new_partitions(next)),
+                None => self.add_offsets(),
+            }
             match requests {
                 [only] => self.send(only.clone(), "Produce")?,
                 _ => self.send_pipelined(requests)?,
             }
+            self.client.complete_additions()?;
             self.pause();
         }
         // As if the connection had closed before any of the responses arrived.
@@ -289,15 +300,31 @@ impl<'a> Producer<'a> {
                 self.send(request, "Produce again")?;
             }
         }
-        self.commit_offsets()
+        if !self.inputs.is_empty() {
+            // A consumer that starts now must not see the pending offsets.
+            offsets::fetch(&mut self.client)?;
+        }
+        Ok(())
     }
 
-    fn commit_offsets(&mut self) -> Outcome {
-        if self.inputs.is_empty() {
-            return Ok(());
+    /// Queues AddOffsetsToTxn requests. Under TV2, TxnOffsetCommit adds its group.
+    fn add_groups(&mut self) {
+        if let Some(id) = &self.id
+            && !self.is_tv2
+            && !self.inputs.is_empty()
+        {
+            offsets::add_groups(&mut self.client, (id, self.identity));
         }
-        let producer = (self.id.as_deref().unwrap_or_default(), self.identity);
-        offsets::commit(&mut self.client, producer, self.is_tv2, &self.inputs)
+    }
+
+    /// Queues TxnOffsetCommit requests.
+    fn add_offsets(&mut self) {
+        if let Some(id) = &self.id
+            && !self.inputs.is_empty()
+        {
+            let producer = (id.as_str(), self.identity);
+            offsets::add_offsets(&mut self.client, producer, self.is_tv2, &self.inputs);
+        }
     }
 
     /// A batch for each of up to four partitions.
@@ -362,6 +389,11 @@ impl<'a> Producer<'a> {
             is_tv2: self.is_tv2,
         };
         let mut pending = requests.to_vec();
+        // librdkafka has one batch in each request, and limits only the requests in flight for each partition.
+        if self.client.number.is_multiple_of(2) {
+            let batches = pending.into_iter().flatten();
+            pending = batches.map(|batch| [batch].into()).collect();
+        }
         writes::pipeline(&mut self.client, sender, &mut pending)?;
         pending.retain(|request| !request.is_empty());
         pending
@@ -387,24 +419,26 @@ impl<'a> Producer<'a> {
         })
     }
 
-    fn add_partitions(&mut self, new: Vec<usize>) -> Outcome {
+    /// Queues an AddPartitionsToTxn request. Under TV2, Produce adds its partitions.
+    fn add_partitions(&mut self, new: &[usize]) {
         let Some(id) = &self.id else {
-            return Ok(());
+            return;
         };
-        // Under TV2, Produce adds its partitions.
         if self.is_tv2 || new.is_empty() {
-            return Ok(());
+            return;
         }
-        let new = Vec::from_iter(
-            new.iter()
-                .map(|index| self.client.run.partitions[*index].clone()),
-        );
-        self.client.retry("AddPartitionsToTxn", |client| {
-            let broker = client.router.coordinator(CoordinatorKey::Transaction(id))?;
-            let version = broker.version::<messages::AddPartitionsToTxnRequest>(0..=3)?;
-            let errors = broker.add_partitions_to_txn(version, id, self.identity, &new)?;
-            Ok(first_error(errors.iter().map(|(_, error)| error.0)))
-        })
+        let mut request = messages::AddPartitionsToTxnRequest::default();
+        request.v3_and_below_transactional_id.0 = id.clone().into();
+        request.v3_and_below_producer_id.0 = self.identity.id;
+        request.v3_and_below_producer_epoch = self.identity.epoch;
+        for (name, partitions) in self.client.run.by_topic(new) {
+            let numbers = partitions.into_iter().map(|(_, number)| number);
+            let topic = AddPartitionsToTxnTopic::default().with_name(name);
+            let topic = topic.with_partitions(numbers.collect());
+            request.v3_and_below_topics.push(topic);
+        }
+        let request = additions::Request::Partitions(request);
+        self.client.additions.push(Addition::new(request));
     }
 
     fn end_txn(&mut self, identity: wire::Producer, result: TransactionResult) -> Outcome {

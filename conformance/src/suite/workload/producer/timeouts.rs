@@ -31,10 +31,12 @@ impl Producer<'_> {
     pub(in super::super) fn abandon_without_records(&mut self) -> Outcome {
         self.init(SHORT_TIMEOUT_MS)?;
         self.begin();
-        let written = match self.inputs.is_empty() {
-            true => self.add_partitions(Vec::from_iter(0..PARTITIONS)),
-            false => self.commit_offsets(),
-        };
+        if self.inputs.is_empty() {
+            self.add_partitions(&Vec::from_iter(0..PARTITIONS));
+        }
+        self.add_groups();
+        self.add_offsets();
+        let written = self.client.complete_additions();
         self.record_end(Kind::Fail, ABANDONED_TEXT);
         ignoring_rejection(written)
     }
