@@ -43,6 +43,7 @@ pub(crate) struct History {
     aborting: BTreeSet<TransactionalId>,
     /// Whether a replaced producer has tried to write or to end a transaction.
     has_zombie: bool,
+    has_restarted: bool,
     tested: BTreeSet<Guarantee>,
     /// The first of each guarantee.
     violations: BTreeMap<Guarantee, Violation>,
@@ -78,6 +79,18 @@ impl History {
 
     pub(crate) fn restarted(&mut self) {
         self.step("the broker restarts".to_owned(), false);
+        self.has_restarted = true;
+    }
+
+    /// Whether the broker has restarted, and a consumer is blocked although no transaction may be open.
+    pub(crate) fn is_blocked_after_restart(&self) -> bool {
+        self.has_restarted && self.reads.keys().any(|it| self.blocked(*it).is_some())
+    }
+
+    /// Whether the broker has acknowledged a commit of this ID.
+    pub(crate) fn has_committed(&self, id: TransactionalId) -> bool {
+        let mut all = self.transactions.all.iter();
+        all.any(|txn| txn.fate == Fate::Committed && txn.producer.is_some_and(|it| it.0 == id))
     }
 
     pub(crate) fn joined(&mut self, generation: u8) {

@@ -129,7 +129,11 @@ impl Verdicts {
         unread.clone()
     }
 
+    /// Records that a case has not violated the guarantee, unless its outcome is unknown.
     pub(super) fn tested(&self, guarantee: Guarantee, case: &'static str) {
+        if self.unread().contains_key(case) {
+            return;
+        }
         let mut row = self.row(guarantee);
         if row.verdict != Status::Broken && !row.cases.contains(&case) {
             row.verdict = Status::Held;

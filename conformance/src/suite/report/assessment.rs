@@ -21,11 +21,13 @@ impl Assessment {
         let [held, broken, not_reached] = [Status::Held, Status::Broken, Status::NotReached]
             .map(|status| self.with(status).count());
         let totals = self.report.totals();
-        let gap = self
-            .gap()
-            .map_or_else(String::new, |it| format!("; inconclusive, because {it}"));
+        let others = format!("{broken} broken, {not_reached} not reached");
+        let counts = match self.gap() {
+            Some(gap) => format!("{held} inconclusive, {others}; {gap}"),
+            None => format!("{held} held, {others}"),
+        };
         format!(
-            "{}\n\nguarantees: {held} held, {broken} broken, {not_reached} not reached{gap}{totals}{}",
+            "{}\n\nguarantees: {counts}{totals}{}",
             text.trim_end(),
             self.outcome().text()
         )
@@ -34,15 +36,12 @@ impl Assessment {
     /// Why a guarantee that has held may be broken all the same.
     #[must_use]
     pub fn gap(&self) -> Option<String> {
-        match self.unread.is_empty() {
-            true => self
-                .is_partial()
-                .then(|| "the run was cut short".to_owned()),
-            false => Some(format!(
-                "the outcome is unknown in {}",
-                listed(&self.unread)
-            )),
+        if !self.unread.is_empty() {
+            let cases = listed(&self.unread);
+            return Some(format!("the outcome is unknown in {cases}"));
         }
+        self.is_partial()
+            .then(|| "the run was cut short".to_owned())
     }
 
     /// A known-failures file that accepts every case that failed or was inconclusive.
@@ -73,9 +72,13 @@ impl Assessment {
     pub(super) fn findings(&self) -> String {
         let mut text = "Guarantees\n".to_owned();
         for guarantee in &self.guarantees {
+            let cases = counted(guarantee.cases.len());
             let verdict = match guarantee.verdict {
                 Status::NotReached => "not reached".to_owned(),
-                Status::Held => format!("held in {}", counted(guarantee.cases.len())),
+                Status::Held if self.gap().is_some() => {
+                    format!("inconclusive, with no violation in {cases}")
+                }
+                Status::Held => format!("held in {cases}"),
                 Status::Broken => format!("BROKEN: {}", guarantee.reason),
             };
             let _ = writeln!(text, "  {:<24}{verdict}", guarantee.name);

@@ -19,6 +19,7 @@ const SENTINEL: i64 = 1000;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// A missing record or a blocked consumer counts only after this many earlier reads, however much time has passed.
 const MIN_READS: u32 = 3;
+const MAX_FAILURES: u32 = 10;
 
 /// What the final reads lack.
 pub(crate) enum Missing {
@@ -35,7 +36,6 @@ pub(crate) fn outcome(
     timeout: Duration,
     may_give_up: impl Fn(Guarantee, u32) -> bool,
 ) -> Result<Missing, Stop> {
-    const MAX_FAILURES: u32 = 10;
     if !s.history.is_judged() {
         return Ok(Missing::Overdue(Vec::new()));
     }
@@ -45,6 +45,51 @@ pub(crate) fn outcome(
     s.router.reset();
     let deadline = Instant::now() + timeout;
     s.router.set_deadline(deadline);
+    let missing = read_until(s, deadline, &may_give_up)?;
+    // If this fails, the blocked consumer remains the only evidence.
+    if find_reopened_commits(s, deadline, &may_give_up).is_err() {
+        s.router.reset();
+    }
+    Ok(missing)
+}
+
+/// A restart may have reopened a committed transaction, which then blocks consumers as a lost marker does. A new producer instance
+/// tells them apart: it aborts an open transaction, and consumers then skip the committed records.
+fn find_reopened_commits(
+    s: &mut TestContext,
+    deadline: Instant,
+    may_give_up: impl Fn(Guarantee, u32) -> bool,
+) -> Outcome {
+    if !s.history.is_blocked_after_restart() {
+        return Ok(());
+    }
+    s.router
+        .set_deadline(deadline.max(Instant::now() + s.router.timeout()));
+    for _ in 0..2 {
+        s.producers.switch();
+        if s.history.has_committed(s.producers.model_id()) {
+            coordinator::init(s)?;
+        }
+    }
+    // The earlier reads have already judged the hang.
+    let is_hang = |guarantee| guarantee == Guarantee::NoHangingTransaction;
+    let missing = read_until(s, deadline, |guarantee, reads| match is_hang(guarantee) {
+        true => reads > MIN_READS,
+        false => may_give_up(guarantee, reads),
+    })?;
+    if let Missing::Overdue(violations) = missing {
+        let losses = violations.into_iter().filter(|it| !is_hang(it.guarantee));
+        losses.for_each(|violation| s.history.add(violation));
+    }
+    Ok(())
+}
+
+/// Reads until nothing is outstanding, the deadline has passed, or `may_give_up` allows it for all that is outstanding.
+fn read_until(
+    s: &mut TestContext,
+    deadline: Instant,
+    may_give_up: impl Fn(Guarantee, u32) -> bool,
+) -> Result<Missing, Stop> {
     let (mut round, mut failures) = (0, 0);
     loop {
         // Only reads that begin after the deadline can convict, however long this thread was suspended.
@@ -208,7 +253,8 @@ pub(crate) fn delivered(batches: &[BatchView], aborted: &[(i64, i64)]) -> Vec<(i
 }
 
 fn succeeded(api: &str, error: ErrorCode) -> Outcome {
-    (error == ErrorCode::NONE)
-        .then_some(())
-        .ok_or_else(|| Stop::Unclear(format!("{api} returns {error}")))
+    if error != ErrorCode::NONE {
+        return Err(Stop::Unclear(format!("{api} returns {error}")));
+    }
+    Ok(())
 }
