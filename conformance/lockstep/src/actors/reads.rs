@@ -2,7 +2,6 @@
 
 use super::replica::abstract_batch;
 use super::{Difference, Production, StepFrame};
-use crate::Side;
 use crate::map;
 use fencepost::batch::RecordBatch;
 use fencepost_spec::actors::consumer::{ConsumerStep, FetchStage};
@@ -21,7 +20,7 @@ pub(crate) fn compare_read(
     production: &Production,
     frame: &StepFrame<'_>,
     action: &Action,
-) -> Result<Option<Side>, Difference> {
+) -> Result<Option<[String; 2]>, Difference> {
     let Action::Consume(index, step) = *action else {
         return Ok(None);
     };
@@ -79,15 +78,8 @@ pub(crate) fn compare_read(
     Ok(read)
 }
 
-fn differing<T: Debug + PartialEq>(model: T, production: T) -> Option<Side> {
-    let what = "records returned to the consumer";
-    (model != production).then(|| {
-        Side::new(
-            what.to_owned(),
-            format!("{model:?}"),
-            format!("{production:?}"),
-        )
-    })
+fn differing<T: Debug + PartialEq>(model: T, production: T) -> Option<[String; 2]> {
+    (model != production).then(|| [model, production].map(|it| format!("{it:?}")))
 }
 
 fn without_ghosts(records: impl IntoIterator<Item = Record>) -> Vec<Record> {

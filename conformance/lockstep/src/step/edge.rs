@@ -10,7 +10,7 @@ use crate::actors::{
     Excluded, LAST_PRODUCER_ID, LOST_MEMBERSHIP, Outbox, Production, StepOutput, adaptation,
     compare_read,
 };
-use crate::{Counters, Exclusion, Mismatch};
+use crate::{Counters, Exclusion, Mismatch, Side};
 use fencepost_spec::system::{Action, Actors, State};
 
 /// The result of a step.
@@ -118,10 +118,11 @@ impl Comparison {
             return Ok(());
         }
         let read = compare_read(&self.model, production, &self.frame(before), action);
-        match read.map_err(rejected)? {
-            Some(side) => Err(Mismatch::Fields(vec![side])),
-            None => Ok(()),
-        }
+        let Some([model, production]) = read.map_err(rejected)? else {
+            return Ok(());
+        };
+        let what = "records returned to the consumer".to_owned();
+        Err(Mismatch::Fields(vec![Side::new(what, model, production)]))
     }
 
     /// Compares an ordinary step: what a consumer reads, the messages of each delivery, and the resulting states.
