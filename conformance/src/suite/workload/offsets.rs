@@ -201,7 +201,8 @@ fn offset_fetch(
         member: None,
     };
     // The number of fetches depends on the broker, so the version must not take one of the producer's random numbers.
-    let mut newest = FIRST_STABLE_VERSION + (client.txn % 4) as i16;
+    // The admin client has no transaction, so its final fetch always names all groups.
+    let mut newest = FIRST_TOPIC_ID_VERSION - (client.txn % 4) as i16;
     if !client.has_topic_ids() {
         newest = newest.min(FIRST_TOPIC_ID_VERSION - 1);
     }
