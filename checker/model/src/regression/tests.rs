@@ -158,6 +158,16 @@ fn a_rule_that_changes_only_a_detail_of_the_steps_is_not_blamed_for_a_defect() {
 }
 
 #[test]
+fn each_of_two_independently_harmful_changes_is_named() {
+    let rules = "rule: fetch.bound_by_lso=off;rule: fetch.bound_exclusive=off";
+    let scenario = format!("P: send p0;{rules};rule: produce.window=4");
+    let cause = cause(&compare(&scenario, "tv2").1, Id::S2);
+    assert!(cause.text.contains("fetch.bound_by_lso=off"), "{cause}");
+    assert_eq!(cause.also_harmful, ["fetch.bound_exclusive=off"]);
+    assert_eq!(cause.harmless.as_deref(), Some("produce.window=4"));
+}
+
+#[test]
 fn a_renamed_scenario_keeps_its_known_cause() {
     let (comparison, _) = compare(
         "like: leaderless;scenario: mine;faults: operator-marker 1",
