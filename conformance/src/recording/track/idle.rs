@@ -3,7 +3,11 @@
 //! Until the ID uses that partition again, no step changes it, and the rest of the track does exactly what the track without a
 //! partition does. So only that one needs to follow the recording.
 
+use fencepost_spec::actors::partition::Partition;
+use fencepost_spec::system::State;
+
 use super::Track;
+use super::moves::uncorrelated;
 
 impl Track {
     /// Whether the track differs from `base`, which has no partition, in nothing but the state of its own.
@@ -11,17 +15,18 @@ impl Track {
         let ([own], [shared]) = (&self.states[..], &base.states[..]) else {
             return false;
         };
-        let is_settled = |it: &Self| it.in_flight.is_empty() && it.last_failed.is_none();
-        if own.coordinators != shared.coordinators
-            || self.producer_ids != base.producer_ids
-            || !is_settled(self)
-            || !is_settled(base)
-        {
-            return false;
-        }
-        let mut rest = own.clone();
-        rest.partitions[0].clone_from(&shared.partitions[0]);
-        rest == *shared
+        // Requests are numbered in each track, and this one has also numbered the batches of its partition.
+        let abandoned = |track: &Self| {
+            let requests = track.in_flight.iter().map(|(_, it)| uncorrelated(*it));
+            (
+                Vec::from_iter(requests),
+                track.last_failed.map(uncorrelated),
+            )
+        };
+        own.coordinators == shared.coordinators
+            && self.producer_ids == base.producer_ids
+            && abandoned(self) == abandoned(base)
+            && comparable(own) == comparable(shared)
     }
 
     /// Gives a copy of the track without a partition everything that `idle` knows of its own.
@@ -35,4 +40,16 @@ impl Track {
         self.unfetched[0] = std::mem::take(&mut idle.unfetched[0]);
         self.places = idle.places;
     }
+}
+
+/// The state without its own partition and without the numbers of its requests.
+fn comparable(state: &State) -> State {
+    let mut rest = state.clone();
+    let partition = &mut rest.partitions[0];
+    **partition = Partition::new(partition.index, partition.pace);
+    for message in rest.network.iter_mut() {
+        *message = uncorrelated(*message);
+    }
+    rest.network.sort_unstable();
+    rest
 }
