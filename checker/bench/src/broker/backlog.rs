@@ -15,8 +15,8 @@ const TOPIC: &str = "backlog";
 const RECORD_BYTES: u32 = 100;
 /// Too many for the CPU's caches.
 const RECORDS: u64 = 4_000_000;
-/// Longer than Fencepost's checkpoint interval.
-const REST: Duration = Duration::from_secs(12);
+/// Longer than Fencepost's checkpoint interval, plus the time for which it sends batches without verifying them.
+const REST: Duration = Duration::from_secs(45);
 
 /// Takes interleaved samples of the figure `name`.
 pub(super) fn measure(
