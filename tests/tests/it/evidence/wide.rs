@@ -232,7 +232,7 @@ pub(crate) fn a_violation_on_any_partition_is_found(rng: &mut Rng) -> Result<boo
     let mut run = Run::random(rng, false);
     run.write_some(rng, false);
     let at = run.open[rng.usize(..run.open.len())];
-    let what = match rng.u8(..4) {
+    let what = match rng.u8(..5) {
         0 => {
             let zombie = run.producer;
             run.restart();
@@ -244,6 +244,17 @@ pub(crate) fn a_violation_on_any_partition_is_found(rng: &mut Rng) -> Result<boo
             run.end(true, false);
             run.commit_rejected(at, REJECTIONS[rng.usize(..REJECTIONS.len())]);
             "a rejected batch in the log"
+        }
+        4 => {
+            run.end(true, false);
+            run.write(&[(at + 1) % run.logs.len()], 1, 1, false);
+            run.end(true, false);
+            run.add(&[at]);
+            let mut batch = run.batch(at, run.producer, None);
+            batch.sequence += 1;
+            run.logs[at].push(batch);
+            run.produce(at, batch, 0);
+            "a gap in the sequence numbers, after a transaction without the partition"
         }
         kind => {
             let commit = rng.bool();

@@ -106,10 +106,12 @@ fn recent_records_and_their_aborted_transactions_arrive_without_an_ordinary_read
     let mut producers = Vec::new();
     let abort_two = |client: Fixture| {
         let at = TopicPartition::new("t", 0);
-        producers.extend(["a", "b"].map(|id| client.begin(id, &at).id));
-        // Each new producer aborts the open transaction.
-        client.init("b");
+        // The records of b come first, although a has the lower producer ID and the earlier marker.
         client.init("a");
+        producers.extend(["b", "a"].map(|id| client.begin(id, &at).id));
+        // Each new producer aborts the open transaction.
+        client.init("a");
+        client.init("b");
         assert_eq!(client.markers(&at), [false, false]);
     };
     let Some(recent) = Recent::start(abort_two) else {
