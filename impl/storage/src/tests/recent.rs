@@ -14,6 +14,8 @@ use crate::{Disk, Fsync, Random, RealDisk, RecentRange, SimDisk, Storage, segmen
 
 const END: Offset = Offset::new(i64::MAX);
 
+type Event = fn(&Written);
+
 struct Written {
     directory: TempDir,
     storage: Storage,
@@ -113,7 +115,7 @@ fn a_fetch_selects_the_batches_that_it_would_read() {
 
 #[test]
 fn whatever_may_change_the_cached_pages_puts_them_in_doubt() {
-    let events: [(&str, fn(&Written)); 7] = [
+    let events: [(&str, Event); 7] = [
         ("a write", |it| it.overwrite(100, 0)),
         ("a truncation", |it| fs::write(it.segment(), "").unwrap()),
         ("a deletion", |it| fs::remove_file(it.segment()).unwrap()),
@@ -148,7 +150,7 @@ fn whatever_may_change_the_cached_pages_puts_them_in_doubt() {
 
 #[test]
 fn an_append_does_not_hide_what_happened_before_it() {
-    let events: [fn(&Written); 2] = [|it| it.overwrite(100, 0), Written::evict];
+    let events: [Event; 2] = [|it| it.overwrite(100, 0), Written::evict];
     for happen in events {
         let Some(mut written) = Written::two_batches() else {
             return;
