@@ -21,7 +21,7 @@ impl Outline {
             last_offset: batch.last_offset(),
             producer_id: match batch.producer() {
                 Some(producer) if has_records => Some(producer.producer_id),
-                _ => None,
+                Some(_) | None => None,
             },
         }
     }
