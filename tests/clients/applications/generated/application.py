@@ -275,7 +275,12 @@ class Processor(Pipeline):
         producer.begin_transaction()
         for topic, key, value, number in writes:
             sender = self.plain if self.plain is not None and has(f"plain-{topic}") else producer
-            sender.produce(topic, value, key, number)
+            try:
+                sender.produce(topic, value, key, number)
+            except KafkaException as failure:
+                # An earlier write has failed already. Only the next transactional call reports why.
+                if failure.args[0].code() != KafkaError._STATE:
+                    raise
         if self.plain is not None:
             self.plain.flush()
         if has("two-transactions"):
