@@ -104,7 +104,7 @@ impl Connection {
     /// Sends a request in the version that [`Self::version`] selects, and waits for its response.
     ///
     /// # Errors
-    /// As [`Self::version`] and [`Self::call`].
+    /// The broker supports none of these versions, the connection fails, or the response is malformed.
     pub fn call_within<R: Request>(
         &mut self,
         versions: RangeInclusive<i16>,
@@ -177,7 +177,7 @@ impl Connection {
     /// Waits for the response to the oldest request, which [`Self::put`] has sent.
     ///
     /// # Errors
-    /// As [`Self::receive`].
+    /// The connection fails or times out, or the response is malformed.
     pub fn take<R: Request>(&mut self, version: i16) -> Result<R::Response, WireError> {
         let response = self.receive(frame_of::<R>(version))?;
         read::<R>(version, response)
@@ -232,7 +232,7 @@ impl Connection {
     /// Reads the response to the oldest request that has none yet, if its frame has at most `max_bytes`.
     ///
     /// # Errors
-    /// As [`Self::receive`].
+    /// The connection fails or times out, or the response is malformed.
     #[doc(hidden)]
     pub fn receive_up_to(&mut self, frame: Frame, max_bytes: usize) -> Result<Bytes, WireError> {
         let mut length = [0; 4];
@@ -327,7 +327,7 @@ impl Connection {
     /// Discards the oldest outstanding response, waiting up to `timeout`.
     ///
     /// # Errors
-    /// As [`Self::receive`].
+    /// The connection fails or times out, or the response is malformed.
     pub fn discard_response(&mut self, timeout: Duration) -> Result<(), WireError> {
         self.stream.socket().set_read_timeout(Some(timeout))?;
         let plain = Frame {

@@ -194,9 +194,11 @@ fn scenarios(version: Version, mutant: Option<&Mutant>, is_inductive: bool) -> V
         plan.rules == version.rule_set() && (violates || is_inductive)
     };
     let plans = mutant.iter().flat_map(|it| it.plans).filter(is_relevant);
-    let own = plans.filter_map(|plan| scenario::find(plan.scenario));
-    let entries = own.chain(assumptions::scenarios(version).filter(|_| is_inductive));
-    entries.unique_by(|it| &it.name).collect()
+    let mut entries = Vec::from_iter(plans.filter_map(|plan| scenario::find(plan.scenario)));
+    if is_inductive {
+        entries.extend(assumptions::scenarios(version));
+    }
+    entries.into_iter().unique_by(|it| &it.name).collect()
 }
 
 fn refine(

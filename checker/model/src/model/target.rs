@@ -270,7 +270,8 @@ impl Target {
         match self.mutant_id() {
             Some(mutant) if changes.is_empty() => Some(mutant.to_owned()),
             Some(mutant) => Some(format!("{mutant} with {changes}")),
-            None => (!changes.is_empty()).then_some(changes),
+            None if changes.is_empty() => None,
+            None => Some(changes),
         }
     }
 

@@ -82,8 +82,9 @@ fn repaired_models(target: &Target) -> Vec<AnyModel> {
     let lines = remedy.iter().flat_map(|remedy| remedy.split(';'));
     let changes = lines.filter_map(|line| match line {
         "routing: shared" => Some("rule: repair.coordinator_confirms_leadership=on"),
+        _ if line.starts_with("rule:") => Some(line),
         // Other lines would change the actors, and with them the states.
-        _ => line.starts_with("rule:").then_some(line),
+        _ => None,
     });
     Vec::from_iter(changes.map(|line| target.with_lines(line).model()))
 }
