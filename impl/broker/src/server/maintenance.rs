@@ -48,6 +48,7 @@ impl MaintenanceThread {
     }
 
     pub(super) fn run(mut self, mut storage: Background, schedule: Schedule) -> io::Result<()> {
+        yield_to_requests();
         let mut scheduler = self.scheduler(schedule, &storage);
         while let Err(RecvTimeoutError::Timeout) =
             self.tasks.recv_timeout(scheduler.pause(&storage))
@@ -57,6 +58,7 @@ impl MaintenanceThread {
         scheduler.shut_down(&mut storage, &mut self)
     }
 
+    /// Keeps its priority, because a new leader waits for this thread to load its state.
     pub(super) fn run_replica(
         mut self,
         mut store: ReplicaStore,
@@ -87,6 +89,16 @@ impl MaintenanceThread {
             }
             scheduler.tick(store.background(), &mut self)?;
         }
+    }
+}
+
+/// Gives this thread about a third of the share of any other, when they compete for a core. After a burst, its segment writes would
+/// otherwise take a core from the consumers of that burst. If they fall too far behind, producers wait and free the CPU.
+fn yield_to_requests() {
+    // Elsewhere, the priority is that of the whole process.
+    if cfg!(target_os = "linux") {
+        // The thread works at any priority.
+        let _ = rustix::process::nice(5);
     }
 }
 

@@ -224,6 +224,25 @@ fn a_panicking_storage_thread_stops_the_broker() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn segment_writes_have_a_lower_priority_than_requests() {
+    use rustix::process::{Pid, getpriority_process};
+    let expected = (getpriority_process(None).expect("a priority") + 5).min(19);
+    let _server = server_on(open(SimDisk::new(1), Fsync::Group));
+    let has_yielded = |thread: std::fs::DirEntry| {
+        let name = std::fs::read_to_string(thread.path().join("comm")).unwrap_or_default();
+        let id = thread.file_name().to_string_lossy().parse().expect("an ID");
+        name.starts_with("fencepost-seg") && getpriority_process(Pid::from_raw(id)) == Ok(expected)
+    };
+    let threads = || std::fs::read_dir("/proc/self/task").expect("a list");
+    let started = Instant::now();
+    while !threads().flatten().any(has_yielded) {
+        assert!(started.elapsed() < TIMEOUT);
+        thread::sleep(Duration::from_millis(10));
+    }
+}
+
+#[test]
 fn a_producer_that_outruns_the_segment_writes_waits_and_gets_no_error() {
     let options = Options {
         journal_file_bytes: 16 << 10,
