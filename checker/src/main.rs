@@ -3,7 +3,6 @@
 use clap::Parser;
 use fencepost_checker::{Arguments, execute};
 use fencepost_model::args::help;
-use fencepost_model::exit::Failure;
 use fencepost_model::reports;
 use std::process::ExitCode;
 
@@ -18,8 +17,5 @@ fn main() -> ExitCode {
         }
         help::exit(&error)
     });
-    execute(&arguments).unwrap_or_else(|error| {
-        Failure::print_message(&error.to_string());
-        error.exit_code()
-    })
+    execute(&arguments)
 }

@@ -65,11 +65,17 @@ pub(crate) fn search(target: &Target, options: &Options) -> Result<Searched, Fai
         .map_or(MAX_GENERATED, |it| it.try_into().unwrap_or(usize::MAX));
     let started = Instant::now();
     let actors = system(target)?;
-    let (counts, counterexamples) = search_actors(&actors, target, options, limit)?;
+    let report = actors.search(options.threads, Some(limit));
+    let found = report.counterexamples.iter();
+    let found = found.map(|found| counterexample(target, found, options));
+    let counterexamples: Vec<_> = found.collect::<Result<_, _>>()?;
     let seconds = started.elapsed().as_secs_f64();
-    let distinct = counts.distinct as f64;
-    let is_complete = counts.generated < limit as u64;
+    let distinct = report.distinct as f64;
+    let is_complete = report.generated < limit as u64;
     let stats = Stats {
+        distinct: report.distinct,
+        generated: report.generated,
+        depth: report.depth.try_into().unwrap_or(u32::MAX),
         seconds,
         per_second: distinct / seconds.max(1e-9),
         // The birthday bound for stateright's 64-bit fingerprints.
@@ -81,7 +87,7 @@ pub(crate) fn search(target: &Target, options: &Options) -> Result<Searched, Fai
         },
         incomplete: (!is_complete)
             .then(|| format!("the limit of {limit} generated states was reached")),
-        ..counts
+        ..Stats::default()
     };
     Ok(Searched {
         stats,
@@ -91,24 +97,6 @@ pub(crate) fn search(target: &Target, options: &Options) -> Result<Searched, Fai
             ..Observed::default()
         },
     })
-}
-
-fn search_actors(
-    actors: &ActorSystem,
-    target: &Target,
-    options: &Options,
-    limit: usize,
-) -> Result<(Stats, Vec<Counterexample>), Failure> {
-    let report = actors.search(options.threads, Some(limit));
-    let counts = Stats {
-        distinct: report.distinct,
-        generated: report.generated,
-        depth: report.depth.try_into().unwrap_or(u32::MAX),
-        ..Stats::default()
-    };
-    let found = report.counterexamples.iter();
-    let found = found.map(|found| counterexample(target, found, options));
-    Ok((counts, found.collect::<Result<_, _>>()?))
 }
 
 /// A trace of stateright's path or, if no trace file can express that, our engine's shortest trace of the same property.
@@ -128,19 +116,15 @@ pub fn counterexample(
         max_states: None,
         ..options.clone()
     };
-    let mut native = search::search(target, None, &options)?
-        .counterexamples
-        .into_iter();
-    native
-        .find(|it| it.property == found.property)
-        .ok_or_else(|| {
-            Failure::Internal(format!(
-                "the engines disagree: only stateright finds a violation of {} in {}:\n{}",
-                found.property.name(),
-                target.title(),
-                found.steps.join("\n")
-            ))
-        })
+    let native = search::search(target, None, &options)?;
+    native.into_counterexample(found.property).ok_or_else(|| {
+        Failure::Internal(format!(
+            "the engines disagree: only stateright finds a violation of {} in {}:\n{}",
+            found.property.name(),
+            target.title(),
+            found.steps.join("\n")
+        ))
+    })
 }
 
 /// The trace makes every delivery a step, but keeps the scenario's pruning, so steps on pruned messages are dropped. `None` if

@@ -49,18 +49,9 @@ impl Bounds {
 
     /// The bounds of a scenario, with `last` as the end of their description.
     fn with(scenario: &Scenario, last: &str) -> Self {
-        let producers: Vec<_> = scenario
-            .workloads
-            .iter()
-            .enumerate()
-            .map(producer)
-            .collect();
-        let readers: Vec<_> = scenario
-            .consumers
-            .iter()
-            .filter(|it| it.member.is_none())
-            .map(reader)
-            .collect();
+        let producers = Vec::from_iter((0..).zip(&scenario.workloads).map(producer));
+        let readers = scenario.consumers.iter().filter(|it| it.member.is_none());
+        let readers = Vec::from_iter(readers.map(reader));
         let granularity = match scenario.granularity {
             Granularity::E0 => "E0",
             Granularity::E2 => "E2",
@@ -101,6 +92,7 @@ impl Bounds {
         }
         parts.push(format!("faults: {}", scenario.budgets));
         parts.push(last.to_owned());
+        let faults = scenario.budgets.faults();
         Self {
             text: parts.join("; "),
             producers,
@@ -109,11 +101,7 @@ impl Bounds {
             partitions: scenario.partitions,
             group: scenario.offsets,
             readers,
-            faults: scenario
-                .budgets
-                .faults()
-                .map(|(f, n)| (f.name(), n))
-                .collect(),
+            faults: faults.map(|(fault, count)| (fault.name(), count)).collect(),
             granularity,
             retriable_answers: !scenario.blocking,
         }
@@ -145,15 +133,11 @@ impl Bounds {
         } else {
             "on"
         };
-        Self::wrapping(
-            &scenario.actors,
-            scenario.faults.iter().collect(),
-            |faults| {
-                format!(
-                    "the broker leads a Raft group that applies records {apply} commit; replication faults: {faults}"
-                )
-            },
-        )
+        let group = format!("the broker leads a Raft group that applies records {apply} commit");
+        let faults = scenario.faults.iter().collect();
+        Self::wrapping(&scenario.actors, faults, |faults| {
+            format!("{group}; replication faults: {faults}")
+        })
     }
 
     /// The bounds of a scenario of the shards model.
@@ -267,46 +251,33 @@ fn reader(subscription: &Subscription) -> String {
     }
 }
 
-fn producer((i, workload): (usize, &Workload)) -> String {
-    let name = ProducerIndex(i as u8);
-    let items: Vec<_> = workload
-        .steps()
-        .iter()
-        .map(|item| match item {
-            Item::Send(p) => format!("send to p{}", p.0),
-            Item::FetchOffset => "fetch the offset".to_owned(),
-            Item::Poll(p) => format!("poll p{}", p.0),
-            Item::CommitOffset => "commit an offset".to_owned(),
-        })
-        .collect();
+fn producer((index, workload): (u8, &Workload)) -> String {
+    let mut items = workload.steps().iter().map(|item| match item {
+        Item::Send(p) => format!("send to p{}", p.0),
+        Item::FetchOffset => "fetch the offset".to_owned(),
+        Item::Poll(p) => format!("poll p{}", p.0),
+        Item::CommitOffset => "commit an offset".to_owned(),
+    });
+    let transactions = count(workload.transactions, "transaction");
     let what = match workload.transactional_id {
-        Some(id) => format!(
-            "{} of id {}",
-            count(workload.transactions, "transaction"),
-            id.0
-        ),
+        Some(id) => format!("{transactions} of id {}", id.0),
         None => "idempotent".to_owned(),
     };
-    let mut text = format!("{name}: {what} ({})", items.join(", "));
+    let mut text = format!("{}: {what} ({})", ProducerIndex(index), items.join(", "));
     if workload.keeps_position() {
-        text.push_str(", fetching again only after an abort");
+        text += ", fetching again only after an abort";
     }
     if workload.two_phase {
-        text.push_str(", two-phase");
+        text += ", two-phase";
     }
     if workload.max_in_flight > 1 {
-        text.push_str(&format!(
-            ", up to {} batches in flight",
-            workload.max_in_flight
-        ));
+        text += &format!(", up to {} batches in flight", workload.max_in_flight);
     }
     if let Some(earlier) = workload.takes_over {
-        text.push_str(&format!(
-            ", resumes the transaction that {earlier} prepared"
-        ));
+        text += &format!(", resumes the transaction that {earlier} prepared");
     }
     if let Some(earlier) = workload.starts_after_crash_of {
-        text.push_str(&format!(", starts after {earlier} crashed"));
+        text += &format!(", starts after {earlier} crashed");
     }
     text
 }

@@ -1,6 +1,7 @@
 //! Cells of the decision tables, as reports name them.
 
 use fencepost_spec::coverage::Cell;
+use itertools::Itertools;
 use serde::Serialize;
 use std::fmt;
 
@@ -15,19 +16,16 @@ pub(crate) struct Named {
 impl Named {
     /// The cells in lines, one for each request, as in `EndTxn: in Empty INVALID_TXN_STATE; ...`.
     pub(crate) fn by_request(cells: &[Self]) -> Vec<String> {
-        cells
-            .chunk_by(|left, right| left.request == right.request)
-            .map(|cells| {
-                let states = cells.chunk_by(|left, right| left.state == right.state);
-                let states: Vec<_> = states
-                    .map(|cells| {
-                        let responses: Vec<_> = cells.iter().map(|cell| cell.answer).collect();
-                        format!("in {} {}", cells[0].state, responses.join(", "))
-                    })
-                    .collect();
-                format!("{}: {}", cells[0].request, states.join("; "))
-            })
-            .collect()
+        let in_state = |cells: &[Self]| {
+            let responses = cells.iter().map(|cell| cell.answer).join(", ");
+            format!("in {} {responses}", cells[0].state)
+        };
+        let line = |cells: &[Self]| {
+            let states = cells.chunk_by(|left, right| left.state == right.state);
+            format!("{}: {}", cells[0].request, states.map(in_state).join("; "))
+        };
+        let requests = cells.chunk_by(|left, right| left.request == right.request);
+        requests.map(line).collect()
     }
 }
 

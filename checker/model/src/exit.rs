@@ -4,7 +4,7 @@ use crate::{program, progress, wrap};
 use fencepost_junit::Outcome;
 use fencepost_search::StorageError;
 use fencepost_spec::spelling::did_you_mean;
-use fencepost_spec::trace::Unreadable;
+use std::fmt::Display;
 use std::io::{self, Write};
 use std::path::Path;
 use std::process::ExitCode;
@@ -13,16 +13,14 @@ use thiserror::Error;
 /// The exit codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
-    /// 0: everything as expected.
-    AsExpected,
-    /// 1: a finding.
-    Finding,
-    /// 2: usage, unreadable input, or an inconclusive run.
-    Usage,
-    /// 3: no broker is reachable.
-    Unreachable,
-    /// 4: an internal error.
-    Internal,
+    AsExpected = 0,
+    Finding = 1,
+    /// Usage, unreadable input, or an inconclusive run.
+    Usage = 2,
+    /// No broker is reachable.
+    Unreachable = 3,
+    /// An internal error.
+    Internal = 4,
 }
 
 impl Exit {
@@ -42,18 +40,6 @@ impl From<&Outcome> for Exit {
     }
 }
 
-impl From<Exit> for ExitCode {
-    fn from(exit: Exit) -> Self {
-        Self::from(match exit {
-            Exit::AsExpected => 0,
-            Exit::Finding => 1,
-            Exit::Usage => 2,
-            Exit::Unreachable => 3,
-            Exit::Internal => 4,
-        })
-    }
-}
-
 /// An error that prevented a command from producing a report.
 #[derive(Debug, Error)]
 pub enum Failure {
@@ -70,14 +56,6 @@ pub enum Failure {
     /// Invalid or conflicting arguments.
     #[error("{0}")]
     Usage(String),
-    /// A trace with an unknown word.
-    #[error("{path}: {source}")]
-    Trace {
-        /// The file.
-        path: String,
-        /// The underlying error.
-        source: Unreadable,
-    },
     /// A file that cannot be read or written.
     #[error("cannot {verb} {path}: {source}")]
     File {
@@ -146,6 +124,11 @@ impl Failure {
         Self::Usage(error.to_string())
     }
 
+    /// An error in the contents of a user's file or directory.
+    pub fn in_file(path: &Path, error: impl Display) -> Self {
+        Self::Usage(format!("{}: {error}", path.display()))
+    }
+
     /// An error that no input should cause.
     pub fn internal(error: impl ToString) -> Self {
         Self::Internal(error.to_string())
@@ -163,16 +146,11 @@ impl Failure {
     /// The corresponding exit status.
     pub fn exit(&self) -> Exit {
         match self {
-            Self::Unknown { .. } | Self::Usage(_) | Self::Trace { .. } => Exit::Usage,
+            Self::Unknown { .. } | Self::Usage(_) => Exit::Usage,
             Self::File { verb: "read", .. } | Self::Checkpoint { .. } => Exit::Usage,
             Self::Unreachable(_) => Exit::Unreachable,
             Self::File { .. } | Self::Output(_) | Self::Internal(_) => Exit::Internal,
         }
-    }
-
-    /// Prints it on stderr, for a command that continues afterwards.
-    pub fn print(&self) {
-        Self::print_message(&self.to_string());
     }
 
     /// Prints an error message on stderr.
@@ -182,6 +160,16 @@ impl Failure {
         // If stderr is closed, the exit code still reports the failure.
         let _ = writeln!(io::stderr(), "{text}");
     }
+}
+
+/// The process's exit code after a command. It prints the error, if there is one.
+pub fn conclude(result: Result<Exit, Failure>) -> ExitCode {
+    progress::clear();
+    let exit = result.unwrap_or_else(|failure| {
+        Failure::print_message(&abbreviated(&failure.to_string()));
+        failure.exit()
+    });
+    ExitCode::from(exit as u8)
 }
 
 /// Cuts the middle out of a message that quotes a huge input.

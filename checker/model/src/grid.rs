@@ -7,10 +7,9 @@ use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::Fault;
 use fencepost_spec_models::scenarios::pairs::{APART, ClientSet, News, Square, reasons};
-
+use itertools::Itertools;
 use serde::Serialize;
 use std::collections::BTreeMap;
-use std::fmt::Write;
 
 /// A pair of faults in the report.
 #[derive(Debug, Serialize)]
@@ -57,11 +56,8 @@ impl Row {
 /// Each reason once, with the properties that it explains.
 fn by_reasons(square: &Square, news: &News) -> Vec<(&'static str, Vec<&'static str>)> {
     let reason = |id: &Id| reasons::cause(news.combination(square.faults), news.rules, *id);
-    grouped(
-        news.breaks
-            .iter()
-            .filter_map(|id| Some((reason(id)?.0, id.name()))),
-    )
+    let explained = |id: &Id| Some((reason(id)?.0, id.name()));
+    grouped(news.breaks.iter().filter_map(explained))
 }
 
 fn run_name(square: &Square, cast: ClientSet, rules: RuleSet) -> String {
@@ -79,36 +75,23 @@ pub(crate) fn text() -> String {
         several(alone.len(), "fault"),
         pairs.len() - meet
     );
-    let width = Fault::ALL
-        .iter()
-        .copied()
-        .map(|it| it.name().len())
-        .max()
-        .unwrap_or(0);
-    let numbers = 1..=Fault::ALL.len();
-    let tens = numbers.clone().map(|n| {
-        if n % 10 == 0 {
-            (n / 10).to_string()
-        } else {
-            " ".to_owned()
+    let widths = Fault::ALL.iter().map(|it| it.name().len());
+    let width = widths.max().unwrap_or(0);
+    let (mut tens, mut ones) = (String::new(), String::new());
+    for number in 1..=Fault::ALL.len() {
+        ones += &(number % 10).to_string();
+        if number % 10 == 0 {
+            tens += &format!("{:>10}", number / 10);
         }
-    });
-    let ones = numbers.map(|n| (n % 10).to_string());
-    // Writing to a string does not fail.
-    let _ = writeln!(
-        text,
-        "{:width$}    {}",
-        "",
-        tens.collect::<String>().trim_end()
-    );
-    let _ = writeln!(text, "{:width$}    {}", "", ones.collect::<String>());
+    }
+    text += &format!("{0:width$}    {tens}\n{0:width$}    {ones}\n", "");
     for (number, fault) in (1..).zip(Fault::ALL.iter().copied()) {
         let of_line = |square: &&Square| square.faults.members().last() == Some(fault);
         let mut line: Vec<_> = squares.iter().filter(of_line).collect();
         // The single fault comes last in its line.
         line.sort_by_key(|square| square.faults.count() == 1);
         let signs: String = line.into_iter().map(Square::sign).collect();
-        let _ = writeln!(text, "{number:>2} {:width$} {signs}", fault.name());
+        text += &format!("{number:>2} {:width$} {signs}\n", fault.name());
     }
     text += "\n. no new violation   1, 2 a new violation under that transaction.version   * under both\nu in an upgrade from 1 \
      to 2   - the faults cannot interact   Last cell of a row: the fault alone\n";
@@ -117,15 +100,14 @@ pub(crate) fn text() -> String {
 
 fn apart() -> String {
     let mut text = "\nFaults that cannot interact:\n".to_owned();
+    let names = |faults: &[Fault]| faults.iter().map(|it| it.name()).join(", ");
     for row in APART {
-        let others: Vec<_> = row.others.iter().map(|it| it.name()).collect();
-        let except: Vec<_> = row.except.iter().map(|it| it.name()).collect();
-        let with = match (others.is_empty(), except.is_empty()) {
-            (false, _) => format!(" and {}", others.join(", ")),
-            (true, false) => format!(" and all but {}", except.join(", ")),
-            (true, true) => " and any other".to_owned(),
+        let with = match (row.others, row.except) {
+            ([], []) => "any other".to_owned(),
+            ([], except) => format!("all but {}", names(except)),
+            (others, _) => names(others),
         };
-        let _ = writeln!(text, "  {}{with}: {}", row.one.name(), row.why);
+        text += &format!("  {} and {with}: {}\n", row.one.name(), row.why);
     }
     text
 }
@@ -135,12 +117,9 @@ fn violations(squares: &[Square]) -> String {
     let mut by_reason: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for square in squares.iter().filter(|it| it.faults.count() == 2) {
         for news in &square.news {
+            let run = run_name(square, news.cast, news.rules);
             for (why, ids) in by_reasons(square, news) {
-                let line = format!(
-                    "{} violates {}",
-                    run_name(square, news.cast, news.rules),
-                    property_names(ids)
-                );
+                let line = format!("{run} violates {}", property_names(ids));
                 by_reason.entry(why).or_default().push(line);
             }
         }
@@ -150,7 +129,7 @@ fn violations(squares: &[Square]) -> String {
     }
     let mut text = "\nViolations that need both faults:\n".to_owned();
     for (why, runs) in by_reason {
-        let _ = writeln!(text, "  {why}\n    {}", runs.join("\n    "));
+        text += &format!("  {why}\n    {}\n", runs.join("\n    "));
     }
     text
 }

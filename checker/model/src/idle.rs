@@ -5,6 +5,7 @@ use crate::model::{Catalogued, Target};
 use fencepost_runs::protocol::Instrumented;
 use fencepost_search::Options;
 use fencepost_spec::system::{Idle, System};
+use itertools::Itertools;
 
 pub(crate) const FIRST_PASS: u64 = 20_000;
 
@@ -31,14 +32,11 @@ pub fn search(target: &Target, options: &Options) -> Option<Vec<Idle>> {
 
 /// One line for each, with the rule sets under which it was idle.
 pub(crate) fn warnings<'a>(idle: impl Iterator<Item = (&'a Target, &'a Idle)>) -> String {
-    let rows = grouped(idle.map(|(target, it)| {
-        (
-            (&target.scenario.name, &it.description),
-            target.rules_name(),
-        )
-    }));
-    let line = |((scenario, what), rules): (_, Vec<_>)| {
-        format!("Warning: in {scenario} ({}), {what}.\n", rules.join(", "))
-    };
-    rows.into_iter().map(line).collect()
+    let idle = idle.map(|(target, it)| ((&target.scenario.name, &it.description), target));
+    let mut text = String::new();
+    for ((scenario, what), targets) in grouped(idle) {
+        let rules = targets.iter().map(|it| it.rules_name()).join(", ");
+        text += &format!("Warning: in {scenario} ({rules}), {what}.\n");
+    }
+    text
 }

@@ -23,14 +23,11 @@ const NO_TEXT: &str = "it is neither UTF-8 nor UTF-16; expected it saved as UTF-
 /// # Errors
 /// If the file cannot be read or is not text.
 pub fn text(path: &Path) -> Result<String, Failure> {
-    let mut text = String::new();
-    let mut file = open(path).map_err(|source| failure(path, source))?;
-    let read = file.read_to_string(&mut text);
-    read.map_err(|source| match source.kind() {
+    let file = open(path).map_err(|source| failure(path, source))?;
+    io::read_to_string(file).map_err(|source| match source.kind() {
         ErrorKind::InvalidData => failure(path, io::Error::new(source.kind(), NO_TEXT)),
         _ => failure(path, source),
-    })?;
-    Ok(text)
+    })
 }
 
 /// The text of a scenario or trace file, with CR line ends converted to LF. Reading stops at the size limit.
@@ -60,7 +57,15 @@ pub fn small_text(path: &Path) -> Result<String, Failure> {
 /// # Errors
 /// If the file cannot be read or does not start as text.
 pub fn open(path: &Path) -> io::Result<Box<dyn BufRead>> {
-    decoded(bytes(path)?)
+    if path != Path::new("-") {
+        return decoded(Box::new(BufReader::new(File::open(path)?)));
+    }
+    if STDIN.get().is_none() {
+        let mut bytes = Vec::new();
+        io::stdin().read_to_end(&mut bytes)?;
+        STDIN.get_or_init(|| bytes);
+    }
+    decoded(Box::new(STDIN.wait().as_slice()))
 }
 
 fn decoded(mut file: Box<dyn BufRead>) -> io::Result<Box<dyn BufRead>> {
@@ -83,21 +88,6 @@ fn decoded(mut file: Box<dyn BufRead>) -> io::Result<Box<dyn BufRead>> {
     let text = encoding.decode_without_bom_handling_and_without_replacement(units);
     let text = text.ok_or_else(|| io::Error::new(ErrorKind::InvalidData, NO_TEXT))?;
     Ok(Box::new(Cursor::new(text.into_owned())))
-}
-
-fn bytes(path: &Path) -> io::Result<Box<dyn BufRead>> {
-    if path != Path::new("-") {
-        return Ok(Box::new(BufReader::new(File::open(path)?)));
-    }
-    let bytes = match STDIN.get() {
-        Some(bytes) => bytes,
-        None => {
-            let mut bytes = Vec::new();
-            io::stdin().read_to_end(&mut bytes)?;
-            STDIN.get_or_init(|| bytes)
-        }
-    };
-    Ok(Box::new(bytes.as_slice()))
 }
 
 /// The error for an unreadable file.

@@ -39,14 +39,8 @@ fn limit(meminfo: &str, cgroup_limits: &str) -> Option<u64> {
         Some(kibibytes * 1024)
     };
     let available = bytes("MemAvailable:")? + bytes("SwapFree:").unwrap_or(0);
-    Some(
-        cgroup_limits
-            .lines()
-            .flat_map(str::parse)
-            .fold(available, u64::min)
-            / 10
-            * 9,
-    )
+    let limits = cgroup_limits.lines().flat_map(str::parse);
+    Some(limits.fold(available, u64::min) / 10 * 9)
 }
 
 #[cfg(test)]

@@ -165,15 +165,13 @@ fn counterexample(target: &Target, property: Option<Id>) -> Result<Option<Trace>
     let options = run::options(&target.title(), &limits, limits.thread_count(), false);
     let searched = violations(target, property, options)?;
     let property = property.or_else(|| searched.violated().into_iter().min());
-    match (
-        property.and_then(|id| searched.trace(id)),
-        &searched.stats.incomplete,
-    ) {
-        (None, Some(reason)) => Err(Failure::Usage(format!(
+    let trace = property.and_then(|id| searched.trace(id));
+    match &searched.stats.incomplete {
+        Some(reason) if trace.is_none() => Err(Failure::Usage(format!(
             "the search for a counterexample in {} is inconclusive: {reason}",
             target.title()
         ))),
-        (trace, _) => Ok(trace.cloned()),
+        _ => Ok(trace.cloned()),
     }
 }
 
@@ -220,12 +218,8 @@ fn misspelt(name: &str) -> Option<Failure> {
         )));
     }
     let defects = KNOWN.iter().map(|defect| defect.name);
-    let all = Vec::from_iter(
-        SCENARIOS
-            .iter()
-            .map(|it| it.name.as_str())
-            .chain(defects.clone()),
-    );
+    let scenarios = SCENARIOS.iter().map(|it| it.name.as_str());
+    let all = Vec::from_iter(scenarios.chain(defects.clone()));
     let nearest = closest(name, &all)?;
     let is_defect = defects.clone().any(|defect| defect == nearest);
     is_defect.then(|| Failure::unlisted("defect", name, defects, "explore"))

@@ -64,10 +64,8 @@ pub fn print_text(text: &str) -> Result<(), Failure> {
 pub fn print_verbatim(text: &str) -> Result<(), Failure> {
     progress::before_output();
     let mut stdout = io::stdout().lock();
-    match stdout
-        .write_all(text.as_bytes())
-        .and_then(|()| stdout.flush())
-    {
+    let written = stdout.write_all(text.as_bytes());
+    match written.and_then(|()| stdout.flush()) {
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
         other => other.map_err(Failure::Output),
     }
@@ -98,12 +96,22 @@ pub fn print_report<R: Serialize>(
     report: &R,
     text: impl FnOnce(&R) -> String,
 ) -> Result<Exit, Failure> {
+    print_result(json, Exit::of_report(ok), report, text)
+}
+
+/// Prints a command's result as JSON or as text, and returns `exit`, which may also say that it is inconclusive.
+pub fn print_result<R: Serialize>(
+    json: bool,
+    exit: Exit,
+    report: &R,
+    text: impl FnOnce(&R) -> String,
+) -> Result<Exit, Failure> {
     if json {
-        print_json(ok, report)?;
+        print_json(exit == Exit::AsExpected, report)?;
     } else {
         print_text(&text(report))?;
     }
-    Ok(Exit::of_report(ok))
+    Ok(exit)
 }
 
 /// Prints a command's result that is one list, whose JSON field has this name.
@@ -117,17 +125,11 @@ pub fn print_list<T: Serialize>(
     print_report(json, ok, &BTreeMap::from([(name, items)]), |_| text(items))
 }
 
-/// Whether text may be coloured: stdout is a terminal and NO_COLOR is not set.
-pub fn coloured() -> bool {
-    let disabled = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
-    !disabled && io::stdout().is_terminal()
-}
-
-/// Text in bold, if styling is enabled.
+/// Text in bold, if stdout is a terminal and NO_COLOR is not set.
 pub fn bold(text: &str) -> String {
-    if coloured() {
-        format!("\x1b[1m{text}\x1b[0m")
-    } else {
-        text.to_owned()
+    let is_disabled = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
+    if is_disabled || !io::stdout().is_terminal() {
+        return text.to_owned();
     }
+    format!("\x1b[1m{text}\x1b[0m")
 }

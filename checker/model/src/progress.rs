@@ -59,16 +59,6 @@ impl Board {
         }
     }
 
-    /// Prints the job count and this message, if nothing was printed for `interval`.
-    fn report(&mut self, is_terminal: bool, interval: Duration, what: impl FnOnce() -> String) {
-        // The first line is also delayed, so most searches finish without printing one.
-        if self.last_report.get_or_insert_with(Instant::now).elapsed() < interval {
-            return;
-        }
-        self.last_report = Some(Instant::now());
-        self.show(is_terminal, &what());
-    }
-
     fn show(&mut self, is_terminal: bool, what: &str) {
         let line = self.jobs().map_or_else(String::new, |it| it + ", ") + what;
         if is_terminal {
@@ -207,14 +197,16 @@ impl Pace {
 
     /// Prints the job count and this message, if the interval has elapsed.
     pub fn report(self, what: impl FnOnce() -> String) {
-        board().report(self.terminal, self.every, what);
+        let mut board = board();
+        // The first line is also delayed, so most searches finish without printing one.
+        if board.last_report.get_or_insert_with(Instant::now).elapsed() >= self.every {
+            board.last_report = Some(Instant::now());
+            board.show(self.terminal, &what());
+        }
     }
 }
 
 fn write(text: &str) {
-    let mut stderr = io::stderr();
-    // Failing to write progress is not fatal.
-    let _ = stderr
-        .write_all(text.as_bytes())
-        .and_then(|()| stderr.flush());
+    // Failing to write progress is not fatal. stderr is unbuffered.
+    let _ = io::stderr().write_all(text.as_bytes());
 }

@@ -26,7 +26,6 @@ use std::collections::BTreeSet;
 pub struct Report {
     /// The condition, as it was understood.
     pub condition: String,
-
     /// The scenario in which the shortest path was found.
     pub scenario: Option<String>,
     pub rules: Option<&'static str>,
@@ -79,11 +78,8 @@ impl Match {
         let steps = &self.replay.execution.steps;
         let is_seeded = |(entry, rules): (&Entry, _)| entry.scenario(rules).seed != Seed::Fresh;
         let is_seeded = self.trace.target.entry().is_some_and(is_seeded);
-        (
-            steps.iter().filter(|it| it.is_fault).count(),
-            is_seeded,
-            steps.len(),
-        )
+        let faults = steps.iter().filter(|it| it.is_fault).count();
+        (faults, is_seeded, steps.len())
     }
 }
 
@@ -107,12 +103,9 @@ pub fn find(plan: &Plan, limits: &Limits, progress: bool) -> Result<Outcome, Fai
     let mut idle = Vec::new();
     if found.is_none() && report.incomplete.is_empty() && plan.scope == Scope::Named {
         let mut seen = BTreeSet::new();
-        for Search {
-            written, target, ..
-        } in &plan.searches
-        {
-            if idle::is_possible(written) && seen.insert((written.scenario.key(), written.title()))
-            {
+        for search in &plan.searches {
+            let (written, target) = (&search.written, &search.target);
+            if idle::is_possible(written) && seen.insert(search.run()) {
                 let options =
                     run::options(&target.title(), limits, limits.thread_count(), progress);
                 let found = idle::search(target, &options).into_iter().flatten();
@@ -156,11 +149,7 @@ fn execute(
     };
     let mut searched = BTreeSet::new();
     for stage in plan.stages() {
-        searched.extend(
-            stage
-                .iter()
-                .map(|it| (it.written.scenario.key(), it.written.title())),
-        );
+        searched.extend(stage.iter().map(|search| search.run()));
         report.searched = searched.len();
         let Some(found) = cheapest(stage, limits, progress, &mut report)? else {
             continue;
@@ -291,10 +280,9 @@ fn annotated<M: Model>(
     let mut replay = replay(&trace)?;
     for turn in key_steps(model, condition, &path.actions) {
         let values = turn.values(model, &path.states);
-        let values = Vec::from_iter(values.iter().map(ToString::to_string));
         let note = match values.is_empty() {
-            true => format!("{}", turn.part),
-            false => format!("{} (now {})", turn.part, values.join(", ")),
+            true => turn.part.to_string(),
+            false => format!("{} (now {})", turn.part, values.iter().join(", ")),
         };
         replay.execution.steps[turn.step].satisfies.push(note);
     }
@@ -331,13 +319,11 @@ pub fn search(
     let actions = Vec::from_iter(replay.actions.iter().map(System::action).copied());
     let left = *replay.execution.actors[actions.len()].budgets;
     let injected = run.0.scenario(run.1).budgets.spent(left);
-    Ok((
-        report,
-        Some(Found {
-            run,
-            actions,
-            injected,
-            matched,
-        }),
-    ))
+    let found = Found {
+        run,
+        actions,
+        injected,
+        matched,
+    };
+    Ok((report, Some(found)))
 }

@@ -6,26 +6,15 @@ use crate::numbers::count;
 use crate::progress::{self, progress};
 use crate::select::Run;
 use fencepost_search::{Options, TooManyProperties};
+use fencepost_spec::scenario::Entry;
 use fencepost_spec::system::System;
-use fencepost_spec_models::mutants::Mutant;
 use fencepost_spec_models::scenarios::{Edit, built_in};
 use std::time::Duration;
-
-pub use fencepost_runs::Found;
 
 impl From<TooManyProperties> for Failure {
     fn from(error: TooManyProperties) -> Self {
         Self::Internal(error.to_string())
     }
-}
-
-/// The world of a run, optionally with a mutant.
-pub fn world((entry, rules): &Run, mutant: Option<&Mutant>) -> System {
-    let mut edited = entry.protocol_rules(*rules);
-    if let Some(mutant) = mutant {
-        mutant.apply(&mut edited);
-    }
-    System::new(entry.scenario(*rules), edited)
 }
 
 /// The options of a search, within the limits.
@@ -44,15 +33,14 @@ pub fn options(name: &str, limits: &Limits, threads: usize, show_progress: bool)
 pub fn warn_if_large(run: &Run, limits: &Limits) {
     const LARGE: f64 = 500_000.0;
     const TIMEOUT: Duration = Duration::from_secs(2);
-    let is_only_fixed = run.0.rules_name(run.1) != run.1.name()
-        && built_in(&run.0.name).is_some_and(|it| {
-            [
-                it.fixed().word(),
-                it.on_trunk().word(),
-                it.on_fencepost().word(),
-            ]
-            .contains(&run.0.word())
-        });
+    let is_variant = |original: Entry| {
+        let variants = [Entry::fixed, Entry::on_trunk, Entry::on_fencepost];
+        variants
+            .iter()
+            .any(|of| of(&original).word() == run.0.word())
+    };
+    let is_only_fixed =
+        run.0.rules_name(run.1) != run.1.name() && built_in(&run.0.name).is_some_and(is_variant);
     if run.0.is_built_in() || is_only_fixed || limits.bound_anything() {
         return;
     }
@@ -67,11 +55,6 @@ pub fn warn_if_large(run: &Run, limits: &Limits) {
 
 /// The name of a run in progress and reports.
 pub fn name((entry, rules): &Run) -> String {
-    let settings = entry.settings().iter().map(|it| format!(" {it}"));
-    format!(
-        "{} {}{}",
-        entry.name,
-        rules.name(),
-        String::from_iter(settings)
-    )
+    let settings = String::from_iter(entry.settings().iter().map(|it| format!(" {it}")));
+    format!("{} {}{settings}", entry.name, rules.name())
 }

@@ -57,11 +57,13 @@ impl Searched {
     }
 
     pub fn trace(&self, property: Id) -> Option<&Trace> {
-        let found = self
-            .counterexamples
-            .iter()
-            .find(|it| it.property == property);
-        found.map(|it| &it.trace)
+        let mut all = self.counterexamples.iter();
+        Some(&all.find(|it| it.property == property)?.trace)
+    }
+
+    pub(crate) fn into_counterexample(self, property: Id) -> Option<Counterexample> {
+        let mut all = self.counterexamples.into_iter();
+        all.find(|it| it.property == property)
     }
 }
 
@@ -103,15 +105,13 @@ fn of_other_model(
     .pacing(AnyAction::fingerprint, AnyModel::budgets_digest);
     let (name, codec) = (target.title(), target.codec());
     let checkpoint = Checkpoint::of(method, &name, name.clone(), codec)?;
-    let unsupported = [
-        ("--symmetry on", method.symmetry),
-        ("--spill", method.spill.is_some() && codec.is_none()),
-    ];
-    let ignored = unsupported.into_iter().filter(|(_, is_given)| *is_given);
-    let observed = Observed {
-        ignored_flags: ignored.map(|(flag, _)| flag).collect(),
-        ..Observed::default()
-    };
+    let mut observed = Observed::default();
+    if method.symmetry {
+        observed.ignored_flags.push("--symmetry on");
+    }
+    if method.spill.is_some() && codec.is_none() {
+        observed.ignored_flags.push("--spill");
+    }
     let search = Search {
         model: &target.model(),
         checks: &checks,
@@ -166,13 +166,10 @@ fn searched<M: Model>(
         let property = target.property(&hit.name)?;
         let budgets = observed.sampled_faults.get(at);
         let target = budgets.map_or_else(|| target.clone(), |it| target.with_faults(*it));
+        let claim = Expect::Violates(vec![property]);
         let convert = |hit: &Hit<M::State, M::Action>| Counterexample {
             property,
-            trace: Trace::new::<M>(
-                &target,
-                Expect::Violates(vec![property]),
-                &hit.trace.actions,
-            ),
+            trace: Trace::new::<M>(&target, claim.clone(), &hit.trace.actions),
             terminal: hit.place == HitPlace::Terminal,
             last_action: hit.trace.actions.last().and_then(M::action_name),
             sampled_faults: budgets

@@ -4,12 +4,9 @@ use crate::args::RulesArg;
 use crate::exit::Failure;
 use crate::file_kind::{is_scenario, scenario_hint};
 use crate::input;
-use fencepost_spec::properties;
 use fencepost_spec::properties::{Id, PROPERTIES};
-use fencepost_spec::scenario::Invariant;
-use fencepost_spec::scenario::{self, Entry, RuleSet, overflow};
-use fencepost_spec_models::scenarios;
-use fencepost_spec_models::scenarios::pairs;
+use fencepost_spec::scenario::{self, Entry, Invariant, RuleSet, overflow};
+use fencepost_spec_models::scenarios::{self, pairs};
 use fencepost_spec_models::{
     cluster, connections, consumer_group, journal, offsets, replicas, shards,
 };
@@ -61,17 +58,15 @@ fn is_address(name: &str) -> bool {
 /// The error for an invalid scenario name: either it is unknown, or it is a file, which must be passed differently.
 pub fn no_scenario<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Failure {
     let path = Path::new(name);
-    let text = path
-        .is_file()
-        .then(|| input::small_text(path).ok())
-        .flatten();
-    match text.filter(|text| is_scenario(text)) {
-        Some(_) => Failure::Usage(scenario_hint(path)),
-        None if name.ends_with(".scenario") && !path.exists() => Failure::Usage(format!(
-            "no scenario or file `{name}`; a file is passed with --scenario"
-        )),
-        None => Failure::unlisted("scenario", name, known, "scenarios"),
+    if path.is_file() && input::small_text(path).is_ok_and(|text| is_scenario(&text)) {
+        return Failure::Usage(scenario_hint(path));
     }
+    if name.ends_with(".scenario") && !path.exists() {
+        return Failure::Usage(format!(
+            "no scenario or file `{name}`; a file is passed with --scenario"
+        ));
+    }
+    Failure::unlisted("scenario", name, known, "scenarios")
 }
 
 /// The error for a scenario that runs only under `sets`.
@@ -131,32 +126,17 @@ pub fn is_known(name: &str) -> bool {
 pub fn some_runs_of(entry: &Entry, rules: RulesArg) -> Result<Vec<Run>, Failure> {
     let runs = runs_of(entry, rules);
     if runs.is_empty() {
-        return Err(not_under_these(
-            &entry.name,
-            entry.runs.iter().map(|(set, _)| *set),
-        ));
+        let sets = entry.runs.iter().map(|(set, _)| *set);
+        return Err(not_under_these(&entry.name, sets));
     }
     Ok(runs)
 }
 
 /// The runs of one scenario under the selected rule sets.
 pub fn runs_of(entry: &Entry, rules: RulesArg) -> Vec<Run> {
-    let sets = rules.sets();
-    entry
-        .runs
-        .iter()
-        .filter(move |(set, _)| sets.contains(set))
-        .map(move |(set, _)| (rules.applied_to(entry), *set))
-        .collect()
-}
-
-/// The properties that a run is expected to violate under unmodified rules.
-pub fn known_violations((entry, rules): &Run) -> &[properties::Id] {
-    entry
-        .runs
-        .iter()
-        .find(|(set, _)| set == rules)
-        .map_or(&[], |(_, broken)| broken)
+    let sets = entry.runs.iter().map(|(set, _)| *set);
+    let selected = sets.filter(|set| rules.sets().contains(set));
+    selected.map(|set| (rules.applied_to(entry), set)).collect()
 }
 
 #[cfg(test)]

@@ -5,10 +5,11 @@ use crate::combined::{self, Combined};
 use fencepost_model::args::RulesArg;
 use fencepost_model::exit::Failure;
 use fencepost_model::parallel::in_order;
-use fencepost_model::{run, select};
+use fencepost_model::select;
 use fencepost_search::{BenchReport, BenchRow, Checks, Effort, bench_bfs, bench_spawn_bfs};
 use fencepost_spec::scenario::{CATALOGUE, Profile};
 use fencepost_spec::system::State;
+use fencepost_spec::system::System;
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
@@ -46,9 +47,9 @@ fn models() -> Vec<Combined> {
     let entries = CATALOGUE.iter();
     let entries = entries.filter(|entry| entry.profile == Profile::Default);
     let runs = entries.flat_map(|entry| select::runs_of(entry, RulesArg::All));
-    let holding = runs.filter(|run| select::known_violations(run).is_empty());
+    let holding = runs.filter(|(entry, rules)| entry.known_violations(*rules).is_empty());
     holding
-        .map(|run| Combined(run::world(&run, None)))
+        .map(|(entry, rules)| Combined(System::of(&entry, rules)))
         .collect()
 }
 

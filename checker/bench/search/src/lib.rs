@@ -11,7 +11,6 @@ mod default_set;
 use crate::combined::Combined;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{bold, print_json, print_verbatim};
-use fencepost_model::run;
 use fencepost_search::{
     BenchReport, BenchRow, Checks, Effort, bench_bfs, bench_known_models, bench_spawn_bfs,
 };
@@ -101,7 +100,7 @@ fn system(name: &str, rules: RuleSet) -> Result<System, Failure> {
             "the benchmark scenario {name} is not in the catalogue"
         ))
     };
-    Ok(run::world(&(entry.ok_or_else(gone)?.clone(), rules), None))
+    Ok(System::of(entry.ok_or_else(gone)?, rules))
 }
 
 /// This engine against stateright's search of the actor model: the same step functions, and the same properties.

@@ -3,10 +3,10 @@
 use clap::error::ContextKind;
 use clap::{Parser, Subcommand};
 use fencepost_model::args::{OutputOptions, help};
-use fencepost_model::exit::{Exit, Failure, abbreviated};
+use fencepost_model::exit::{self, Exit, Failure};
 use fencepost_model::interrupt::LongWork;
 use fencepost_model::progress::Heartbeat;
-use fencepost_model::{commands, progress, reports, wrap};
+use fencepost_model::{commands, reports, wrap};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -77,11 +77,5 @@ fn run(Arguments { command, output }: Arguments) -> Result<Exit, Failure> {
 }
 
 fn main() -> ExitCode {
-    let result = parse().and_then(run);
-    progress::clear();
-    let exit = result.unwrap_or_else(|failure| {
-        Failure::print_message(&abbreviated(&failure.to_string()));
-        failure.exit()
-    });
-    exit.into()
+    exit::conclude(parse().and_then(run))
 }

@@ -17,16 +17,14 @@ impl Shard {
     /// # Errors
     /// If there is none: a job that checks nothing must not pass.
     pub fn select<T>(self, runs: Vec<T>) -> Result<Vec<T>, Failure> {
-        match runs.len() {
-            total if total < self.index => Err(Failure::Usage(format!(
+        let total = runs.len();
+        if total < self.index {
+            return Err(Failure::Usage(format!(
                 "shard {self} is empty; expected N to be at most {total}, the number of runs"
-            ))),
-            _ => Ok(runs
-                .into_iter()
-                .skip(self.index - 1)
-                .step_by(self.count)
-                .collect()),
+            )));
         }
+        let own = runs.into_iter().skip(self.index - 1).step_by(self.count);
+        Ok(own.collect())
     }
 
     /// The first shard also does the work that cannot be split.
@@ -39,13 +37,9 @@ impl FromStr for Shard {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        match text
-            .split_once('/')
-            .map(|(index, count)| (index.parse(), count.parse()))
-        {
-            Some((Ok(index), Ok(count))) if (1..=count).contains(&index) => {
-                Ok(Self { index, count })
-            }
+        let (index, count) = text.split_once('/').unwrap_or_default();
+        match (index.parse(), count.parse()) {
+            (Ok(index), Ok(count)) if (1..=count).contains(&index) => Ok(Self { index, count }),
             _ => Err("expected I/N with I from 1 to N, as in 1/4"),
         }
     }

@@ -35,7 +35,7 @@ impl UserInputs {
             }
         };
         let settings: Vec<_> = self.changes.iter().map(read).collect::<Result<_, _>>()?;
-        agree(&settings)?;
+        Setting::agree(&settings).map_err(Failure::usage)?;
         Ok(settings)
     }
 
@@ -53,18 +53,11 @@ impl UserInputs {
     }
 }
 
-/// Rejects conflicting rule overrides.
-pub fn agree(settings: &[Setting]) -> Result<(), Failure> {
-    Setting::agree(settings).map_err(Failure::usage)
-}
-
-fn entry(path: &Path) -> Result<Entry, Failure> {
+/// The scenario in a file.
+pub(crate) fn entry(path: &Path) -> Result<Entry, Failure> {
     let text = input::small_text(path)?;
     // The appended newline makes even a one-line file parse as a file.
-    scenarios::named(&format!("{text}\n")).map_err(|source| Failure::Trace {
-        path: path.display().to_string(),
-        source,
-    })
+    scenarios::named(&format!("{text}\n")).map_err(|error| Failure::in_file(path, error))
 }
 
 /// The command-line argument for a scenario: its name, its name with rule overrides, or its full definition.

@@ -82,16 +82,14 @@ pub(super) fn run(args: &Coverage, json: bool, progress: bool) -> Result<Exit, F
 fn report(runs: Vec<Searched>, counts: &BTreeMap<Cell, u64>) -> Report {
     let printed = tables::printed();
     let never = printed.iter().filter(|cell| !counts.contains_key(cell));
+    let reached = |(cell, &count)| Reached {
+        cell: Named::from(cell),
+        count,
+        printed: printed.contains(cell),
+    };
     Report {
         runs,
-        cells: counts
-            .iter()
-            .map(|(cell, count)| Reached {
-                cell: Named::from(cell),
-                count: *count,
-                printed: printed.contains(cell),
-            })
-            .collect(),
+        cells: counts.iter().map(reached).collect(),
         never: never.map(Named::from).collect(),
         pairs: grid::rows(),
     }
@@ -99,21 +97,15 @@ fn report(runs: Vec<Searched>, counts: &BTreeMap<Cell, u64>) -> Report {
 
 fn text(report: &Report) -> String {
     let states: u64 = report.runs.iter().map(|run| run.distinct).sum();
-    let mut text = format!(
-        "{}\n",
-        bold(&format!(
-            "{} decision-table cells reached in {} runs with {states} states",
-            report.cells.len(),
-            report.runs.len()
-        ))
-    );
+    let (cells, runs) = (report.cells.len(), report.runs.len());
+    let title = format!("{cells} decision-table cells reached in {runs} runs with {states} states");
+    let mut text = bold(&title) + "\n";
     for cell in &report.cells {
-        let mark = if cell.printed {
-            String::new()
-        } else {
-            format!("  (not listed by `{} table`)", program::name())
-        };
-        text.push_str(&format!("  {:>12} {}{mark}\n", cell.count, cell.cell));
+        text += &format!("  {:>12} {}", cell.count, cell.cell);
+        if !cell.printed {
+            text += &format!("  (not listed by `{} table`)", program::name());
+        }
+        text.push('\n');
     }
     text.push_str(&format!("{}\n", bold("Unreached cells")));
     if report.never.is_empty() {

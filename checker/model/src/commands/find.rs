@@ -10,11 +10,11 @@ use crate::reachability::{Found, Match, Outcome, Report, find};
 use crate::select::{self, Run};
 use crate::traces::text::{self, NAMES};
 use crate::{idle, program, warnings};
-use fencepost_spec::condition::{Condition, EXAMPLES, ParseError};
+use fencepost_spec::condition::{Condition, EXAMPLES};
 use fencepost_spec::scenario::{self, Entry, Profile};
 use fencepost_spec::system::Idle;
+use itertools::Itertools;
 use serde::Serialize;
-use std::fmt::Write;
 
 /// Runs the command.
 pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
@@ -24,9 +24,7 @@ pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
         }
         return list(json);
     };
-    let condition: Condition = text
-        .parse()
-        .map_err(|error: ParseError| Failure::Usage(error.to_string()))?;
+    let condition: Condition = text.parse().map_err(Failure::usage)?;
     let plan = plan(args, &condition)?;
     let outcome = find(&plan, &args.limits, progress)?;
     let is_found = outcome.found.is_some();
@@ -121,20 +119,16 @@ fn scope(targets: &[Target], not_searched: &[Target]) -> String {
     };
     let mut lines = Vec::from_iter(targets.iter().map(bounds));
     lines.dedup();
-    let mut text = match lines.len() <= SHOWN {
+    let text = match lines.len() <= SHOWN {
         true => lines.concat(),
         false => format!("  `{} scenarios` lists the bounds.\n", program::name()),
     };
     let skipped = match not_searched.len() {
         0 => return text,
-        1..=SHOWN => Vec::from_iter(not_searched.iter().map(|it| it.title())).join(", "),
+        1..=SHOWN => not_searched.iter().map(Target::title).join(", "),
         more => several(more, "run"),
     };
-    let _ = writeln!(
-        text,
-        "  Not searched, for lack of something that the condition names: {skipped}."
-    );
-    text
+    text + &format!("  Not searched, for lack of something that the condition names: {skipped}.\n")
 }
 
 /// The named runs of the protocol model, or its default profile.
@@ -171,7 +165,7 @@ const SHOWN: usize = 5;
 pub fn result_text(report: &Report, found: Option<&Found>, verbose: bool) -> String {
     let mut text = describe(report, found.map(|it| &it.matched), verbose);
     if found.is_none() {
-        let _ = writeln!(text, "  `{} scenarios` lists the bounds.", program::name());
+        text += &format!("  `{} scenarios` lists the bounds.\n", program::name());
     }
     text
 }
@@ -179,11 +173,8 @@ pub fn result_text(report: &Report, found: Option<&Found>, verbose: bool) -> Str
 /// The condition, and its run or why there is none.
 pub fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
     let mut text = format!("{}\n", bold(&report.condition));
-    let within = format!(
-        "{} and {} states",
-        several(report.searched, "run"),
-        count(report.distinct)
-    );
+    let (runs, states) = (several(report.searched, "run"), count(report.distinct));
+    let within = format!("{runs} and {states} states");
     let Some(found @ Match { trace, replay, .. }) = found else {
         let never = match report.incomplete.as_slice() {
             [] if report.searched == 0 => {
@@ -192,17 +183,12 @@ pub fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String
             [] => format!("Never, within these bounds: {within}, searched exhaustively."),
             _ => format!("Inconclusive: not found in {within}, but the search is incomplete."),
         };
-        let _ = writeln!(text, "  {never}");
+        text += &format!("  {never}\n");
         for run in report.incomplete.iter().take(SHOWN) {
-            let _ = writeln!(text, "  {run}");
+            text += &format!("  {run}\n");
         }
-        if let Some(more) = report
-            .incomplete
-            .len()
-            .checked_sub(SHOWN)
-            .filter(|n| *n > 0)
-        {
-            let _ = writeln!(text, "  and {more} more; --json lists all");
+        if let more @ 1.. = report.incomplete.len().saturating_sub(SHOWN) {
+            text += &format!("  and {more} more; --json lists all\n");
         }
         if !report.assumptions.is_empty() {
             text += "  Assumed in at least one run:\n";
@@ -211,9 +197,8 @@ pub fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String
         return text;
     };
     let (target, run) = (&trace.target, &replay.execution);
-    let _ = writeln!(
-        text,
-        "  {} steps in {} under {}: {}\n",
+    text += &format!(
+        "  {} steps in {} under {}: {}\n\n",
         run.steps.len(),
         target.scenario.name,
         target.rules_name(),
@@ -229,10 +214,10 @@ pub fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String
     text.extend(property.map(|id| text::harm(run, id)));
     if !verbose {
         let (program, arguments) = (program::name(), &found.arguments);
-        let _ = writeln!(text, "\nAll steps:  {program} find {arguments} --verbose");
+        text += &format!("\nAll steps:  {program} find {arguments} --verbose\n");
     }
     if let Some(url) = &report.url {
-        let _ = writeln!(text, "Explorer:   {} explore, then {url}", program::name());
+        text += &format!("Explorer:   {} explore, then {url}\n", program::name());
     }
     text
 }
@@ -257,11 +242,8 @@ fn list(json: bool) -> Result<Exit, Failure> {
     let mut text = format!("{}\n", bold("Example conditions, each with a scenario"));
     for it in EXAMPLES {
         let verdict = if it.found { "found in" } else { "never in" };
-        let _ = writeln!(
-            text,
-            "  {}\n      {}: {verdict} {}",
-            it.asks, it.description, it.scenario
-        );
+        text += &format!("  {}\n", it.asks);
+        text += &format!("      {}: {verdict} {}\n", it.description, it.scenario);
     }
     print_list(json, true, "examples", &examples, |_| text + FORMS)
 }

@@ -4,12 +4,13 @@ use super::values;
 use crate::args::Mutants;
 use crate::exit::{Exit, Failure};
 use crate::model::{self, MUTANTS, Mutant, MutantPlan};
-use crate::mutation::guards::{self, GuardRow, Shown};
+use crate::mutation::guards::{GuardRow, Shown};
 use crate::mutation::mutants::{Row, Status, Subject, check};
-use crate::output::{bold, print_list, print_report, print_text};
+use crate::output::{bold, print_list, print_report, print_text, property_names};
 use crate::parallel::in_order;
 use crate::{interrupt, wrap};
 use fencepost_junit::{Case, Verdict};
+use fencepost_spec_models::mutants::GUARDS;
 use itertools::Itertools;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -58,18 +59,17 @@ pub(super) fn run(args: &Mutants, json: bool, progress: bool) -> Result<Exit, Fa
         interrupt::finished_with([case(tasks[at], &row)], add);
         Ok(row)
     };
-    let rows = in_order(args.limits.thread_count(), tasks.len(), check, |row| {
+    let threads = args.limits.thread_count();
+    let rows = in_order(threads, tasks.len(), check, |row| {
         if json { Ok(()) } else { print_text(&line(row)) }
     })?;
+    let guard = |at: usize| GuardRow::of(&GUARDS[at], &args.limits, progress);
     let guards = match args.ids.as_slice() {
-        [] => guards::rows(show_guards(args, progress)?),
+        [] => in_order(threads, GUARDS.len(), guard, |_| Ok(()))?,
         _ => Vec::new(),
     };
-    let shown = guards
-        .iter()
-        .flat_map(|guard| &guard.cannot)
-        .all(Shown::holds);
-    let ok = shown && rows.iter().all(|row| row.status != Status::Survived);
+    let mut searches = guards.iter().flat_map(|guard| &guard.cannot);
+    let ok = searches.all(Shown::holds) && rows.iter().all(|row| row.status != Status::Survived);
     let report = Report {
         seconds: started.elapsed().as_secs_f64(),
         mutants: rows,
@@ -80,12 +80,8 @@ pub(super) fn run(args: &Mutants, json: bool, progress: bool) -> Result<Exit, Fa
 
 fn case((mutant, plan): (&Mutant, &MutantPlan), row: &Row) -> Case {
     let kind = if plan.fair { " liveness" } else { "" };
-    let name = format!(
-        "{} {} {}{kind}",
-        mutant.id,
-        plan.scenario,
-        plan.rules.name()
-    );
+    let (scenario, rules) = (plan.scenario, plan.rules.name());
+    let name = format!("{} {scenario} {rules}{kind}", mutant.id);
     let verdict = if row.is_inconclusive {
         Verdict::Inconclusive
     } else if row.status == Status::Survived {
@@ -116,17 +112,6 @@ fn selected(words: &[String]) -> Result<Vec<&'static Mutant>, Failure> {
     Ok(selected)
 }
 
-/// Verifies by search the guard rows that claim no violation is possible.
-fn show_guards(args: &Mutants, progress: bool) -> Result<Vec<(&'static str, Shown)>, Failure> {
-    let searches = guards::searches();
-    let show = |at: usize| {
-        let (guard, kind, cannot) = searches[at];
-        let shown = guards::show(kind, cannot, &args.limits, progress)?;
-        Ok((guard.rule, shown))
-    };
-    in_order(args.limits.thread_count(), searches.len(), show, |_| Ok(()))
-}
-
 fn list(tasks: &[(&Mutant, &MutantPlan)], json: bool) -> Result<Exit, Failure> {
     let mutants = tasks.iter().map(|(mutant, plan)| Listed {
         subject: Subject::of(mutant, plan),
@@ -141,19 +126,15 @@ fn list(tasks: &[(&Mutant, &MutantPlan)], json: bool) -> Result<Exit, Failure> {
 
 /// A mutant with the expected result of each of its plans.
 fn description(mutant: &Mutant) -> String {
-    let mut text = format!(
-        "{} ({}): {}\n",
-        bold(mutant.id),
-        mutant.bug,
-        mutant.description
-    );
+    let id = bold(mutant.id);
+    let mut text = format!("{id} ({}): {}\n", mutant.bug, mutant.description);
     for plan in &mutant.plans {
         let (scenario, rules) = (plan.scenario, plan.rules.name());
         let cycles = if plan.fair { ", on fair cycles" } else { "" };
         let status = Status::from(plan.expected).name();
         text += &format!("    {scenario} {rules}{cycles}: {status}");
         if let Some(id) = plan.expected.property() {
-            text += &format!(", {}", crate::output::property_names([id.name()]));
+            text += &format!(", {}", property_names([id.name()]));
         }
         text.push('\n');
     }
@@ -161,7 +142,7 @@ fn description(mutant: &Mutant) -> String {
 }
 
 fn line(row: &Row) -> String {
-    let property = crate::output::property_names([row.property.unwrap_or("-")]);
+    let property = property_names([row.property.unwrap_or("-")]);
     let steps = match (row.steps, row.loop_start) {
         (Some(steps), Some(from)) if steps == from => {
             format!(" after {from} steps, then stuttering")
@@ -170,10 +151,7 @@ fn line(row: &Row) -> String {
         (Some(steps), None) => format!(" in {steps} steps"),
         (None, _) => String::new(),
     };
-    let reason = row
-        .reason
-        .as_ref()
-        .map_or_else(String::new, |r| format!("  {r}"));
+    let reason = String::from_iter(row.reason.iter().map(|it| format!("  {it}")));
     format!(
         "{} {:<10} {property}{steps}, {} states, {:.2} s{reason}\n",
         row.subject.columns(),
@@ -226,14 +204,11 @@ fn guards_text(guards: &[GuardRow]) -> String {
         }
     }
     if !guards.is_empty() {
-        let both = guards
-            .iter()
-            .filter(|guard| guard.cannot.is_empty())
-            .count();
+        let all = guards.len();
+        let both = guards.iter().filter(|it| it.cannot.is_empty()).count();
         text += &format!(
-            "{} guards: {both} with both a safety and a liveness mutant, {} with one kind ruled out by a bounded search above\n",
-            guards.len(),
-            guards.len() - both
+            "{all} guards: {both} with both a safety and a liveness mutant, {} with one kind ruled out by a bounded search above\n",
+            all - both
         );
     }
     text

@@ -2,11 +2,11 @@
 
 use crate::args::Properties;
 use crate::exit::{Exit, Failure};
-use crate::model::{self, MUTANTS};
+use crate::model::{self, MUTANTS, MutantPlan};
 use crate::output::{bold, kind_name, print_list};
 use crate::plan::properties::violations;
 use crate::traces::Trace;
-use crate::{run, select, wrap};
+use crate::{select, wrap};
 use fencepost_runs::protocol::{self, Instrumented};
 use fencepost_search::{Checks, Options};
 use fencepost_spec::properties::witness::{self, WITNESSES, Witness};
@@ -52,13 +52,10 @@ pub(super) fn run(args: &Properties, json: bool) -> Result<Exit, Failure> {
         .filter(|row| requested.is_empty() || requested.contains(&row.id))
         .map(|row| property(row, args.traces.as_deref()))
         .collect::<Result<Vec<_>, _>>()?;
-    let ok = properties.iter().all(|property| {
-        property
-            .witness
-            .as_ref()
-            .is_some_and(|witness| witness.steps.is_some())
-            && !property.mutants.is_empty()
-    });
+    let is_reached = |it: &Property| it.witness.as_ref().is_some_and(|it| it.steps.is_some());
+    let ok = properties
+        .iter()
+        .all(|it| is_reached(it) && !it.mutants.is_empty());
     print_list(json, ok, "properties", &properties, |all| {
         wrap::lines(&String::from_iter(all.iter().map(text)))
     })
@@ -123,15 +120,13 @@ fn shortest_trace(witness: &Witness, run: select::Run) -> Result<Option<Trace>, 
             u64::from(witness::witnessed(&model.world, &state.world)) & bit
         },
         |_, _| 0,
-    )
-    .map_err(Failure::internal)?;
+    )?;
     let options = Options {
         max_states: Some(WITHIN),
         stop_when: bit,
         ..Options::default()
     };
-
-    let found = protocol::search_with(&run::world(&run, None), checks, &options);
+    let found = protocol::search_with(&System::of(&run.0, run.1), checks, &options);
     Ok(found.violation(witness.id.name()).map(|hit| Trace {
         description: witness.description.to_owned(),
         ..Trace::new::<System>(&run.into(), Expect::Witness(witness.id), &hit.trace.actions)
@@ -140,31 +135,22 @@ fn shortest_trace(witness: &Witness, run: select::Run) -> Result<Option<Trace>, 
 
 /// The mutants that a plan expects to violate a property.
 fn mutants(id: Id) -> Vec<&'static str> {
-    let of_protocol = MUTANTS
-        .iter()
-        .filter(|mutant| mutant.kind == model::Kind::Protocol);
-    let violating = of_protocol.filter(|mutant| {
-        mutant
-            .plans
-            .iter()
-            .any(|plan| plan.expected.property() == Some(id))
-    });
+    let violates = |plan: &MutantPlan| plan.expected.property() == Some(id);
+    let of_protocol = MUTANTS.iter().filter(|it| it.kind == model::Kind::Protocol);
+    let violating = of_protocol.filter(|mutant| mutant.plans.iter().any(violates));
     violating.map(|mutant| mutant.id).collect()
 }
 
 fn text(property: &Property) -> String {
     let witness = match &property.witness {
         None => "none".to_owned(),
-        Some(Reached {
-            scenario,
-            rules,
-            description,
-            steps,
-            ..
-        }) => match steps {
-            Some(steps) => format!("{description} ({scenario} under {rules}, {steps} steps)"),
-            None => format!("NOT REACHED in {scenario} under {rules}: {description}"),
-        },
+        Some(it) => {
+            let run = format!("{} under {}", it.scenario, it.rules);
+            match it.steps {
+                Some(steps) => format!("{} ({run}, {steps} steps)", it.description),
+                None => format!("NOT REACHED in {run}: {}", it.description),
+            }
+        }
     };
     let mutants = match property.mutants.as_slice() {
         [] => "none".to_owned(),

@@ -3,7 +3,7 @@
 use crate::args::{OutputOptions, Prove};
 use crate::exit::{Exit, Failure};
 use crate::numbers::{count, seconds, several};
-use crate::output::{bold, print_json, print_text};
+use crate::output::{bold, print_report, print_result};
 use crate::progress::Pace;
 use crate::{interrupt, parallel, program};
 use fencepost_junit::{Case, Verdict as CaseVerdict};
@@ -68,14 +68,11 @@ impl Proof {
             .and_then(|solver| induction::check(&protocol, solver))
             .map_err(Failure::usage)?;
         let name = format!("induction under {}", title(version));
-        interrupt::finished([match induction.holds() {
-            true => Case::held(name),
-            false => Case::new(
-                name,
-                CaseVerdict::Violated,
-                "the invariant is not inductive",
-            ),
-        }]);
+        let (verdict, reason) = match induction.holds() {
+            true => (CaseVerdict::Held, ""),
+            false => (CaseVerdict::Violated, "the invariant is not inductive"),
+        };
+        interrupt::finished([Case::new(name, verdict, reason)]);
         let entries = scenarios(version, mutant, induction.holds());
         let named = assumptions::NAMES.into_iter().zip(assumptions::ASSUMPTIONS);
         let (assumption_names, assumptions) = named
@@ -138,45 +135,32 @@ pub fn run(
         production,
         seconds: started.elapsed().as_secs_f64(),
     };
-    if json {
-        print_json(verdict == Verdict::Proved, &report)?;
-    } else {
-        print_text(&(lines(&report, mutant).join("\n") + "\n"))?;
-    }
-    Ok(match verdict {
+    let exit = match verdict {
         Verdict::Proved => Exit::AsExpected,
         Verdict::NotInductive | Verdict::NotRefined => Exit::Finding,
         Verdict::Inconclusive => Exit::Usage,
+    };
+    print_result(json, exit, &report, |it| {
+        lines(it, mutant).join("\n") + "\n"
     })
 }
 
 fn print_violation(name: &str, json: bool) -> Result<Exit, Failure> {
     let unknown = || Failure::unknown("assumption", name, assumptions::NAMES);
     let violation = necessity::violation(name).ok_or_else(unknown)?;
-    if json {
-        print_json(false, &violation)?;
-        return Ok(Exit::Finding);
-    }
     let mut lines = vec![bold(&format!("Without {name}: {}\n", violation.assumption))];
-    let grounds = assumptions::NAMES.into_iter().zip(assumptions::GROUNDS);
-    lines.extend(
-        grounds
-            .filter(|(other, _)| *other == name)
-            .map(|(_, ground)| format!("{ground}\n")),
-    );
+    let mut grounds = assumptions::NAMES.into_iter().zip(assumptions::GROUNDS);
+    if let Some((_, ground)) = grounds.find(|(other, _)| *other == name) {
+        lines.push(format!("{ground}\n"));
+    }
     lines.extend((1..).zip(&violation.steps).map(|(number, it)| {
         let mark = if it.ruled_out { '*' } else { ' ' };
         format!("{mark} {number:>2} {:<40} {}", it.step, it.description)
     }));
     lines.push("\n* The assumption rules this step out. P#0 is a transaction of instance P, P#0.1 one of its records, 1/0 a producer ID and epoch, and p2 the offsets partition.".to_owned());
-    let violated = &violation.violated;
-    lines.push(format!(
-        "\n{}: {}\n",
-        bold(&format!("VIOLATES {}", violated.name)),
-        violated.description
-    ));
-    print_text(&lines.join("\n"))?;
-    Ok(Exit::Finding)
+    let title = bold(&format!("VIOLATES {}", violation.violated.name));
+    lines.push(format!("\n{title}: {}\n", violation.violated.description));
+    print_report(json, false, &violation, |_| lines.join("\n"))
 }
 
 fn find_mutant(id: &str) -> Result<&'static Mutant, Failure> {

@@ -9,7 +9,7 @@ use crate::wrap;
 use fencepost_spec::scenario::{Profile, overflow};
 use fencepost_spec::system::Fault;
 use serde::Serialize;
-use std::fmt::Write;
+use std::collections::BTreeMap;
 
 #[derive(Serialize)]
 struct Scenario {
@@ -78,18 +78,13 @@ enum Named {
     Listed(Scenario),
 }
 
-#[derive(Serialize)]
-struct AllNamed {
-    scenarios: Vec<Named>,
-}
-
 fn files(names: &[String], json: bool) -> Result<Exit, Failure> {
     let scenarios: Vec<_> = names
         .iter()
         .map(|name| named(name))
         .collect::<Result<_, _>>()?;
     if json {
-        print_json(true, &AllNamed { scenarios })?;
+        print_json(true, &BTreeMap::from([("scenarios", scenarios)]))?;
     } else {
         let texts = scenarios.into_iter().map(|it| match it {
             Named::File { file, .. } => file,
@@ -112,45 +107,36 @@ fn named(name: &str) -> Result<Named, Failure> {
 }
 
 fn listed(scenario: &model::Scenario) -> Scenario {
-    let runs = scenario.runs.iter().map(|(rules, _)| Run {
-        rules: rules.name(),
-        expected_violations: scenario
-            .known_violations(*rules)
-            .iter()
-            .map(|id| id.name())
-            .collect(),
-        assumptions: Target::new(scenario.clone(), *rules).model().assumptions(),
-        bounds: Target::new(scenario.clone(), *rules).model().bounds(),
+    let runs = scenario.runs.iter().map(|(rules, violated)| {
+        let model = Target::new(scenario.clone(), *rules).model();
+        Run {
+            rules: rules.name(),
+            expected_violations: violated.iter().map(|id| id.name()).collect(),
+            assumptions: model.assumptions(),
+            bounds: model.bounds(),
+        }
     });
     Scenario {
         name: scenario.name.clone(),
         description: scenario.description.clone(),
-        profile: word(scenario.profile),
+        profile: match scenario.profile {
+            Profile::Default => "default",
+            Profile::Nightly => "nightly",
+            Profile::Named => "named",
+        },
         runs: runs.collect(),
     }
 }
 
-fn word(profile: Profile) -> &'static str {
-    match profile {
-        Profile::Default => "default",
-        Profile::Nightly => "nightly",
-        Profile::Named => "named",
-    }
-}
-
 fn text(scenario: &Scenario) -> String {
-    let mut text = format!(
-        "{} ({})\n  {}\n",
-        bold(&scenario.name),
-        scenario.profile,
-        scenario.description
-    );
+    let mut text = format!("{} ({})\n", bold(&scenario.name), scenario.profile);
+    text += &format!("  {}\n", scenario.description);
     for run in &scenario.runs {
         let broken = match run.expected_violations.as_slice() {
             [] => "holds".to_owned(),
             ids => format!("violates {}", crate::output::property_names(ids)),
         };
-        let _ = writeln!(text, "  {}: {broken}. {}.", run.rules, run.bounds.text);
+        text += &format!("  {}: {broken}. {}.\n", run.rules, run.bounds.text);
     }
     wrap::lines(&text) + "\n"
 }

@@ -1,16 +1,16 @@
 //! `fencepost table`: a decision table, as the model has it.
 
-use crate::args::user_inputs;
 use crate::args::{RulesArg, Table};
 use crate::exit::{Exit, Failure};
 use crate::output::{bold, print_report};
 use crate::tables::{Request, Row, rows};
-use crate::wrap;
+use crate::{select, wrap};
 use fencepost_spec::rules::{ProtocolRules, Setting};
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::types::TransactionVersion;
 use serde::Serialize;
 use std::io::{self, IsTerminal};
+use std::iter::once;
 
 #[derive(Serialize)]
 struct Report {
@@ -72,64 +72,47 @@ pub(super) fn run(args: &Table, json: bool) -> Result<Exit, Failure> {
     for entry in args.inputs.entries()? {
         settings.extend(entry.settings().iter().cloned());
     }
-    user_inputs::agree(&settings)?;
+    Setting::agree(&settings).map_err(Failure::usage)?;
     settings.extend(args.inputs.settings()?);
     if args.rules.variant().is_some() && args.rules != RulesArg::Tv2Fixed {
-        let variant = args
-            .rules
-            .applied_to(&crate::select::scenario("smoke")?)
-            .protocol_rules(RuleSet::Tv2);
-        settings.splice(
-            ..0,
-            ProtocolRules::kafka(TransactionVersion::Tv2).settings_to(&variant),
-        );
+        let variant = args.rules.applied_to(&select::scenario("smoke")?);
+        let kafkas = ProtocolRules::kafka(TransactionVersion::Tv2);
+        let differences = kafkas.settings_to(&variant.protocol_rules(RuleSet::Tv2));
+        settings.splice(..0, differences);
     }
-    let tables = versions(args.rules)
-        .into_iter()
-        .map(|version| OneTable {
-            rules: version.to_string(),
-            rows: rows(request, &changed(version, &settings)),
-        })
-        .collect();
-    let report = Report {
-        request: request.name,
-        tables,
-    };
+    let report = report(request, args.rules, &settings);
     // The Markdown tables are too wide for a terminal.
     let layout = if io::stdout().is_terminal() {
         list
     } else {
         markdown
     };
-    print_report(json, true, &report, |report| {
-        let text = text(report, layout);
-        if text.contains(" 5/") {
-            text + LEGEND
-        } else {
-            text
+    let mut text = text(&report, layout);
+    if text.contains(" 5/") {
+        text += LEGEND;
+    }
+    print_report(json, true, &report, |_| text)
+}
+
+/// A table for each transaction version of these rule sets: an upgrade has both.
+fn report(request: Request, selected: RulesArg, settings: &[Setting]) -> Report {
+    let versions = match selected.sets()[..] {
+        [RuleSet::Tv1] => vec![TransactionVersion::Tv1],
+        [RuleSet::Tv2] => vec![TransactionVersion::Tv2],
+        _ => vec![TransactionVersion::Tv1, TransactionVersion::Tv2],
+    };
+    let table = |version: TransactionVersion| {
+        let mut rules = ProtocolRules::with_kip_939(version);
+        settings.iter().for_each(|setting| rules.set(setting));
+        OneTable {
+            rules: version.to_string(),
+            rows: rows(request, &rules),
         }
-    })
-}
-
-/// Kafka's rules at a version, with those that are changed.
-fn changed(version: TransactionVersion, settings: &[Setting]) -> ProtocolRules {
-    let mut rules = ProtocolRules::with_kip_939(version);
-    settings.iter().for_each(|setting| rules.set(setting));
-    rules
-}
-
-/// The transaction versions of these rule sets: an upgrade has both.
-fn versions(rules: RulesArg) -> Vec<TransactionVersion> {
-    let sets = rules.sets();
-    let upgrade = sets.contains(&RuleSet::Upgrade);
-    let mut versions = Vec::new();
-    if upgrade || sets.contains(&RuleSet::Tv1) {
-        versions.push(TransactionVersion::Tv1);
+    };
+    Report {
+        request: request.name,
+        tables: versions.into_iter().map(table).collect(),
     }
-    if upgrade || sets.contains(&RuleSet::Tv2) {
-        versions.push(TransactionVersion::Tv2);
-    }
-    versions
 }
 
 fn text(report: &Report, layout: fn(&[Row]) -> String) -> String {
@@ -140,7 +123,7 @@ fn text(report: &Report, layout: fn(&[Row]) -> String) -> String {
         let title = format!("# {} under {}", report.request, rules.join(" and "));
         text.push_str(&format!("{}\n", bold(&title)));
         for rows in tables[0].rows.chunk_by(|a, b| a.request == b.request) {
-            text.push_str(&format!("\n## {}\n\n", label(&rows[0].request)));
+            text.push_str(&format!("\n## {}\n\n", label(rows[0].request)));
             text.push_str(&layout(rows));
         }
         text.push('\n');
@@ -168,46 +151,28 @@ fn list(rows: &[Row]) -> String {
 }
 
 fn markdown(rows: &[Row]) -> String {
-    let head = [
-        "state",
-        "condition",
-        "partition state",
-        "response",
-        "effect",
+    let column = |heading, cell: fn(&Row) -> &str| {
+        Vec::from_iter(once(heading).chain(rows.iter().map(cell)).map(label))
+    };
+    let mut columns = vec![
+        column("state", |row| &row.state),
+        column("condition", |row| &row.given),
+        column("response", |row| row.answer),
+        column("effect", |row| &row.effect),
     ];
-    let body = rows.iter().map(|row| {
-        [
-            row.state.as_str(),
-            row.given.as_str(),
-            row.partition,
-            row.answer,
-            row.effect.as_str(),
-        ]
-    });
-    let lines: Vec<_> = std::iter::once(head)
-        .chain(body)
-        .map(|it| it.map(label))
-        .collect();
-    let has_partition = rows.iter().any(|row| !row.partition.is_empty());
-    let columns = (0..head.len()).filter(|column| *column != 2 || has_partition);
-    let widest = |column: usize| lines.iter().map(|line| line[column].len()).max();
-    let columns: Vec<(usize, usize)> = columns
-        .map(|column| (column, widest(column).unwrap_or(0)))
-        .collect();
-    let mut text = String::new();
-    for (i, line) in lines.iter().enumerate() {
-        for (column, width) in &columns {
-            text.push_str(&format!("| {:<width$} ", line[*column]));
-        }
-        text.push_str("|\n");
-        if i == 0 {
-            for (_, width) in &columns {
-                text.push_str(&format!("|{}", "-".repeat(width + 2)));
-            }
-            text.push_str("|\n");
+    if rows.iter().any(|row| !row.partition.is_empty()) {
+        columns.insert(2, column("partition state", |row| row.partition));
+    }
+    let (mut lines, mut rule) = (vec![String::new(); rows.len() + 1], String::new());
+    for cells in columns {
+        let width = cells.iter().map(String::len).max().unwrap_or(0);
+        rule += &format!("|{}", "-".repeat(width + 2));
+        for (line, cell) in lines.iter_mut().zip(cells) {
+            *line += &format!("| {cell:<width$} ");
         }
     }
-    text
+    lines.insert(1, rule);
+    lines.join("|\n") + "|\n"
 }
 
 #[cfg(test)]
@@ -217,17 +182,7 @@ mod tests {
     #[test]
     fn every_table_is_pinned() {
         for request in Request::ALL {
-            let tables = versions(RulesArg::All)
-                .into_iter()
-                .map(|version| OneTable {
-                    rules: version.to_string(),
-                    rows: rows(request, &ProtocolRules::with_kip_939(version)),
-                })
-                .collect();
-            let report = Report {
-                request: request.name,
-                tables,
-            };
+            let report = report(request, RulesArg::All, &[]);
             insta::assert_snapshot!(request.name, text(&report, markdown));
         }
     }

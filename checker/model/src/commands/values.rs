@@ -6,7 +6,7 @@ use crate::mutation::candidate_runs::CandidateRuns;
 use crate::mutation::killed;
 use crate::mutation::values::{self, Trial};
 use crate::numbers::several;
-use crate::output::{bold, print_report, print_text};
+use crate::output::{bold, print_report, print_text, property_names};
 use crate::parallel::in_order;
 use serde::Serialize;
 
@@ -21,27 +21,21 @@ pub(super) fn run(args: &Mutants, json: bool) -> Result<Exit, Failure> {
     let started = std::time::Instant::now();
     let settings = values::all(&args.ids)?;
     let threads = args.limits.thread_count();
-    let again = |at: usize| killed::again(&settings[at], &args.limits);
+    let again = |at: usize| Ok::<_, Failure>(killed::again(&settings[at], &args.limits));
     let again = in_order(threads, settings.len(), again, |_| Ok(()))?;
     let candidates = match again.iter().all(Option::is_some) {
         true => CandidateRuns::default(),
         false => CandidateRuns::new(&settings, &args.limits)?,
     };
-    let values = in_order(
-        threads,
-        settings.len(),
-        |at| match &again[at] {
-            Some(tried) => Ok(tried.clone()),
-            None => values::try_value(&settings[at], &candidates, &args.limits),
-        },
-        |tried| {
-            if json {
-                Ok(())
-            } else {
-                print_text(&line(tried))
-            }
-        },
-    )?;
+    let try_value = |at: usize| match &again[at] {
+        Some(tried) => Ok(tried.clone()),
+        None => Ok(values::try_value(&settings[at], &candidates, &args.limits)),
+    };
+    let print = |tried: &Trial| match json {
+        true => Ok(()),
+        false => print_text(&line(tried)),
+    };
+    let values = in_order(threads, settings.len(), try_value, print)?;
     let ok = values.iter().all(Trial::is_ok);
     let seconds = started.elapsed().as_secs_f64();
     let report = Report { seconds, values };
@@ -49,57 +43,36 @@ pub(super) fn run(args: &Mutants, json: bool) -> Result<Exit, Failure> {
 }
 
 fn line(tried: &Trial) -> String {
+    let effect = match tried.changes {
+        true => "no violation",
+        false => "no effect on any run",
+    };
     let verdict = match (&tried.killed, tried.why) {
-        (Some(it), None) => {
+        (Some(it), why) => {
+            let property = property_names([it.property]);
             let (scenario, rules, steps) = (&it.scenario, it.rules, it.steps);
-            format!(
-                "violates {} in {steps} steps of {scenario} {rules}",
-                crate::output::property_names([it.property])
-            )
-        }
-        (Some(it), Some(_)) => format!(
-            "VIOLATES {} in {} {}",
-            crate::output::property_names([it.property]),
-            it.scenario,
-            it.rules
-        ),
-        (None, why) => {
-            let what = if tried.changes {
-                "no violation"
-            } else {
-                "no effect on any run"
-            };
             match why {
-                Some(why) => format!("{what}: {why}"),
-                None => format!("{what}; UNEXPLAINED"),
+                None => format!("violates {property} in {steps} steps of {scenario} {rules}"),
+                Some(_) => format!("VIOLATES {property} in {scenario} {rules}"),
             }
         }
+        (None, Some(why)) => format!("{effect}: {why}"),
+        (None, None) => format!("{effect}; UNEXPLAINED"),
     };
     let unfinished = if tried.complete { "" } else { ", INCOMPLETE" };
-    let searched = format!(
-        "{} of {} states",
-        several(tried.runs, "run"),
-        tried.distinct
-    );
-    format!("{:<44} {verdict} ({searched}{unfinished})\n", tried.rule)
+    let (rule, runs, states) = (&tried.rule, several(tried.runs, "run"), tried.distinct);
+    format!("{rule:<44} {verdict} ({runs} of {states} states{unfinished})\n")
 }
 
 fn summary(report: &Report) -> String {
-    let killed = report
-        .values
-        .iter()
-        .filter(|it| it.killed.is_some())
-        .count();
+    let count = |test: fn(&&Trial) -> bool| report.values.iter().filter(test).count();
     let total = format!(
-        "{} in {:.0} s: {killed} killed, {} survived for a known reason, {} unexpected",
+        "{} in {:.0} s: {} killed, {} survived for a known reason, {} unexpected",
         several(report.values.len(), "value"),
         report.seconds,
-        report
-            .values
-            .iter()
-            .filter(|it| it.killed.is_none() && it.is_ok())
-            .count(),
-        report.values.iter().filter(|it| !it.is_ok()).count(),
+        count(|it| it.killed.is_some()),
+        count(|it| it.killed.is_none() && it.is_ok()),
+        count(|it| !it.is_ok()),
     );
     format!("{}\n", bold(&total))
 }

@@ -1,6 +1,6 @@
 //! `fencepost scenarios --variables`: the variables that a condition or an invariant can name.
 
-use crate::args::UserInputs;
+use crate::args::user_inputs;
 use crate::exit::{Exit, Failure};
 use crate::model::{self, scenario_files::is_scenario_file};
 use crate::output::{bold, print_list};
@@ -50,11 +50,7 @@ pub(super) fn run(names: &[String], json: bool) -> Result<Exit, Failure> {
 
 fn scenario(name: &str) -> Result<Scenario, Failure> {
     if is_scenario_file(name) {
-        let file = UserInputs {
-            files: vec![name.into()],
-            changes: Vec::new(),
-        };
-        return Ok(file.entries()?[0].scenario(RuleSet::Tv2));
+        return Ok(user_inputs::entry(name.as_ref())?.scenario(RuleSet::Tv2));
     }
     let found = model::scenario(name)?;
     let entry = found.entry().ok_or_else(|| {
@@ -74,10 +70,7 @@ impl Objects {
             Kind::Cached | Kind::Entry => Kind::Id,
             _ => kind,
         };
-        if scenario
-            .and_then(|it| it.named(owner))
-            .is_some_and(|all| all.is_empty())
-        {
+        if let Some([]) = scenario.and_then(|it| it.named(owner)).as_deref() {
             return None;
         }
         let mut names = scenario.and_then(|it| it.named(kind)).unwrap_or_default();
@@ -105,11 +98,7 @@ impl Objects {
             let text = format!("{} ({of_type})", it.description);
             wrap::after(&format!("  {:<24} ", it.name), &text)
         };
-        format!(
-            "{}\n{}",
-            bold(&heading),
-            String::from_iter(self.variables.iter().map(line))
-        )
+        bold(&heading) + "\n" + &String::from_iter(self.variables.iter().map(line))
     }
 }
 

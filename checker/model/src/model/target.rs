@@ -205,6 +205,11 @@ impl Target {
         Some((self.scenario.entry()?, self.rules))
     }
 
+    /// Whether its scenario's file has a line with this key.
+    pub(crate) fn has_line(&self, key: &str) -> bool {
+        self.scenario.entry().is_some_and(|it| it.has_line(key))
+    }
+
     /// The value of `--rules` that selects it.
     pub fn rules_name(&self) -> &'static str {
         let entry = self.scenario.entry();

@@ -83,8 +83,10 @@ impl Method {
     pub fn of(args: &Check, names: &[String]) -> Result<Self, Failure> {
         fit_engine(args)?;
         check_compatible(args)?;
+        let directory = args.resume.clone().or(args.checkpoint.clone());
+        let resume = args.resume.is_some();
         let how = match args.mode() {
-            Mode::Bfs => How::Bfs(store(args)),
+            Mode::Bfs => How::Bfs(directory.map(|directory| Store { directory, resume })),
             Mode::Dfs => How::Dfs,
             Mode::Simulate => How::Simulate(Simulation {
                 seed: args.seed.unwrap_or(0),
@@ -158,16 +160,4 @@ fn check_compatible(args: &Check) -> Result<(), Failure> {
         }
     }
     Ok(())
-}
-
-fn store(args: &Check) -> Option<Store> {
-    let (directory, resume) = match (&args.checkpoint, &args.resume) {
-        (_, Some(directory)) => (directory, true),
-        (Some(directory), None) => (directory, false),
-        (None, None) => return None,
-    };
-    Some(Store {
-        directory: directory.clone(),
-        resume,
-    })
 }

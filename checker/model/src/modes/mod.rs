@@ -21,8 +21,7 @@ use fencepost_spec::condition::Coverage;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{RuleSet, Seed};
 use fencepost_spec::system::{Budgets, Fault, Idle, State, System};
-use fencepost_spec_models::scenarios::pairs::FaultCombination;
-use fencepost_spec_models::scenarios::pairs::reasons;
+use fencepost_spec_models::scenarios::pairs::{FaultCombination, reasons};
 use symmetry::Orbits;
 
 /// The data that a search records besides its verdict. Only the protocol model is instrumented.
@@ -79,12 +78,8 @@ pub(crate) fn search(
     let earlier_label = label(method, run, name);
     let is_revised = has_gained_steps(&watched.world, run.1);
     let revision = if is_revised { ", revision 2" } else { "" };
-    let kept = Checkpoint::of(
-        method,
-        name,
-        format!("{earlier_label}{revision}"),
-        Some(codec),
-    )?;
+    let label = format!("{earlier_label}{revision}");
+    let kept = Checkpoint::of(method, name, label, Some(codec))?;
     let found = match (&method.how, &kept) {
         (How::Bfs(_), Some(kept)) => {
             resumed = kept.storage.resume;
@@ -162,15 +157,14 @@ fn mask(ids: &[Id]) -> u32 {
 
 /// Identifies a checkpoint's run. For a user-defined scenario it includes the whole definition, which the user may edit.
 fn label(method: &Method, run: &Run, name: &str) -> String {
-    let symmetry = if method.symmetry {
-        " with symmetry"
-    } else {
-        ""
-    };
-    match run.0.is_built_in() {
-        true => format!("{name}{symmetry}"),
-        false => format!("{name}: {}{symmetry}", run.0.word()),
+    let mut label = name.to_owned();
+    if !run.0.is_built_in() {
+        label += &format!(": {}", run.0.word());
     }
+    if method.symmetry {
+        label += " with symmetry";
+    }
+    label
 }
 
 /// Whether the run has steps that an earlier release lacked. Resuming re-derives only the saved steps, so it would miss their states.

@@ -23,8 +23,9 @@ impl Uncovered {
     pub(crate) fn of(seen: &Observations) -> Self {
         let printed = tables::printed();
         let cells = printed.iter().filter(|cell| !seen.cells.contains(cell));
+        let untaken = (0..VERBS.len()).filter(|verb| !seen.taken.contains(verb));
         Self {
-            actions: names((0..VERBS.len()).filter(|verb| !seen.taken.contains(verb))),
+            actions: untaken.map(verb_name).collect(),
             cells: cells.map(Named::from).collect(),
         }
     }
@@ -40,15 +41,8 @@ pub(super) fn never(scenario: &Scenario, seen: &Observations) -> Vec<String> {
     // The `prepare` action is tried even if no producer uses two-phase commit.
     let two_phase = scenario.workloads.iter().any(|w| w.two_phase);
     let may = |verb: &usize| two_phase || VERBS[*verb].word != "prepare";
-    names(
-        possible
-            .into_iter()
-            .filter(|verb| may(verb) && !seen.taken.contains(verb)),
-    )
-}
-
-fn names(verbs: impl Iterator<Item = usize>) -> Vec<String> {
-    verbs.map(verb_name).collect()
+    let untaken = possible.into_iter().filter(|it| !seen.taken.contains(it));
+    untaken.filter(may).map(verb_name).collect()
 }
 
 pub(crate) fn verb_name(number: usize) -> String {

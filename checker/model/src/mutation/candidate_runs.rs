@@ -5,6 +5,7 @@ use crate::args::{Limits, RulesArg};
 use crate::exit::Failure;
 use crate::run;
 use crate::select::{Run, runs_of};
+use fencepost_runs::protocol;
 use fencepost_search::Digest;
 use fencepost_spec::actors::coordinator::EndTxnRow;
 use fencepost_spec::coverage::{Cell, CellRequest, CellState};
@@ -12,6 +13,7 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::rules::precedence::Precedence;
 use fencepost_spec::rules::{Clients, ProtocolRules, Setting};
 use fencepost_spec::scenario::{CATALOGUE, Profile};
+use fencepost_spec::system::System;
 use fencepost_spec::types::{TransactionResult, TransactionVersion};
 use fencepost_spec_models::mutants::{MUTANTS, Mutant};
 use fencepost_spec_models::scenarios::built_in;
@@ -68,7 +70,7 @@ impl CandidateRuns {
         let candidate = |at: usize| -> Result<_, Failure> {
             let run = &runs[at];
             let options = run::options(&run::name(run), limits, 1, false);
-            let world = run::world(run, None);
+            let world = System::of(&run.0, run.1);
             let mut candidate = CandidateRun {
                 run: run.clone(),
                 digest: None,
@@ -77,14 +79,13 @@ impl CandidateRuns {
                 contested: HashSet::new(),
             };
             if has_rules && at < searched {
-                let (found, cells) = fencepost_runs::protocol::cells(&world, &options);
+                let (found, cells) = protocol::cells(&world, &options);
                 candidate.digest = Some(found.digest);
                 candidate.complete &= found.incomplete.is_none();
                 candidate.cells = cells.into_keys().collect();
             }
             if !orders.is_empty() {
-                let (found, contested) =
-                    fencepost_runs::protocol::contested(&world, &orders, &options);
+                let (found, contested) = protocol::contested(&world, &orders, &options);
                 candidate.digest = (at < searched).then_some(found.digest);
                 candidate.complete &= found.incomplete.is_none();
                 candidate.contested = contested;
@@ -146,10 +147,8 @@ fn near(value: &Setting) -> BTreeSet<&'static str> {
     let edits = |mutant: &&Mutant| {
         let mut edited = right.clone();
         mutant.apply(&mut edited);
-        right
-            .settings_to(&edited)
-            .iter()
-            .any(|it| it.rule.key == value.rule.key)
+        let changes = right.settings_to(&edited);
+        changes.iter().any(|it| it.rule.key == value.rule.key)
     };
     let plans = MUTANTS.iter().filter(edits).flat_map(|mutant| mutant.plans);
     plans.map(|plan| plan.scenario).collect()

@@ -7,7 +7,7 @@ use crate::output::kind_name;
 use crate::run;
 use crate::search::search;
 use fencepost_spec::properties::{Id, Kind};
-use fencepost_spec_models::mutants::{Cannot, GUARDS, Guard, Side};
+use fencepost_spec_models::mutants::{Cannot, Guard, Side};
 use serde::Serialize;
 
 /// A guard in the report.
@@ -53,72 +53,47 @@ impl Shown {
     }
 }
 
-/// The searches to run: one for each guard and kind of property that no mutant violates.
-pub(crate) fn searches() -> Vec<(&'static Guard, Kind, &'static Cannot)> {
-    let sides = GUARDS.iter().flat_map(|guard| {
-        [
-            (guard, Kind::Safety, &guard.safety),
-            (guard, Kind::Liveness, &guard.liveness),
-        ]
-    });
-    sides
-        .filter_map(|(guard, kind, side)| match side {
-            Side::By(_) => None,
-            Side::Cannot(cannot) => Some((guard, kind, cannot)),
+impl GuardRow {
+    /// Runs a search for each kind of property that no mutant of the guard violates.
+    pub(crate) fn of(guard: &Guard, limits: &Limits, progress: bool) -> Result<Self, Failure> {
+        let mut searches = Vec::new();
+        let mut mutant = |kind, side: Side| match side {
+            Side::By(id) => Ok::<_, Failure>(Some(id)),
+            Side::Cannot(cannot) => {
+                searches.push(show(kind, cannot, limits, progress)?);
+                Ok(None)
+            }
+        };
+        Ok(Self {
+            rule: guard.rule,
+            safety: mutant(Kind::Safety, guard.safety)?,
+            liveness: mutant(Kind::Liveness, guard.liveness)?,
+            cannot: searches,
         })
-        .collect()
+    }
 }
 
 /// Searches for a violation that the row claims is impossible.
-pub(crate) fn show(
-    kind: Kind,
-    cannot: &'static Cannot,
-    limits: &Limits,
-    progress: bool,
-) -> Result<Shown, Failure> {
+fn show(kind: Kind, cannot: Cannot, limits: &Limits, progress: bool) -> Result<Shown, Failure> {
     let target = Target {
         mutant: Some(model::mutant(cannot.mutant)?),
         fair: kind == Kind::Liveness,
         ..Target::new(model::scenario(cannot.scenario)?, cannot.rules)
     };
-    let found = search(
-        &target,
-        None,
-        &run::options(&target.title(), limits, 1, progress),
-    )?;
+    let options = run::options(&target.title(), limits, 1, progress);
+    let found = search(&target, None, &options)?;
     let known = target.known_violations();
-    let news = found
-        .violated()
-        .into_iter()
-        .filter(|id| id.row().kind == kind && !known.contains(id));
+    let mut new = found.violated();
+    new.retain(|id| id.row().kind == kind && !known.contains(id));
     Ok(Shown {
         kind: kind_name(kind),
         mutant: cannot.mutant,
         scenario: cannot.scenario,
         rules: cannot.rules.name(),
         why: cannot.why,
-        breaks: news.map(Id::name).collect(),
+        breaks: new.into_iter().map(Id::name).collect(),
         complete: found.stats.incomplete.is_none(),
         distinct: found.stats.distinct,
         seconds: found.stats.seconds,
     })
-}
-
-/// Builds the report's rows from the search results.
-pub(crate) fn rows(shown: Vec<(&'static str, Shown)>) -> Vec<GuardRow> {
-    let by = |side: &Side| match side {
-        Side::By(id) => Some(*id),
-        Side::Cannot(_) => None,
-    };
-    let rows = GUARDS.iter().map(|guard| GuardRow {
-        rule: guard.rule,
-        safety: by(&guard.safety),
-        liveness: by(&guard.liveness),
-        cannot: shown
-            .iter()
-            .filter(|(rule, _)| *rule == guard.rule)
-            .map(|(_, shown)| shown.clone())
-            .collect(),
-    });
-    rows.collect()
 }

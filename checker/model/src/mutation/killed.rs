@@ -11,7 +11,6 @@
 use super::value::Value;
 use super::values::{self, Trial};
 use crate::args::Limits;
-use crate::exit::Failure;
 use crate::select::Run;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec_models::scenarios::built_in;
@@ -29,12 +28,10 @@ fn rows() -> impl Iterator<Item = (&'static str, Run)> {
 }
 
 /// Retests a value in the run that killed it before. Returns `None` if it now survives there, or was never killed.
-pub(crate) fn again(value: &Value, limits: &Limits) -> Result<Option<Trial>, Failure> {
+pub(crate) fn again(value: &Value, limits: &Limits) -> Option<Trial> {
     let text = value.to_string();
-    match rows().find(|(known, _)| *known == text) {
-        Some((_, run)) => values::try_at(&run, value, limits),
-        None => Ok(None),
-    }
+    let (_, run) = rows().find(|(known, _)| *known == text)?;
+    values::try_at(&run, value, limits)
 }
 
 #[cfg(test)]
@@ -84,7 +81,7 @@ mod tests {
         let cells = cells.filter(|it| lines_of(it) > 0).step_by(20);
         let orders = values_of(&guards).into_iter();
         for value in cells.chain(orders.filter(|it| lines_of(it) > 0)) {
-            let tried = again(&value, &limits).expect("the search runs");
+            let tried = again(&value, &limits);
             assert!(tried.is_some_and(|it| it.killed.is_some()), "{value}");
         }
     }

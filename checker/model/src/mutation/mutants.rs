@@ -3,6 +3,7 @@
 use crate::args::Limits;
 use crate::exit::Failure;
 use crate::model::{Expected, Mutant, MutantPlan, Target};
+use crate::output::property_names;
 use crate::plan::properties::violations;
 use crate::run;
 use crate::search::Searched;
@@ -147,11 +148,8 @@ pub(crate) fn check(
 ) -> Result<Row, Failure> {
     let target = plan.target(mutant)?;
     let search_until = |target: &Target, wanted: Option<Id>| {
-        violations(
-            target,
-            wanted,
-            run::options(&target.title(), limits, 1, progress),
-        )
+        let options = run::options(&target.title(), limits, 1, progress);
+        violations(target, wanted, options)
     };
     let mut row = Row {
         subject: Subject::of(mutant, plan),
@@ -183,25 +181,19 @@ pub(crate) fn check(
                 (row.steps, row.loop_start) = (Some(trace.lines.len()), trace.loop_start());
                 row.saved = trace.save(save)?;
             }
-            let is_vacuous =
-                row.status == Status::Killed && target.known_violations().contains(&id);
-            let vacuous = is_vacuous.then(|| {
-                format!(
-                    "{} is violated without the mutant too",
-                    crate::output::property_names([id.name()])
-                )
-            });
-            (vacuous.or_else(|| not_violated(&target, &found, id)), found)
+            if row.status == Status::Killed && target.known_violations().contains(&id) {
+                let name = property_names([id.name()]);
+                let vacuous = format!("{name} is violated without the mutant too");
+                (Some(vacuous), found)
+            } else {
+                (not_violated(&target, &found, id), found)
+            }
         }
         Expected::Equivalent(id, guard) => {
             let found = search_until(&target, None)?;
-            let paired = search_until(
-                &Target {
-                    disabled_guard: Some(guard),
-                    ..target.clone()
-                },
-                Some(id),
-            )?;
+            let mut unguarded = target.clone();
+            unguarded.disabled_guard = Some(guard);
+            let paired = search_until(&unguarded, Some(id))?;
             let steps = paired.trace(id).map(|trace| trace.lines.len());
             row.pair = Some(Pair {
                 guard_off: guard,
@@ -226,30 +218,22 @@ pub(crate) fn check(
 
 /// What a search found instead of a violation of `id`.
 fn not_violated(target: &Target, found: &Searched, id: Id) -> Option<String> {
+    if found.trace(id).is_some() {
+        return None;
+    }
+    let name = property_names([id.name()]);
     let instead = not_equivalent(target, found).unwrap_or("no other new violation".to_owned());
-    found.trace(id).is_none().then(|| {
-        format!(
-            "no violation of {}; {instead}",
-            crate::output::property_names([id.name()])
-        )
-    })
+    Some(format!("no violation of {name}; {instead}"))
 }
 
 /// Why a search does not show that the mutant is harmless.
 fn not_equivalent(target: &Target, found: &Searched) -> Option<String> {
-    let known = target.known_violations();
-    let new = found
-        .violated()
-        .into_iter()
-        .filter(|id| !known.contains(id));
-    match new.map(Id::name).collect::<Vec<_>>().as_slice() {
-        [] => Some(format!(
-            "inconclusive ({})",
-            found.stats.incomplete.as_ref()?
-        )),
-        new => Some(format!(
-            "it violates {}",
-            crate::output::property_names(new)
-        )),
+    let (known, mut new) = (target.known_violations(), found.violated());
+    new.retain(|id| !known.contains(id));
+    if new.is_empty() {
+        let limit = found.stats.incomplete.as_ref()?;
+        return Some(format!("inconclusive ({limit})"));
     }
+    let names = property_names(new.into_iter().map(Id::name));
+    Some(format!("it violates {names}"))
 }

@@ -5,14 +5,14 @@ use super::value::Value;
 use crate::args::Limits;
 use crate::exit::Failure;
 use crate::run;
-use crate::select::{self, Run};
-use fencepost_runs::protocol::Found;
-use fencepost_search::Options;
+use crate::select::Run;
+use fencepost_runs::protocol::{self, Found};
 use fencepost_spec::properties::Id;
 use fencepost_spec::rules::precedence::Precedence;
 use fencepost_spec::rules::{ProtocolRules, Rule, Setting};
+use fencepost_spec::system::System;
 use fencepost_spec::types::TransactionVersion;
-use fencepost_spec_models::mutants::{SURVIVORS, Survivor};
+use fencepost_spec_models::mutants::SURVIVORS;
 use serde::Serialize;
 
 /// The state limit per run in the first pass. Most values cause a violation within it.
@@ -56,7 +56,7 @@ pub(crate) struct Killed {
 impl Trial {
     /// An empty result, with the expected survival reason if there is one.
     fn new(value: &Value) -> Self {
-        let survivor: Option<&Survivor> = SURVIVORS.iter().find(|it| it.covers(value));
+        let survivor = SURVIVORS.iter().find(|it| it.covers(value));
         Self {
             rule: value.to_string(),
             killed: None,
@@ -66,6 +66,27 @@ impl Trial {
             distinct: 0,
             complete: true,
         }
+    }
+
+    /// Searches a run for a violation other than its known ones, and records the search.
+    fn search(&mut self, at: &Run, value: &Value, limits: &Limits) -> Found {
+        let (entry, rules) = at;
+        let mut system = System::of(entry, *rules);
+        match value {
+            Value::Rule(setting) => system.rules.set(setting),
+            Value::Order(swap) => system.rules.precedence = swap.precedence,
+        }
+        // The list of survivors is about what clients observe, so an exception alone (S15) kills no value.
+        let known = entry.known_violations(*rules).into_iter();
+        let ignored = known.fold(Id::S15.bit(), |mask, id| mask | id.bit());
+        let mut options = run::options(&format!("{value} {}", run::name(at)), limits, 1, false);
+        options.stop_at_first = true;
+        let found = protocol::search_except(&system, ignored, &options);
+        self.runs += 1;
+        self.distinct += found.distinct;
+        self.killed = killed(at, &found);
+        self.changes |= self.killed.is_some();
+        found
     }
 
     /// Whether the outcome matches the table of survivors.
@@ -78,11 +99,8 @@ impl Trial {
 fn restates_kafka(setting: &Setting) -> bool {
     let mut rules = ProtocolRules::kafka(TransactionVersion::Tv2);
     rules.set(setting);
-    rules
-        .end_txn
-        .cell
-        .iter()
-        .any(|(cell, row)| cell.row() == *row)
+    let mut cells = rules.end_txn.cell.iter();
+    cells.any(|(cell, row)| cell.row() == *row)
 }
 
 /// The values with one of these prefixes, such as `end_txn` or `end_txn.cell=tv1:empty`; all values if there are no prefixes.
@@ -94,60 +112,35 @@ pub(crate) fn all(keys: &[String]) -> Result<Vec<Value>, Failure> {
         let text = value.to_string();
         keys.is_empty() || keys.iter().any(|it| text.starts_with(it.as_str()))
     };
-    let rules = Rule::all()
-        .filter(|rule| rule.is_in_kafka())
-        .filter(|rule| !own.contains(&rule.key));
-    let settings = rules
+    let rules = || Rule::all().filter(|rule| rule.is_in_kafka());
+    let settings = rules()
+        .filter(|rule| !own.contains(&rule.key))
         .flat_map(|rule| right.mutations(rule))
         .filter(|setting| !restates_kafka(setting))
         .map(Value::Rule);
     let orders = Precedence::swaps().into_iter().map(Value::Order);
     let values: Vec<_> = settings.chain(orders).filter(wanted).collect();
-    match values.is_empty() {
-        true => Err(Failure::unlisted(
-            "rule",
-            &keys.join(" "),
-            Rule::all()
-                .filter(|rule| rule.is_in_kafka())
-                .map(|rule| rule.key),
-            "rules",
-        )),
-        false => Ok(values),
+    if values.is_empty() {
+        let known = rules().map(|rule| rule.key);
+        return Err(Failure::unlisted("rule", &keys.join(" "), known, "rules"));
     }
+    Ok(values)
 }
 
 /// Applies the rule value or guard swap, and searches for a violation that does not occur under Kafka's rules.
-pub(crate) fn try_value(
-    value: &Value,
-    candidates: &CandidateRuns,
-    limits: &Limits,
-) -> Result<Trial, Failure> {
+pub(crate) fn try_value(value: &Value, candidates: &CandidateRuns, limits: &Limits) -> Trial {
     let mut tried = Trial::new(value);
     let mut left = candidates.of(value);
-    for most in [Some(FIRST), limits.max_states] {
-        let runs = std::mem::take(&mut left);
-        for candidate in runs {
-            let name = format!("{value} {}", run::name(&candidate.run));
-            let options = Options {
-                max_states: most,
-                ..run::options(&name, limits, 1, false)
-            };
-            let found = search(&candidate.run, value, &options)?;
-            tried.runs += 1;
-            tried.distinct += found.distinct;
-            let complete = found.incomplete.is_none();
-            if let Some(killed) = killed(&candidate.run, &found) {
-                let (killed, changes) = (Some(killed), true);
-                return Ok(Trial {
-                    killed,
-                    changes,
-                    ..tried
-                });
+    let mut first_pass = limits.clone();
+    first_pass.max_states = Some(FIRST);
+    for limits in [&first_pass, limits] {
+        for candidate in std::mem::take(&mut left) {
+            let found = tried.search(&candidate.run, value, limits);
+            if tried.killed.is_some() {
+                return tried;
             }
-            let changes = candidate
-                .digest
-                .is_some_and(|digest| digest != found.digest);
-            tried.changes |= complete && changes;
+            let complete = found.incomplete.is_none();
+            tried.changes |= complete && candidate.digest.is_some_and(|it| it != found.digest);
             if !complete {
                 left.push(candidate);
             }
@@ -157,39 +150,14 @@ pub(crate) fn try_value(
     if tried.runs == 0 && value.order().is_some() {
         tried.why = tried.why.or(Some(NO_RESPONSE_CHANGES));
     }
-    Ok(tried)
+    tried
 }
 
 /// Tests a value in one run. Returns `None` if it causes no violation there.
-pub(crate) fn try_at(at: &Run, value: &Value, limits: &Limits) -> Result<Option<Trial>, Failure> {
-    let name = format!("{value} {}", run::name(at));
-    let found = search(at, value, &run::options(&name, limits, 1, false))?;
-    Ok(killed(at, &found).map(|killed| Trial {
-        killed: Some(killed),
-        changes: true,
-        runs: 1,
-        distinct: found.distinct,
-        ..Trial::new(value)
-    }))
-}
-
-/// Searches for violations other than the run's known ones.
-fn search(at: &Run, value: &Value, options: &Options) -> Result<Found, Failure> {
-    let mut system = run::world(at, None);
-    match value {
-        Value::Rule(setting) => system.rules.set(setting),
-        Value::Order(swap) => system.rules.precedence = swap.precedence,
-    }
-    // The list of survivors is about what clients observe, so an exception alone (S15) kills no value.
-    let known = select::known_violations(at).iter();
-    let ignored = known.fold(Id::S15.bit(), |mask, id| mask | id.bit());
-    let options = Options {
-        stop_at_first: true,
-        ..options.clone()
-    };
-    Ok(fencepost_runs::protocol::search_except(
-        &system, ignored, &options,
-    ))
+pub(crate) fn try_at(at: &Run, value: &Value, limits: &Limits) -> Option<Trial> {
+    let mut tried = Trial::new(value);
+    tried.search(at, value, limits);
+    tried.killed.is_some().then_some(tried)
 }
 
 fn killed((entry, rules): &Run, found: &Found) -> Option<Killed> {

@@ -6,8 +6,10 @@ use super::{has_cycle_search, is_small, may_retry_for_ever};
 use crate::exit::Failure;
 use crate::model::{Catalogued, Kind, Model, Target};
 use fencepost_spec::condition::Condition;
+use fencepost_spec::scenario::Entry;
 use fencepost_spec::system::System;
 use fencepost_spec_models::query::{QueryModel, obstacle};
+use itertools::Itertools;
 
 /// The default state limit of a search without the scenario's reductions, where nobody has asked for that scenario.
 const UNNAMED_LIMIT: u64 = 20_000;
@@ -123,14 +125,9 @@ impl Plan {
             // faults inside a broker come last, unless the condition is about them.
             Scope::Default => {
                 let scenario = &search.target.scenario;
-                (
-                    scenario
-                        .entry()
-                        .is_some_and(|entry| entry.has_internal_faults())
-                        != self.condition.names_internal_event(),
-                    scenario.kind,
-                    search.stage,
-                )
+                let is_internal = scenario.entry().is_some_and(Entry::has_internal_faults);
+                let is_last = is_internal != self.condition.names_internal_event();
+                (is_last, scenario.kind, search.stage)
             }
         };
         let mut searches = Vec::from_iter(&self.searches);
@@ -143,10 +140,7 @@ impl Plan {
     fn add(&mut self, condition: &Condition, written: &Target) {
         let mut target = written.clone();
         if condition.names_retriable_error() && !may_retry_for_ever(&target) {
-            match target
-                .entry()
-                .is_some_and(|(entry, _)| entry.has_line("retriable"))
-            {
+            match target.has_line("retriable") {
                 true => self.skip(written, "`retriable: held` suppresses retriable errors"),
                 false => target = target.with_retriable_errors(),
             }
@@ -208,6 +202,11 @@ impl Plan {
 }
 
 impl Search {
+    /// Identifies the user's run, which may have several searches.
+    pub(crate) fn run(&self) -> (&str, String) {
+        (self.written.scenario.key(), self.written.title())
+    }
+
     /// Its name in progress lines and reports.
     pub(crate) fn title(&self) -> String {
         let part = match self.stage {
@@ -239,19 +238,16 @@ fn inapplicable(condition: &Condition, targets: &[Target]) -> Failure {
              which only scenarios of the protocol model can be searched for"
         ));
     }
-    let mut reasons: Vec<(String, &str)> = Vec::new();
-    for target in targets {
+    let reasons = targets.iter().filter_map(|target| {
         let actors = target.scenario.entry().map(|it| System::build(it, target));
-        let reason = obstacle(condition, &target.model(), actors.as_ref());
-        if let Some(reason) = reason.filter(|it| reasons.iter().all(|(known, _)| known != it)) {
-            reasons.push((reason, &target.scenario.name));
-        }
-    }
-    let shown = reasons.iter().take(SHOWN);
-    let shown = shown.map(|(reason, name)| format!("scenario `{name}` {reason}"));
+        let reason = obstacle(condition, &target.model(), actors.as_ref())?;
+        Some((reason, &target.scenario.name))
+    });
+    let shown = reasons.unique_by(|(reason, _)| reason.clone()).take(SHOWN);
+    let mut shown = shown.map(|(reason, name)| format!("scenario `{name}` {reason}"));
     Failure::Usage(format!(
         "the condition applies to no selected scenario: {}",
-        Vec::from_iter(shown).join("; ")
+        shown.join("; ")
     ))
 }
 

@@ -6,6 +6,7 @@
 use crate::defects::Defect;
 use crate::exit::Failure;
 use crate::model::{Catalogued, Target};
+use crate::output::names_among;
 use crate::search::{Counterexample, Searched, search, search_without_known_causes};
 use crate::traces::{Blame, Cause, known_defect};
 use fencepost_search::Options;
@@ -121,10 +122,7 @@ impl Comparison {
             return Ok(());
         }
         let Some(mut remedied) = search_remedied(target, options)? else {
-            let is_declared = target
-                .entry()
-                .is_some_and(|(entry, _)| entry.has_line("breaks"));
-            known.retain(|id| is_declared && !self.masked.contains(id));
+            known.retain(|id| target.has_line("breaks") && !self.masked.contains(id));
             self.declared = known;
             return Ok(());
         };
@@ -136,19 +134,12 @@ impl Comparison {
             .counterexamples
             .retain(|found| known.contains(&found.property));
         // Only the faults that a user has added can give the unchanged rules another cause.
-        let is_edited = target
-            .entry()
-            .is_some_and(|(entry, _)| entry.has_line("like"));
-        let is_changed = target.title() != change.baseline.title();
-        let without_change = match (
-            is_edited && !remedied.counterexamples.is_empty(),
-            is_changed,
-        ) {
-            (false, _) => Vec::new(),
-            (true, false) => known,
-            (true, true) => {
-                search_remedied(change.baseline, options)?.map_or(Vec::new(), |it| it.violated())
-            }
+        let without_change = if !target.has_line("like") || remedied.counterexamples.is_empty() {
+            Vec::new()
+        } else if target.title() == change.baseline.title() {
+            known
+        } else {
+            search_remedied(change.baseline, options)?.map_or(Vec::new(), |it| it.violated())
         };
         for found in remedied.counterexamples {
             let id = found.property;
@@ -205,15 +196,12 @@ impl Comparison {
     /// For a search that is not exhaustive: a counterexample has another cause if it is still one without the known cause.
     fn by_replay(&mut self, target: &Target, searched: &Searched) {
         let known = target.known_violations();
-        for Counterexample {
-            property, trace, ..
-        } in &searched.counterexamples
-        {
-            if known.contains(property)
-                && let Some(remedied) = trace.target.remedied()
-                && trace.counterpart(&remedied, *property).is_some()
+        for found in &searched.counterexamples {
+            if known.contains(&found.property)
+                && let Some(remedied) = found.trace.target.remedied()
+                && found.trace.counterpart(&remedied, found.property).is_some()
             {
-                self.add_regression(*property);
+                self.add_regression(found.property);
             }
         }
     }
@@ -242,9 +230,7 @@ impl Comparison {
 
     /// What the result does not cover, as a sentence without its full stop.
     pub fn warning(&self) -> Option<String> {
-        let names = |ids: &[Id]| {
-            crate::output::names_among(&self.invariants, ids.iter().map(|id| id.name()))
-        };
+        let names = |ids: &[Id]| names_among(&self.invariants, ids.iter().map(|id| id.name()));
         match (&self.masked[..], &self.declared[..]) {
             ([], []) => None,
             ([], declared) => Some(format!(
@@ -276,13 +262,11 @@ fn suspected_defect(found: &Counterexample) -> Option<&'static Defect> {
 
 /// `None` if the scenario states no cause.
 fn search_remedied(target: &Target, options: &Options) -> Result<Option<Searched>, Failure> {
-    match target.entry() {
-        None => search_without_known_causes(target, options).map(Some),
-        Some(_) => (target
-            .remedied()
-            .map(|remedied| search(&remedied, None, options)))
-        .transpose(),
+    if target.entry().is_none() {
+        return search_without_known_causes(target, options).map(Some);
     }
+    let remedied = target.remedied();
+    remedied.map(|it| search(&it, None, options)).transpose()
 }
 
 /// A counterexample within these fault budgets, if the baseline has none. Sets `stopped` if a limit prevents a decision.
@@ -306,10 +290,9 @@ fn regression(
     }
     let after = search(&change.target.with_faults(faults), None, &options)?;
     if after.trace(id).is_none() {
-        *stopped = after.stats.incomplete.or(stopped.take());
+        *stopped = after.stats.incomplete.clone().or(stopped.take());
     }
-    let mut found = after.counterexamples.into_iter();
-    Ok(found.find(|it| it.property == id))
+    Ok(after.into_counterexample(id))
 }
 
 #[cfg(test)]

@@ -11,6 +11,8 @@ use fencepost_spec::message::{
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::system::State;
 use fencepost_spec::types::*;
+use itertools::iproduct;
+use std::iter::chain;
 
 /// A request with a description of its parameters.
 type Given = (&'static str, Message);
@@ -26,14 +28,9 @@ pub(super) fn init_producer_id(rules: &ProtocolRules) -> Vec<Row> {
         timeout_in_range: true,
         authorized: true,
     };
-    let expected = |name, identity| {
-        (
-            name,
-            Message::InitProducerId(InitProducerId {
-                expected: Some(identity),
-                ..plain
-            }),
-        )
+    let expecting = |identity| InitProducerId {
+        expected: Some(identity),
+        ..plain
     };
     let keeping = InitProducerId {
         enable_2pc: true,
@@ -48,23 +45,19 @@ pub(super) fn init_producer_id(rules: &ProtocolRules) -> Vec<Row> {
         authorized: false,
         ..plain
     };
-    table(
-        rules,
-        &[
-            ("nothing", Message::InitProducerId(plain)),
-            ("a timeout out of range", Message::InitProducerId(too_long)),
-            (
-                "an id that it may not use",
-                Message::InitProducerId(unauthorized),
-            ),
-            expected("the stored identity", CURRENT),
-            expected("the identity before it", LAST),
-            expected("an older epoch", OLDER),
-            expected("a newer epoch", NEWER),
-            expected("another producer id", OTHER),
-            ("nothing, two-phase", Message::InitProducerId(keeping)),
-        ],
-    )
+    let given = [
+        ("nothing", plain),
+        ("a timeout out of range", too_long),
+        ("an id that it may not use", unauthorized),
+        ("the stored identity", expecting(CURRENT)),
+        ("the identity before it", expecting(LAST)),
+        ("an older epoch", expecting(OLDER)),
+        ("a newer epoch", expecting(NEWER)),
+        ("another producer id", expecting(OTHER)),
+        ("nothing, two-phase", keeping),
+    ];
+    let given = given.map(|(name, request)| (name, Message::InitProducerId(request)));
+    table(rules, given)
 }
 
 const ADD_CASES: [(&str, Identity, PartitionIndex); 4] = [
@@ -95,24 +88,29 @@ pub(super) fn add_partitions_to_txn(rules: &ProtocolRules) -> Vec<Row> {
     };
     let from_client =
         |(name, identity, partition)| (name, Message::AddPartitionsToTxn(add(identity, partition)));
-    table(
-        rules,
-        &[ADD_CASES.map(from_client), ADD_CASES.map(from_broker)].concat(),
-    )
+    let given = chain(ADD_CASES.map(from_client), ADD_CASES.map(from_broker));
+    table(rules, given)
 }
 
 /// AddOffsetsToTxn.
 pub(super) fn add_offsets_to_txn(rules: &ProtocolRules) -> Vec<Row> {
     let given =
         |(name, identity, partition)| (name, Message::AddOffsetsToTxn(add(identity, partition)));
-    table(rules, &ADD_CASES.map(given))
+    table(rules, ADD_CASES.map(given))
 }
 
 /// EndTxn: commit, then abort.
 pub(super) fn end_txn(rules: &ProtocolRules) -> Vec<Row> {
     let version = rules.transaction_version;
     let results = [TransactionResult::Commit, TransactionResult::Abort];
-    let given = |name, identity, result| {
+    let identities = [
+        ("the stored identity", CURRENT),
+        ("the identity before it", LAST),
+        ("an older epoch", OLDER),
+        ("a newer epoch", NEWER),
+        ("another producer id", OTHER),
+    ];
+    let given = |(result, (name, identity))| {
         let request = EndTxn {
             correlation: SENDER,
             transactional_id: ID,
@@ -123,19 +121,7 @@ pub(super) fn end_txn(rules: &ProtocolRules) -> Vec<Row> {
         };
         (name, Message::EndTxn(request))
     };
-    let all: Vec<_> = results
-        .into_iter()
-        .flat_map(|result| {
-            [
-                given("the stored identity", CURRENT, result),
-                given("the identity before it", LAST, result),
-                given("an older epoch", OLDER, result),
-                given("a newer epoch", NEWER, result),
-                given("another producer id", OTHER, result),
-            ]
-        })
-        .collect();
-    table(rules, &all)
+    table(rules, iproduct!(results, identities).map(given))
 }
 
 fn add(identity: Identity, partition: PartitionIndex) -> AddPartitionsToTxn {
@@ -149,17 +135,17 @@ fn add(identity: Identity, partition: PartitionIndex) -> AddPartitionsToTxn {
 }
 
 /// Sends every request to every prepared coordinator state. A request's parameters are irrelevant if no state is stored.
-fn table(rules: &ProtocolRules, given: &[Given]) -> Vec<Row> {
+fn table(rules: &ProtocolRules, given: impl IntoIterator<Item = Given>) -> Vec<Row> {
     let version = rules.transaction_version;
     let world = world(rules);
     let mut rows = Vec::new();
     for (name, message) in given {
         for state in prepared(&world.initial(), version) {
-            let Some((Some(cell), next)) = deliver(&world, &state, *message, Some(BrokerId(0)))
+            let Some((Some(cell), next)) = deliver(&world, &state, message, Some(BrokerId(0)))
             else {
                 continue;
             };
-            let mut row = row(cell, (*name).to_owned(), effect(&state, &next));
+            let mut row = row(cell, name.to_owned(), effect(&state, &next));
             let slot = &state.coordinators[0].slots[0];
             if slot.metadata.is_none() && slot.pending.is_some() {
                 // An ID that is being created is treated as Empty, but gets its own row.
@@ -183,19 +169,17 @@ fn prepared(initial: &State, version: TransactionVersion) -> Vec<State> {
         state.coordinators[0].slots[0] = slot;
         state
     };
+    let created = TransactionMetadata::created(CURRENT.producer_id, false);
     let mut states = vec![
         role(Role::Follower),
         role(Role::Loading),
         slot(Slot::default()),
+        slot(Slot {
+            created: Some(CURRENT.producer_id),
+            pending: pending(created),
+            ..Slot::default()
+        }),
     ];
-    states.push(slot(Slot {
-        created: Some(CURRENT.producer_id),
-        pending: pending(Some(TransactionMetadata::created(
-            CURRENT.producer_id,
-            false,
-        ))),
-        ..Slot::default()
-    }));
     for state in TransactionState::ALL {
         let stored = stored(state, version);
         let settled = Slot {
@@ -204,16 +188,16 @@ fn prepared(initial: &State, version: TransactionVersion) -> Vec<State> {
         };
         states.push(slot(settled));
         states.push(slot(Slot {
-            pending: pending(Some(stored)),
+            pending: pending(stored),
             ..settled
         }));
     }
     states
 }
 
-fn pending(to: Option<TransactionMetadata>) -> Option<Pending> {
+fn pending(to: TransactionMetadata) -> Option<Pending> {
     Some(Pending {
-        to,
+        to: Some(to),
         stage: Stage::Appending(Then::Nothing),
     })
 }
@@ -239,10 +223,7 @@ fn stored(state: TransactionState, version: TransactionVersion) -> TransactionMe
 
 /// The transition that a decision begins.
 fn effect(before: &State, after: &State) -> String {
-    let (before, after) = (
-        &before.coordinators[0].slots[0],
-        &after.coordinators[0].slots[0],
-    );
+    let [before, after] = [before, after].map(|state| &state.coordinators[0].slots[0]);
     match after.pending.filter(|_| after.pending != before.pending) {
         None => String::new(),
         Some(Pending { to: None, .. }) => "writes a tombstone".to_owned(),

@@ -26,9 +26,13 @@ fn member(id: u8, generation: u8) -> Option<GroupMember> {
 
 /// The initial states: stable or rebalancing, each with and without an open transaction, and the matching offsets partition.
 fn prepared(initial: &State) -> Vec<(&'static str, State)> {
+    let transactions = [
+        ("nothing of the producer", None),
+        ("its open transaction", Some(Offset(0))),
+    ];
     let mut states = Vec::new();
     for group_state in [GroupState::Stable, GroupState::PreparingRebalance] {
-        for open in [None, Some(Offset(0))] {
+        for (has, open) in transactions {
             let mut state = initial.clone();
             if let Some(group) = state.group.as_mut() {
                 group.replaced = group.replaced.with(ProducerIndex(REPLACED));
@@ -43,10 +47,6 @@ fn prepared(initial: &State) -> Vec<(&'static str, State)> {
                     open,
                 });
             }
-            let has = match open {
-                Some(_) => "its open transaction",
-                None => "nothing of the producer",
-            };
             states.push((has, state));
         }
     }
@@ -79,30 +79,27 @@ pub(super) fn txn_offset_commit(rules: &ProtocolRules) -> Vec<Row> {
         ("an older epoch", OLDER, own),
     ];
     let rejected = [
-        ("says INVALID_TXN_STATE", ErrorCode::InvalidTxnState),
-        ("says PRODUCER_FENCED", ErrorCode::ProducerFenced),
-        ("does not answer", ErrorCode::CoordinatorLoadInProgress),
-    ];
-    let verified =
-        verified.map(|(name, identity, member)| (name.to_owned(), request(identity, member), None));
-    let rejected = rejected.map(|(name, error)| {
         (
-            format!("the coordinator {name}"),
-            request(CURRENT, own),
-            Some(error),
-        )
-    });
+            "the coordinator says INVALID_TXN_STATE",
+            ErrorCode::InvalidTxnState,
+        ),
+        (
+            "the coordinator says PRODUCER_FENCED",
+            ErrorCode::ProducerFenced,
+        ),
+        (
+            "the coordinator does not answer",
+            ErrorCode::CoordinatorLoadInProgress,
+        ),
+    ];
+    let verified = verified.map(|(name, identity, member)| (name, request(identity, member), None));
+    let rejected = rejected.map(|(name, error)| (name, request(CURRENT, own), Some(error)));
     let world = world(rules);
     let mut rows = Vec::new();
     for (name, request, error) in verified.into_iter().chain(rejected) {
         for (partition, state) in prepared(&world.initial()) {
-            let row = written(
-                &world,
-                &state,
-                &name,
-                Message::TxnOffsetCommit(request),
-                error,
-            );
+            let request = Message::TxnOffsetCommit(request);
+            let row = written(&world, &state, name, request, error);
             rows.extend(row.map(|row| Row { partition, ..row }));
         }
     }
@@ -113,7 +110,7 @@ pub(super) fn txn_offset_commit(rules: &ProtocolRules) -> Vec<Row> {
 pub(super) fn offset_fetch(rules: &ProtocolRules) -> Vec<Row> {
     let world = world(rules);
     let mut rows = Vec::new();
-    for staged in [false, true] {
+    for (name, staged) in [("nothing is staged", false), ("an offset is staged", true)] {
         let mut state = world.initial();
         if let Some(group) = state.group.as_mut().filter(|_| staged) {
             group.staged.push(Staged {
@@ -123,11 +120,6 @@ pub(super) fn offset_fetch(rules: &ProtocolRules) -> Vec<Row> {
                 ghost: Ghost::NONE,
             });
         }
-        let name = if staged {
-            "an offset is staged"
-        } else {
-            "nothing is staged"
-        };
         if let Some((Some(cell), _)) = deliver(&world, &state, Message::OffsetFetch(SENDER), None) {
             rows.push(row(cell, name.to_owned(), String::new()));
         }

@@ -9,6 +9,7 @@ mod prepared;
 use fencepost_spec::coverage::{Cell, CellRequest};
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::types::TransactionVersion;
+use itertools::{Itertools, iproduct};
 use serde::Serialize;
 
 /// A request with a decision table.
@@ -48,7 +49,7 @@ impl Request {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Row {
     /// The form of the request, as coverage counts it.
-    pub request: String,
+    pub request: &'static str,
     /// The state in which the request is handled.
     pub state: String,
     /// The request's parameters.
@@ -76,15 +77,9 @@ pub fn rows(request: Request, rules: &ProtocolRules) -> Vec<Row> {
 /// Every cell that a table prints, under either version, in order.
 pub fn printed() -> Vec<Cell> {
     let versions = [TransactionVersion::Tv1, TransactionVersion::Tv2];
-    let mut cells: Vec<_> = versions
-        .into_iter()
-        .map(ProtocolRules::with_kip_939)
-        .flat_map(|rules| Request::ALL.into_iter().flat_map(move |r| rows(r, &rules)))
-        .map(|row| row.cell)
-        .collect();
-    cells.sort_unstable();
-    cells.dedup();
-    cells
+    let tables = iproduct!(versions.map(ProtocolRules::with_kip_939), Request::ALL);
+    let all = tables.flat_map(|(rules, request)| rows(request, &rules));
+    all.map(|row| row.cell).sorted().dedup().collect()
 }
 
 /// A row for a cell that was taken.
@@ -101,7 +96,7 @@ fn row(cell: Cell, given: String, effect: String) -> Row {
 }
 
 /// The form of a request, in words.
-fn form(request: CellRequest) -> String {
+fn form(request: CellRequest) -> &'static str {
     match request {
         CellRequest::InitProducerId => "InitProducerId",
         CellRequest::InitProducerIdExpected => "InitProducerId with an expected identity",
@@ -122,7 +117,6 @@ fn form(request: CellRequest) -> String {
         CellRequest::TxnOffsetCommit => "TxnOffsetCommit",
         CellRequest::OffsetFetch => "OffsetFetch with require-stable",
     }
-    .to_owned()
 }
 
 #[cfg(test)]

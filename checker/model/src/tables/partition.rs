@@ -11,6 +11,10 @@ use fencepost_spec::types::*;
 
 /// The producer states: unknown, with an open transaction, or with a decided one. The last batches have sequences 0 and 1.
 fn prepared(initial: &State) -> [(&'static str, State); 4] {
+    let batch = |index: u8| Batch {
+        sequence: Sequence(index.into()),
+        offset: Offset(index),
+    };
     let known = |open| {
         let mut state = initial.clone();
         let partition = &mut state.partitions[0];
@@ -21,13 +25,7 @@ fn prepared(initial: &State) -> [(&'static str, State); 4] {
             producer_id: CURRENT.producer_id,
             epoch: CURRENT.producer_epoch,
             coordinator_epoch: Some(CoordinatorEpoch(1)),
-            batches: [0, 1]
-                .map(|i| Batch {
-                    sequence: Sequence(i),
-                    offset: Offset(i as u8),
-                })
-                .into_iter()
-                .collect(),
+            batches: (0..2).map(batch).collect(),
             open,
         });
         state

@@ -54,11 +54,7 @@ impl Trace {
 
     /// Reads a file or, if there is none, the built-in trace of that name.
     pub fn read(path: &Path) -> Result<Self, Failure> {
-        let path_text = path.display().to_string();
-        Self::parse(&text(path)?).map_err(|source| Failure::Trace {
-            path: path_text,
-            source,
-        })
+        Self::parse(&text(path)?).map_err(|error| Failure::in_file(path, error))
     }
 
     pub fn parse(text: &str) -> Result<Self, Unreadable> {

@@ -103,12 +103,9 @@ fn passes(run: &RunReport, test: Test) -> bool {
 /// A paragraph that counts the verdicts, and says what they cover; `None` if no run was cross-checked.
 pub(super) fn summary(runs: &[RunReport]) -> Option<String> {
     let with = |verdict| {
-        let has_it = move |run: &&RunReport| {
-            run.stateright
-                .as_ref()
-                .is_some_and(|it| it.verdict == verdict)
-        };
-        runs.iter().filter(has_it)
+        let has_it = move |it: &CrossCheck| it.verdict == verdict;
+        runs.iter()
+            .filter(move |run| run.stateright.iter().any(has_it))
     };
     let searched = runs.iter().filter(|run| run.stateright.is_some()).count();
     if searched == 0 {

@@ -1,4 +1,4 @@
-//! The causes of a whole profile's known violations.
+//! The causes of a whole profile's known violations, and what our broker's column leaves out.
 
 use super::guarantees;
 use super::report::{Report, Violation};
@@ -8,6 +8,8 @@ use crate::defects::Summary;
 use crate::numbers::several;
 use crate::traces::Cause;
 use crate::{program, wrap};
+use fencepost_spec_models::scenarios::limits::{LIMITS, Origin};
+use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How many defects the summary names without `--verbose`.
@@ -31,6 +33,28 @@ pub(super) fn of(args: &Check, report: &Report) -> String {
         out += &by_scenario("Known violations in Fencepost's own runs", &own);
     }
     out
+}
+
+/// A line for the clients' own defects, and one for the settings that give up a guarantee. `is_verbose` explains each instead.
+pub(super) fn limits(is_verbose: bool) -> String {
+    let mut text = String::new();
+    for (origin, title) in [
+        (Origin::Client, "Clients' defects that no broker can see"),
+        (Origin::Setting, "Settings that give up a guarantee"),
+    ] {
+        let rows = LIMITS.iter().filter(|it| it.origin == origin);
+        if !is_verbose {
+            let names = rows.map(|row| row.name).join(", ");
+            text += &wrap::lines(&format!("{title}: {names}.\n"));
+            continue;
+        }
+        text += &format!("{title}:\n");
+        for row in rows {
+            text += &format!("  {} ({})\n", row.name, row.scenario);
+            text += &wrap::after("    ", &format!("{}.", row.cause));
+        }
+    }
+    text
 }
 
 /// The defects with their harm, and the command that opens the first.
@@ -79,7 +103,7 @@ fn by_scenario(title: &str, known: &[&Violation]) -> String {
     let mut out = format!("\n{title}, by cause:\n");
     for (cause, group) in grouped_by_cause(known) {
         let scenarios = group.iter().map(|it| it.target().scenario.name.as_str());
-        let scenarios = Vec::from_iter(BTreeSet::from_iter(scenarios)).join(", ");
+        let scenarios = scenarios.sorted().dedup().join(", ");
         out += &wrap::after("  ", &format!("{cause}."));
         out += &wrap::after("    ", &format!("{scenarios}: {}", properties(&group)));
     }
@@ -93,11 +117,8 @@ fn by_cause(known: &[&Violation]) -> String {
     let groups = grouped_by_cause(known);
     let mut out = "\nKnown violations, by cause:\n".to_owned();
     for (cause, group) in groups.iter().filter(|(cause, _)| !cause.is_empty()) {
-        out += &format!(
-            "  {cause}: {} in {}\n",
-            properties(group),
-            several(group.len(), "counterexample")
-        );
+        let counterexamples = several(group.len(), "counterexample");
+        out += &format!("  {cause}: {} in {counterexamples}\n", properties(group));
     }
     out
 }
@@ -106,5 +127,5 @@ fn by_cause(known: &[&Violation]) -> String {
 pub(super) fn properties(violations: &[&Violation]) -> String {
     let label = |it: &&Violation| (it.found.property, it.target().labels([it.property]));
     let labels = BTreeSet::from_iter(violations.iter().map(label));
-    Vec::from_iter(labels.into_iter().map(|(_, label)| label)).join(", ")
+    labels.into_iter().map(|(_, label)| label).join(", ")
 }

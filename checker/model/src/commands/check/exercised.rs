@@ -24,11 +24,8 @@ pub(super) fn by(targets: &[Target], wanted: u32) -> u32 {
         found |= by_walks(target, open, if is_promising { WALKS } else { 1 });
         // A random walk injects a fault such as a timeout so early that it seldom reaches a commit.
         if targets.len() <= FEW_RUNS && target.entry().is_some() && wanted & !found != 0 {
-            found |= by_walks(
-                &target.with_faults(Budgets::default()),
-                wanted & !found,
-                WALKS,
-            );
+            let faultless = target.with_faults(Budgets::default());
+            found |= by_walks(&faultless, wanted & !found, WALKS);
         }
     }
     found & wanted

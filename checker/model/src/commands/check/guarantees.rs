@@ -11,6 +11,7 @@ use crate::output::property_names;
 use crate::{actor_model, wrap};
 use fencepost_spec::properties::{Id, PROPERTIES, WITH_LASSOS};
 use fencepost_spec::scenario::{Profile, RuleSet};
+use itertools::Itertools;
 use std::collections::BTreeMap;
 use std::iter::once;
 
@@ -43,32 +44,22 @@ struct Column<'a> {
 }
 
 impl<'a> Column<'a> {
-    /// A column for each rule set that has runs.
-    fn by_rule_set(runs: &[&'a RunReport], heading: fn(RuleSet) -> Heading) -> Vec<Self> {
-        let column = |rules| Self {
-            heading: heading(rules),
-            runs: Vec::from_iter(runs.iter().copied().filter(|run| run.target.rules == rules)),
-        };
-        let columns = RuleSet::ALL.into_iter().map(column);
-        columns.filter(|column| !column.runs.is_empty()).collect()
-    }
-
+    /// A column for our broker and for each rule set, if it has runs.
     fn of_profile(args: &Check, report: &'a Report) -> Vec<Self> {
-        let runs_of = |subject| {
-            let runs = report.runs.iter();
-            Vec::from_iter(runs.filter(|run| Subject::of(args, &run.target) == subject))
-        };
-        let mut columns = Vec::new();
-        let runs = runs_of(Subject::Fencepost);
-        if !runs.is_empty() {
-            let heading = Heading::Fencepost;
-            columns.push(Self { heading, runs });
-        }
+        let mut columns = vec![Self {
+            heading: Heading::Fencepost,
+            runs: report.runs_of(Subject::Fencepost),
+        }];
         let heading = match subject::is_about_kafka(args) {
             true => Heading::Kafka,
             false => Heading::Rules,
         };
-        columns.extend(Self::by_rule_set(&runs_of(Subject::Kafka), heading));
+        for rules in RuleSet::ALL {
+            let (heading, mut runs) = (heading(rules), report.runs_of(Subject::Kafka));
+            runs.retain(|run| run.target.rules == rules);
+            columns.push(Self { heading, runs });
+        }
+        columns.retain(|column| !column.runs.is_empty());
         columns
     }
 
@@ -79,12 +70,6 @@ impl<'a> Column<'a> {
             Heading::Kafka(_) => format!("Kafka {rules}"),
             Heading::Rules(_) => rules.to_owned(),
         }
-    }
-
-    fn is_upgrade(&self) -> bool {
-        [Heading::Kafka, Heading::Rules]
-            .iter()
-            .any(|heading| self.heading == heading(RuleSet::Upgrade))
     }
 
     /// The violations of a property that count in this column.
@@ -170,10 +155,8 @@ fn undecided(run: &RunReport) -> u32 {
 pub(super) fn defects(args: &Check, report: &Report) -> Vec<&'static Summary> {
     let mut columns = Column::of_profile(args, report);
     columns.retain(|column| column.heading != Heading::Fencepost);
-    let of_column = |column: &Column<'_>| {
-        Vec::from_iter(PROPERTIES.iter().flat_map(|row| column.defects(row.id)))
-    };
-    let ranked = BTreeMap::from_iter(columns.iter().flat_map(of_column));
+    let cells = columns.iter().cartesian_product(PROPERTIES);
+    let ranked = BTreeMap::from_iter(cells.flat_map(|(column, row)| column.defects(row.id)));
     ranked.into_values().collect()
 }
 
@@ -182,7 +165,8 @@ pub(super) fn table(args: &Check, report: &Report) -> String {
     let mut columns = Column::of_profile(args, report);
     // It would not fit beside the two versions.
     if columns.len() > 2 {
-        columns.retain(|column| !column.is_upgrade());
+        let upgrades = [Heading::Kafka, Heading::Rules].map(|heading| heading(RuleSet::Upgrade));
+        columns.retain(|column| !upgrades.contains(&column.heading));
     }
     if columns.is_empty() {
         return String::new();

@@ -1,13 +1,13 @@
 //! A search keeps one counterexample for each property, so one defect can hide another. This finds the others in a user's scenario.
 
-use super::report::{Report, RunReport, Violation};
+use super::report::{Report, RunReport};
 use crate::args::Check;
 use crate::defects::Summary;
 use crate::exit::Failure;
 use crate::output::property_names;
 use crate::search::search;
 use crate::traces::known_defect;
-use crate::{run, wrap};
+use crate::{idle, run, wrap};
 use fencepost_spec::properties::Id;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,13 +24,11 @@ pub(super) fn text(args: &Check, report: &Report) -> Result<String, Failure> {
             found.extend(behind_reported(args, run)?);
         }
         for (defect, property) in found {
-            let is_it = |violation: &Violation| {
-                violation.found.property == property
-                    && violation
-                        .defect
-                        .is_some_and(|it| it.number == defect.number)
-            };
-            if !report.violations().any(is_it) {
+            let shown = report
+                .violations()
+                .filter(|it| it.found.property == property);
+            let mut shown = shown.filter_map(|it| it.defect);
+            if !shown.any(|it| it.number == defect.number) {
                 let (_, properties) = hidden.entry(defect.rank()).or_insert((defect, [].into()));
                 properties.insert(property);
             }
@@ -48,10 +46,7 @@ pub(super) fn text(args: &Check, report: &Report) -> Result<String, Failure> {
 }
 
 fn may_hide_defects(run: &RunReport) -> bool {
-    let is_users = run
-        .target
-        .entry()
-        .is_some_and(|(entry, _)| !entry.is_built_in());
+    let is_users = idle::is_possible(&run.target);
     let is_exhaustive =
         run.stats.incomplete.is_none() && run.seed.is_none() && run.engine.is_none();
     is_users && is_exhaustive && !run.target.fair && run.stats.distinct <= MAX_STATES

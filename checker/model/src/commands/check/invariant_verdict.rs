@@ -6,6 +6,7 @@ use fencepost_junit::{Case, Verdict as CaseVerdict};
 use fencepost_spec::condition::Coverage;
 use fencepost_spec::scenario::Invariant;
 use serde::Serialize;
+use std::iter::zip;
 
 /// An application leaves this state in the step that enters it, unless a request is in flight.
 const UNSEEN_STATE: &str = "a producer usually passes through AbortableError within one step";
@@ -38,10 +39,7 @@ enum Verdict {
 impl InvariantReport {
     /// One for each invariant of the target; none for a search of cycles.
     pub(super) fn all(target: &Target, searched: &Searched, is_sampled: bool) -> Vec<Self> {
-        let covered = target
-            .invariants()
-            .iter()
-            .zip(&searched.observed.invariants);
+        let covered = zip(target.invariants(), &searched.observed.invariants);
         let report = |(invariant, coverage): (&Invariant, &Coverage)| {
             let (verdict, reasons) = if searched.trace(invariant.id()).is_some() {
                 (Verdict::Violated, Vec::new())

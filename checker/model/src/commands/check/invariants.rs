@@ -18,11 +18,12 @@ fn by_invariant(report: &Report) -> Vec<Vec<(&RunReport, &InvariantReport)>> {
     groups.into_iter().map(|(_, group)| group).collect()
 }
 
-/// Whether each invariant holds, or is violated, in at least one run. One about TV2 need not be exercised under TV1.
-pub(super) fn are_decided(report: &Report) -> bool {
+/// Whether no run has skipped anything, and each invariant holds, or is violated, in at least one run. One about TV2 need not be
+/// exercised under TV1.
+pub(super) fn is_all_checked(report: &Report) -> bool {
     let is_decided =
         |group: &Vec<(_, &InvariantReport)>| group.iter().any(|(_, it)| it.is_decided());
-    by_invariant(report).iter().all(is_decided)
+    report.skipped().is_empty() && by_invariant(report).iter().all(is_decided)
 }
 
 /// A paragraph for each invariant, and one for what those that hold rest on.
@@ -30,11 +31,8 @@ pub(super) fn summary(report: &Report) -> String {
     let mut out = String::new();
     for group in by_invariant(report) {
         let (_, first) = group[0];
-        let heading = format!("Invariant {} ({}): ", first.name, first.property);
-        out += &format!(
-            "\n{}",
-            wrap::lines(&format!("{heading}{}\n", first.condition))
-        );
+        let (name, id, condition) = (&first.name, first.property, &first.condition);
+        out += &wrap::lines(&format!("\nInvariant {name} ({id}): {condition}\n"));
         for (run, own) in group {
             let label = format!("  {} {}: ", run.scenario, run.rules);
             out += &wrap::after(&label, &format!("{}.", own.result()));

@@ -4,14 +4,11 @@ mod actor_search;
 mod cross_check;
 mod defect_list;
 mod exercised;
-mod fault_coverage;
-mod fault_interaction;
-mod fault_sampling;
+mod faults;
 mod guarantees;
 mod hidden_defects;
 mod invariant_verdict;
 mod invariants;
-mod limits;
 mod outcome;
 mod repair;
 mod report;
@@ -36,7 +33,6 @@ use report::{Report, RunReport};
 use selection::Selection;
 use serde_json::{Value, json};
 use std::time::Instant;
-use thread_allocation::ThreadAllocation;
 
 pub use verdict::{Finding, Status, Verdict};
 
@@ -73,7 +69,7 @@ fn search(
     let targets = Vec::from_iter(selected.iter().map(|(_, target)| target.clone()));
     let titles = Vec::from_iter(targets.iter().map(|it| it.title()));
     let method = Method::of(args, &titles)?;
-    let allocation = ThreadAllocation::of(args, &targets);
+    let (at_once, threads) = thread_allocation::of(args, &targets);
     let planned = |(written, target)| searches(&written, &target, &method);
     let searches = Vec::from_iter(selected.into_iter().flat_map(planned));
     interrupt::finished_with([], |fields| {
@@ -86,7 +82,6 @@ fn search(
         }) {
             run::warn_if_large(&run, &args.limits);
         }
-        let threads = allocation.threads_each;
         let options = run::options(&target.title(), &args.limits, threads, progress);
         let mut checked = searches[at].run(&method, &options)?;
         selection.show_defects(&mut checked)?;
@@ -98,7 +93,7 @@ fn search(
         true => print_text(&text::of_run(run, !args.is_of_all())?),
         false => Ok(()),
     };
-    let mut runs = in_order(allocation.at_once, searches.len(), check, print)?;
+    let mut runs = in_order(at_once, searches.len(), check, print)?;
     cross_check::apply(args, &mut runs)?;
     Ok(Report::of(args, runs, started.elapsed()))
 }

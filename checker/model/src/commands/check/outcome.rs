@@ -27,12 +27,10 @@ pub(super) fn cases(run: &RunReport) -> Result<Vec<Case>, Failure> {
     let name = format!("{} {}{kind}", run.scenario, run.rules);
     let unexpected = run.violations.iter().filter(|it| !it.known);
     let problems = [findings(run), run.problems()].concat().join("; ");
-    let known = run
-        .target
-        .labels(run.violations.iter().map(|it| it.property));
+    let violated = run.violations.iter().map(|it| it.property);
     let (verdict, reason) = match run.ok {
         true if run.violations.is_empty() => (Verdict::Held, String::new()),
-        true => (Verdict::Known, known),
+        true => (Verdict::Known, run.target.labels(violated)),
         false if !run.unexpected.is_empty() => (Verdict::Violated, problems),
         false if run.stats.incomplete.is_some() => (Verdict::Inconclusive, problems),
         false => (Verdict::Differs, problems),
@@ -70,25 +68,23 @@ fn account(run: &RunReport, violation: &Violation) -> String {
     if let Some(defect) = violation.defect {
         return format!("by the known defect {defect}");
     }
-    let blame = match run.target.modification() {
-        Some(changes) => {
-            let cause = Cause::of(&violation.found.trace, violation.found.property);
-            Some((changes, cause.map_or(Blame::Unchanged, |it| it.blame)))
-        }
-        None => None,
+    let (trace, property) = (&violation.found.trace, violation.found.property);
+    let Some(changes) = run.target.modification() else {
+        let reason = if property.is_invariant() {
+            "which the scenario states"
+        } else if violation.is_waived() {
+            "as expected in this scenario: Kafka does not promise it with these faults and scripts"
+        } else {
+            "which no known defect explains"
+        };
+        return reason.to_owned();
     };
-    match blame {
-        Some((changes, Blame::Unchanged)) => format!("also without {changes}"),
-        Some(_) if violation.kills_mutant() && run.target.changed_rules().is_empty() => {
+    match Cause::of(trace, property).map_or(Blame::Unchanged, |it| it.blame) {
+        Blame::Unchanged => format!("also without {changes}"),
+        _ if violation.kills_mutant() && run.target.changed_rules().is_empty() => {
             "as expected of this mutant".to_owned()
         }
-        Some((_, Blame::Change(needed))) => format!("because of {needed}"),
-        Some((_, Blame::Either(needed, _))) => format!("by {needed} or a known cause"),
-        None if violation.found.property.is_invariant() => "which the scenario states".to_owned(),
-        None if violation.is_waived() => {
-            "as expected in this scenario: Kafka does not promise it with these faults and scripts"
-                .to_owned()
-        }
-        None => "which no known defect explains".to_owned(),
+        Blame::Change(needed) => format!("because of {needed}"),
+        Blame::Either(needed, _) => format!("by {needed} or a known cause"),
     }
 }

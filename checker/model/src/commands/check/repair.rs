@@ -38,11 +38,8 @@ pub(super) fn apply(args: &Check, mut report: RunReport) -> RunReport {
     }
     report.repaired = std::mem::take(&mut report.missing);
     // A property that allows more has not been repaired.
-    if report
-        .target
-        .changed_rules()
-        .contains(&format!("{S7_RULE}=off"))
-    {
+    let exemption = format!("{S7_RULE}=off");
+    if report.target.changed_rules().contains(&exemption) {
         report.repaired.retain(|id| *id != "S7");
     }
     report.ok = report.unexpected.is_empty();

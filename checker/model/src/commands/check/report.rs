@@ -1,10 +1,10 @@
 //! The result of `fencepost check`. The serialized fields are its JSON interface.
 
 use super::actor_search::CrossCheck;
-use super::fault_interaction::Interaction;
-use super::fault_sampling::{self, CombinationCoverage};
+use super::faults::{self, CombinationCoverage, Interaction};
 use super::invariant_verdict::InvariantReport;
 use super::selection::Selection;
+use super::subject::Subject;
 use crate::args::{Check, CheckProfile, Engine, Mode};
 use crate::bounds::Bounds;
 use crate::defects::{Defect, Summary};
@@ -19,9 +19,9 @@ use crate::{actor_model, address, program, warnings};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::TRUNK;
 use fencepost_spec::system::{Fault, Idle};
-use fencepost_spec_models::scenarios::TRUNK_NOTE;
 use fencepost_spec_models::scenarios::pairs::FaultCombination;
-use fencepost_spec_models::scenarios::{limits, waiver};
+use fencepost_spec_models::scenarios::{TRUNK_NOTE, limits, waiver};
+use itertools::Itertools;
 use serde::{Serialize, Serializer};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -96,6 +96,8 @@ pub(super) struct RunReport {
     #[serde(skip)]
     pub target: Target,
     #[serde(skip)]
+    pub subject: Subject,
+    #[serde(skip)]
     pub observed: Observed,
     #[serde(skip)]
     pub comparison: Comparison,
@@ -155,22 +157,13 @@ fn limit_name<S: Serializer>(limit: &Option<&limits::Row>, out: S) -> Result<S::
 impl Report {
     pub(super) fn of(args: &Check, runs: Vec<RunReport>, elapsed: Duration) -> Self {
         let mut seen = Observations::default();
-        runs.iter()
-            .flat_map(|run| &run.observed.seen)
-            .for_each(|it| seen.join(it));
-        let is_unknown = runs
-            .iter()
-            .any(|run| run.observed.resumed || run.engine.is_some());
         let mut warnings = warnings::of_scenarios(runs.iter().map(|run| run.target.clone()));
-        for run in &runs {
-            let warning = run.comparison.warning();
-            let warning = warning.map(|it| format!("in {} ({}), {it}", run.scenario, run.rules));
-            warnings.extend(warning.filter(|it| !warnings.contains(it)));
-            let overridden = warnings::of_overridden_rules(args.rules, &run.target);
-            warnings.extend(overridden.filter(|it| !warnings.contains(it)));
-        }
         let mut ignored = BTreeSet::new();
         for run in &runs {
+            run.observed.seen.iter().for_each(|it| seen.join(it));
+            let warning = run.comparison.warning();
+            warnings.extend(warning.map(|it| format!("in {} ({}), {it}", run.scenario, run.rules)));
+            warnings.extend(warnings::of_overridden_rules(args.rules, &run.target));
             let model = run.target.scenario.kind.name();
             let flags = run.observed.ignored_flags.iter();
             ignored.extend(flags.map(|flag| format!("{flag} has no effect on the {model} model")));
@@ -178,16 +171,15 @@ impl Report {
         if args.profile != CheckProfile::Default && !args.is_of_all() {
             ignored.insert("--profile has no effect on named scenarios".to_owned());
         }
+        let lacks_coverage = |run: &RunReport| run.observed.resumed || run.engine.is_some();
+        let has_trunk = runs.iter().any(|run| run.rules == TRUNK);
         Self {
-            warnings,
-            note: runs
-                .iter()
-                .any(|run| run.rules == TRUNK)
-                .then_some(TRUNK_NOTE),
+            warnings: warnings.into_iter().unique().collect(),
+            note: has_trunk.then_some(TRUNK_NOTE),
             ignored_flags: Vec::from_iter(ignored),
             distinct: runs.iter().map(|run| run.stats.distinct).sum(),
             seconds: elapsed.as_secs_f64(),
-            never: (!is_unknown).then(|| Uncovered::of(&seen)),
+            never: (!runs.iter().any(lacks_coverage)).then(|| Uncovered::of(&seen)),
             runs,
         }
     }
@@ -204,10 +196,11 @@ impl Report {
 
     /// What any run skipped, each once.
     pub(super) fn skipped(&self) -> BTreeSet<&'static str> {
-        self.runs
-            .iter()
-            .flat_map(|run| run.skipped.clone())
-            .collect()
+        BTreeSet::from_iter(self.runs.iter().flat_map(|run| run.skipped.clone()))
+    }
+
+    pub(super) fn runs_of(&self, subject: Subject) -> Vec<&RunReport> {
+        Vec::from_iter(self.runs.iter().filter(|run| run.subject == subject))
     }
 
     pub(super) fn violations(&self) -> impl Iterator<Item = &Violation> {
@@ -247,7 +240,6 @@ impl RunReport {
             known.retain(|id| actor_model::is_checked(*id));
             check += " --engine stateright";
             engine = Some("stateright");
-
             let system = actor_model::system(&target)?;
             bounds = system.system().bounds();
             disabled_reductions = system.disabled_reductions().to_vec();
@@ -262,11 +254,9 @@ impl RunReport {
             }
         }
         check.extend(method.symmetry.then_some(" --symmetry on"));
-        check.extend(
-            args.limits
-                .max_states
-                .map(|it| format!(" --max-states {it}")),
-        );
+        if let Some(states) = args.limits.max_states {
+            check += &format!(" --max-states {states}");
+        }
         let violations = searched.counterexamples.into_iter();
         let violations = violations.map(|it| Violation::of(args, &target, &check, it));
         let mut violations = violations.collect::<Result<Vec<_>, _>>()?;
@@ -295,6 +285,7 @@ impl RunReport {
         let met = target.run().zip(observed.met.as_ref());
         let met =
             met.and_then(|(run, met)| Interaction::of(&run, target.modification().is_some(), met));
+        let sampled_faults = observed.together.as_ref().map(CombinationCoverage::of);
         Ok(Self {
             kind: if target.fair { "liveness" } else { "safety" },
             scenario: target.scenario.name.clone(),
@@ -328,12 +319,9 @@ impl RunReport {
             idle: observed.idle.take(),
             cells: observed.seen.as_ref().map(|seen| seen.cells.len()),
             met,
-            together: observed
-                .together
-                .iter()
-                .flat_map(CombinationCoverage::of)
-                .collect(),
+            together: sampled_faults.unwrap_or_default(),
             stateright: None,
+            subject: Subject::of(args, &target),
             target,
             observed,
             comparison,
@@ -342,31 +330,22 @@ impl RunReport {
 
     /// The run's problems, other than unexpected violations.
     pub(super) fn problems(&self) -> Vec<String> {
-        let incomplete = self
-            .stats
-            .incomplete
-            .iter()
-            .map(|why| format!("the search is incomplete: {why}"));
-        let missing = self.missing.iter().map(|id| {
-            format!(
-                "the known violation of {} was not found",
-                self.target.labels([id])
-            )
-        });
-        let met = self
-            .met
-            .iter()
-            .filter(|met| !met.is_ok())
-            .map(|met| match met.expected {
+        let mut problems = Vec::new();
+        if let Some(why) = &self.stats.incomplete {
+            problems.push(format!("the search is incomplete: {why}"));
+        }
+        for id in &self.missing {
+            let property = self.target.labels([id]);
+            problems.push(format!("the known violation of {property} was not found"));
+        }
+        if let Some(met) = self.met.as_ref().filter(|met| !met.is_ok()) {
+            problems.push(match met.expected {
                 true => "the faults were expected to interact and did not".to_owned(),
                 false => "the faults interacted unexpectedly".to_owned(),
             });
-        let disagreements = self.stateright.iter().flat_map(CrossCheck::problems);
-        incomplete
-            .chain(missing)
-            .chain(met)
-            .chain(disagreements)
-            .collect()
+        }
+        problems.extend(self.stateright.iter().flat_map(CrossCheck::problems));
+        problems
     }
 }
 
@@ -383,7 +362,7 @@ impl Violation {
         let mut explore = format!("{program} explore {arguments} --at {}", id.name());
         let mut known = target.known_violations().contains(&id);
         if let Some((run, faults)) = target.run().zip(found.sampled_faults) {
-            known = fault_sampling::is_known(&run, faults, id);
+            known = faults::is_known(&run, faults, id);
             // The Explorer's breadth-first search would take too long to find it again.
             explore = format!("{check} --traces DIR, then {program} explore the trace in it");
         } else if args.engine == Engine::Stateright {

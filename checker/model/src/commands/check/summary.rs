@@ -3,10 +3,7 @@
 use super::defect_list::{self, properties};
 use super::report::{Report, RunReport, Violation};
 use super::subject::{self, Subject};
-use super::{
-    cross_check, fault_coverage, fault_sampling, guarantees, hidden_defects, invariants, limits,
-    repair, text,
-};
+use super::{cross_check, faults, guarantees, hidden_defects, invariants, repair, text};
 use crate::args::{Check, Mode, RulesArg};
 use crate::defects::{Defect, Summary};
 use crate::exit::Failure;
@@ -19,7 +16,9 @@ use crate::{idle, warnings, wrap};
 use fencepost_junit::Outcome;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
-use std::collections::BTreeSet;
+use fencepost_spec_models::scenarios::pairs::{FaultCombination, Faults};
+use itertools::Itertools;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// How many further violations are listed after the one that is shown.
 const LISTED: usize = 6;
@@ -45,27 +44,46 @@ pub(super) fn opening(args: &Check, report: &Report) -> String {
     let mut out = format!("{}\n\n", bold(&title(args, mutant, report)));
     if args.is_of_all() {
         out += &guarantees::table(args, report);
-        if runs_of(args, report, Subject::Fencepost).next().is_some() {
-            out += &limits::text(args.verbose);
+        if !report.runs_of(Subject::Fencepost).is_empty() {
+            out += &defect_list::limits(args.verbose);
         }
         if mutant.is_none() && args.inputs.changes.is_empty() {
             out += &defect_list::of(args, report);
         }
-        out += &other_runs(args, report);
+        out += &other_runs(report);
     } else {
         out.extend(report.by_rules().iter().map(|runs| tally(runs)));
     }
     out.extend(engine_note(report));
     out.extend(cross_check::summary(&report.runs));
     out.extend(report.note.map(|note| format!("\n{note}\n")));
-    out += &fault_coverage::summary(report);
-    out.extend(
-        report
-            .runs
-            .iter()
-            .map(|run| fault_sampling::summary(&run.together)),
-    );
+    out += &fault_coverage(report);
+    out.extend(report.runs.iter().map(|run| faults::summary(&run.together)));
     out
+}
+
+/// The number of fault combinations that interacted in some run.
+fn fault_coverage(report: &Report) -> String {
+    let mut sets: BTreeMap<Faults, bool> = BTreeMap::new();
+    for run in &report.runs {
+        if let Some(combination) = run.target.scenario.entry().and_then(FaultCombination::of) {
+            let met = run.met.as_ref().is_some_and(|met| met.states > 0);
+            *sets.entry(combination.faults).or_default() |= met;
+        }
+    }
+    let mut text = String::new();
+    for (size, label) in [
+        (1, "single faults were injected"),
+        (2, "fault pairs interacted"),
+        (3, "fault triples interacted"),
+    ] {
+        let of_size = sets.iter().filter(|(faults, _)| faults.count() == size);
+        let met = of_size.clone().filter(|(_, met)| **met).count();
+        if let all @ 1.. = of_size.count() {
+            text += &format!("  {met} of {all} {label}\n");
+        }
+    }
+    text
 }
 
 /// The violations to show, the most important first.
@@ -133,8 +151,8 @@ pub(super) fn details(args: &Check, report: &Report, outcome: &Outcome) -> Resul
 }
 
 /// A line on the runs of a profile that say nothing about the selected rules.
-fn other_runs(args: &Check, report: &Report) -> String {
-    let count = |subject| runs_of(args, report, subject).count();
+fn other_runs(report: &Report) -> String {
+    let count = |subject| report.runs_of(subject).len();
     let parts = [
         (Subject::Hybrid, "of Fencepost's journal, cluster and fence"),
         (Subject::Repair, "of a fix"),
@@ -145,15 +163,6 @@ fn other_runs(args: &Check, report: &Report) -> String {
         none if none.is_empty() => none,
         parts => wrap::lines(&format!("\nNot Kafka's: {parts}.\n")),
     }
-}
-
-fn runs_of<'a>(
-    args: &'a Check,
-    report: &'a Report,
-    subject: Subject,
-) -> impl Iterator<Item = &'a RunReport> {
-    let is_of_it = move |run: &&RunReport| Subject::of(args, &run.target) == subject;
-    report.runs.iter().filter(is_of_it)
 }
 
 /// Whether the result is the expected one, and what it establishes.
@@ -175,11 +184,9 @@ pub(super) fn conclusion(args: &Check, report: &Report, outcome: &Outcome) -> St
 
 fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
     let counted = match args.is_of_all() {
-        true => Vec::from_iter(runs_of(args, report, Subject::Fencepost).chain(runs_of(
-            args,
-            report,
-            Subject::Kafka,
-        ))),
+        true => [Subject::Fencepost, Subject::Kafka]
+            .map(|it| report.runs_of(it))
+            .concat(),
         false => Vec::from_iter(&report.runs),
     };
     let mut runs = several(counted.len(), "run");
@@ -191,19 +198,12 @@ fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
         (Mode::Bfs | Mode::Dfs, stopped) => format!("{stopped} of {runs} stopped early"),
     };
     if let Some(mutant) = mutant {
-        return format!(
-            "{}: {}\nWith this mutant: {scope}",
-            mutant.id,
-            Cause::from(mutant)
-        );
+        let cause = Cause::from(mutant);
+        return format!("{}: {cause}\nWith this mutant: {scope}", mutant.id);
     }
-    let files = args
-        .inputs
-        .files
-        .iter()
-        .map(|file| file.display().to_string());
-    let names: Vec<_> = args.scenarios.iter().cloned().chain(files).collect();
-    let subject = match names.is_empty() {
+    let mut names = args.scenarios.clone();
+    names.extend(args.inputs.files.iter().map(|it| it.display().to_string()));
+    let mut subject = match names.is_empty() {
         true if subject::is_about_both(args) => "Fencepost and Kafka 4.4.0".to_owned(),
         true if subject::is_about_kafka(args) => "Kafka 4.4.0 transactions".to_owned(),
         true if args.rules == RulesArg::Trunk && args.inputs.changes.is_empty() => {
@@ -212,37 +212,24 @@ fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
         true => "Transactions".to_owned(),
         false => names.join(", "),
     };
-    let changes = args.inputs.title().map(|it| format!(" with {it}"));
-    let fixed = args
-        .rules
-        .variant()
-        .map_or(String::new(), |name| format!(" under {name}"));
-    format!("{subject}{fixed}{}: {scope}", changes.unwrap_or_default())
+    subject.extend(args.rules.variant().map(|name| format!(" under {name}")));
+    subject.extend(args.inputs.title().map(|it| format!(" with {it}")));
+    format!("{subject}: {scope}")
 }
 
 /// The `rule:` lines of the scenarios that are repaired. The comparison removes them too, so they share the credit.
 fn further_changes(args: &Check, report: &Report) -> String {
-    let given = Vec::from_iter(
-        args.inputs
-            .settings()
-            .iter()
-            .flatten()
-            .map(ToString::to_string),
-    );
-    let decides = |run: &&RunReport| !run.repaired.is_empty();
-    let own = report.runs.iter().filter(decides).flat_map(|run| {
-        let compared = baseline(&run.target).changed_rules();
-        run.target
-            .changed_rules()
-            .into_iter()
-            .filter(move |rule| !compared.contains(rule))
-    });
-    let own = Vec::from_iter(BTreeSet::from_iter(
-        own.filter(|rule| !given.contains(rule)),
-    ));
+    let given = args.inputs.settings().unwrap_or_default();
+    let mut own = BTreeSet::new();
+    for run in report.runs.iter().filter(|run| !run.repaired.is_empty()) {
+        let compared = baseline(&run.target);
+        let is_own = |rule: &&_| !compared.settings().contains(rule) && !given.contains(rule);
+        let rules = run.target.settings().iter().filter(is_own);
+        own.extend(rules.map(ToString::to_string));
+    }
     match own.is_empty() {
         true => String::new(),
-        false => format!(" together with the scenario's {}", own.join(", ")),
+        false => format!(" together with the scenario's {}", own.iter().join(", ")),
     }
 }
 
@@ -258,22 +245,18 @@ fn assumptions(report: &Report) -> String {
 }
 
 fn idle_warnings(report: &Report) -> String {
-    let runs = || {
-        report
-            .runs
-            .iter()
-            .filter_map(|run| Some((run, run.idle.as_ref()?)))
-    };
-    let warnings =
-        idle::warnings(runs().flat_map(|(run, idle)| idle.iter().map(|it| (&run.target, it))));
-    let is_partial = runs().any(|(run, idle)| !idle.is_empty() && run.stats.incomplete.is_some());
-    match (warnings.is_empty(), is_partial) {
-        (true, _) => warnings,
-        (false, false) => format!("\n{warnings}"),
-        (false, true) => {
-            format!("\n{warnings}These warnings cover only the states that were searched.\n")
-        }
+    let mut all = Vec::new();
+    for run in &report.runs {
+        all.extend(run.idle.iter().flatten().map(|it| (run, it)));
     }
+    if all.is_empty() {
+        return String::new();
+    }
+    let mut text = idle::warnings(all.iter().map(|(run, it)| (&run.target, *it)));
+    if all.iter().any(|(run, _)| run.stats.incomplete.is_some()) {
+        text += "These warnings cover only the states that were searched.\n";
+    }
+    format!("\n{text}")
 }
 
 /// What a search by stateright covers.
@@ -281,9 +264,9 @@ fn engine_note(report: &Report) -> Option<String> {
     let engine = report.runs.first()?.engine?;
     let mut note = format!("\nSearched by {engine}, on the actor model.\n");
     let disabled = report.runs.iter().flat_map(|run| &run.disabled_reductions);
-    let disabled = Vec::from_iter(BTreeSet::from_iter(disabled.copied()));
+    let disabled = disabled.sorted().dedup().join("; ");
     if !disabled.is_empty() {
-        note += &format!("Reductions not applied: {}.\n", disabled.join("; "));
+        note += &format!("Reductions not applied: {disabled}.\n");
     }
     Some(note)
 }
@@ -345,22 +328,15 @@ fn list(others: &[&Violation], shown: Option<&Summary>) -> String {
         let (scenario, rules) = (it.target().scenario.name.as_str(), it.target().rules_name());
         // Another violation of the same run may have another cause.
         let is_other = |defect: &&Summary| shown.is_none_or(|it| it.number != defect.number);
-        let defect = match it.defect.filter(is_other) {
-            Some(defect) => format!("    by {defect}\n"),
-            None => String::new(),
-        };
-        out += &format!(
-            "  {:<40} {scenario:<18} {rules:<8} {:>3} steps\n{defect}",
-            properties(&[it]),
-            it.path.steps
-        );
+        let (property, steps) = (properties(&[it]), it.path.steps);
+        out += &format!("  {property:<40} {scenario:<18} {rules:<8} {steps:>3} steps\n");
+        if let Some(defect) = it.defect.filter(is_other) {
+            out += &format!("    by {defect}\n");
+        }
     }
-    if others.len() > LISTED {
-        out += &format!(
-            "  and {} more, of {} (--verbose)\n",
-            others.len() - LISTED,
-            properties(&others[LISTED..])
-        );
+    if let Some(rest @ [_, ..]) = others.get(LISTED..) {
+        let (more, properties) = (rest.len(), properties(rest));
+        out += &format!("  and {more} more, of {properties} (--verbose)\n");
     }
     out
 }
@@ -375,7 +351,7 @@ fn established(args: &Check, modification: Option<String>, report: &Report) -> S
         true => String::new(),
         false => format!(", unless a known violation of {masked} hides it"),
     };
-    let passed = if report.skipped().is_empty() && invariants::are_decided(report) {
+    let passed = if invariants::is_all_checked(report) {
         "OK"
     } else {
         "PARTIAL"

@@ -1,6 +1,6 @@
 //! Runs and counterexamples as text.
 
-use super::report::{RunReport, Violation};
+use super::report::{Path, RunReport, Violation};
 use crate::cells::Named;
 use crate::defects::Defect;
 use crate::exit::Failure;
@@ -10,6 +10,7 @@ use crate::traces::{Trace, replay, text};
 use crate::{program, wrap};
 use fencepost_spec::system::System;
 use fencepost_spec_models::trace_file::Expect;
+use itertools::Itertools;
 
 /// One run, for `--verbose`. A known violation takes one line unless its scenario was `named`.
 pub(super) fn of_run(run: &RunReport, named: bool) -> Result<String, Failure> {
@@ -60,34 +61,26 @@ pub(super) fn of_run(run: &RunReport, named: bool) -> Result<String, Failure> {
 
 fn headline(run: &RunReport) -> String {
     let stats = &run.stats;
-    let kind = if run.target.fair {
-        ", on fair cycles"
-    } else {
-        ""
+    let mut title = run.target.title();
+    if run.target.fair {
+        title += ", on fair cycles";
+    }
+    title += &format!(": {}", stats.verdict);
+    if !run.unexpected.is_empty() {
+        title += &format!(" (unexpected: {})", run.unexpected.join(", "));
+    } else if !run.violations.is_empty() {
+        title += " (known)";
+    }
+    let mut method = run.mode.to_owned();
+    method.extend(run.seed.map(|seed| format!(" with seed {seed}")));
+    method += &match run.engine {
+        Some(engine) => format!(", by {engine}"),
+        None => format!(", digest {}", stats.digest),
     };
-    let unexpected = match run.unexpected.as_slice() {
-        [] if run.violations.is_empty() => String::new(),
-        [] => " (known)".to_owned(),
-        ids => format!(" (unexpected: {})", ids.join(", ")),
-    };
-    let seed = run.seed.map(|seed| format!(" with seed {seed}"));
+    let (title, seconds) = (bold(&title), stats.seconds);
     format!(
-        "{}: {} distinct, {} generated, depth {}, {:.1} s, {}{}, {}\n",
-        bold(&format!(
-            "{}{kind}: {}{unexpected}",
-            run.target.title(),
-            stats.verdict
-        )),
-        stats.distinct,
-        stats.generated,
-        stats.depth,
-        stats.seconds,
-        run.mode,
-        seed.unwrap_or_default(),
-        run.engine.map_or_else(
-            || format!("digest {}", stats.digest),
-            |it| format!("by {it}")
-        )
+        "{title}: {} distinct, {} generated, depth {}, {seconds:.1} s, {method}\n",
+        stats.distinct, stats.generated, stats.depth
     )
 }
 
@@ -106,7 +99,7 @@ fn symmetry(symmetry: &Symmetry) -> String {
 pub(super) fn counterexample(violation: &Violation, full: bool) -> Result<String, Failure> {
     let (trace, id) = (&violation.found.trace, violation.found.property);
     let replay = replay(trace)?;
-    let (run, row, steps) = (replay.execution, id.row(), violation.path.steps);
+    let (run, steps) = (replay.execution, violation.path.steps);
     let title = crate::output::violation_title(&run.invariants, id);
     let title = bold(&format!("{title} under {}", trace.target.rules_label()));
     let statement = crate::output::statement(&run.invariants, id);
@@ -116,14 +109,12 @@ pub(super) fn counterexample(violation: &Violation, full: bool) -> Result<String
     if full && let Some(name) = result.and_then(|result| result.assumption) {
         out += &format!("  The proof excludes it by the assumption `{name}`.\n");
     }
-    out += &match full {
-        true => format!(
-            "  Source: {}\n{}",
-            row.source,
-            text::full(&run, trace.loop_start())
-        ),
-        false => format!("\n{}", text::brief(&run, Some(id))),
-    };
+    if full {
+        out += &format!("  Source: {}\n", id.row().source);
+        out += &text::full(&run, trace.loop_start());
+    } else {
+        out += &format!("\n{}", text::brief(&run, Some(id)));
+    }
     out.extend(text::ending(trace, violation.found.terminal).map(|it| format!("  {it}\n")));
     if !violation.faults.is_empty() {
         out += &format!("  Faults needed: {}.\n", violation.faults.join(", "));
@@ -137,14 +128,9 @@ pub(super) fn counterexample(violation: &Violation, full: bool) -> Result<String
         ));
     }
     if violation.ways.len() > 1 {
-        let last = violation
-            .ways
-            .iter()
-            .filter_map(|it| Some(format!("{} ({} steps)", it.last_action.as_ref()?, it.steps)));
-        out += &format!(
-            "  Violating actions: {}.\n",
-            last.collect::<Vec<_>>().join(", ")
-        );
+        let last = |it: &Path| Some(format!("{} ({} steps)", it.last_action.as_ref()?, it.steps));
+        let actions = violation.ways.iter().filter_map(last).join(", ");
+        out += &format!("  Violating actions: {actions}.\n");
     }
     Ok(format!(
         "{out}  Open it: {explore}\n  Or, while `{} explore` runs: {url}\n",
@@ -159,15 +145,11 @@ pub(super) fn uncovered(never: &Uncovered) -> String {
         out += &format!("Actions that no run took: {}.\n", never.actions.join(", "));
     }
     if !never.cells.is_empty() {
-        out += &format!(
-            "{} decision-table cells that no run reached:\n",
-            never.cells.len()
-        );
-        out.extend(
-            Named::by_request(&never.cells)
-                .iter()
-                .map(|it| format!("  {it}\n")),
-        );
+        let cells = never.cells.len();
+        out += &format!("{cells} decision-table cells that no run reached:\n");
+        for line in Named::by_request(&never.cells) {
+            out += &format!("  {line}\n");
+        }
     }
     out + "\n"
 }

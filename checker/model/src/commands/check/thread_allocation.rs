@@ -7,33 +7,19 @@ use fencepost_spec::scenario::Profile;
 /// Runs per concurrent search: enough that little time is lost waiting for the last ones.
 const RUNS_EACH: usize = 4;
 
-/// Concurrent runs share nothing, so they scale better than one multi-threaded search.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct ThreadAllocation {
-    /// The number of concurrent runs.
-    pub at_once: usize,
-    /// The threads per run.
-    pub threads_each: usize,
-}
-
-impl ThreadAllocation {
-    /// Divides the threads between this command's runs. Runs are sequential if one may need all the memory or time.
-    pub(super) fn of(args: &Check, runs: &[Target]) -> Self {
-        let threads = args.limits.thread_count();
-        let nightly = runs
-            .iter()
-            .any(|target| target.scenario.profile == Profile::Nightly);
-        let large = nightly || args.spill.is_some() || args.visited_memory.is_some();
-        let at_once = if large || args.limits.bound_anything() {
-            1
-        } else {
-            threads.min(runs.len() / RUNS_EACH).max(1)
-        };
-        Self {
-            at_once,
-            threads_each: threads / at_once,
-        }
+/// The number of concurrent runs, and the threads of each.
+///
+/// Concurrent runs share nothing, so they scale better than one multi-threaded search. Runs are sequential if one may need all
+/// the memory or time.
+pub(super) fn of(args: &Check, runs: &[Target]) -> (usize, usize) {
+    let threads = args.limits.thread_count();
+    let is_nightly = |target: &Target| target.scenario.profile == Profile::Nightly;
+    let spills = args.spill.is_some() || args.visited_memory.is_some();
+    if runs.iter().any(is_nightly) || spills || args.limits.bound_anything() {
+        return (1, threads);
     }
+    let at_once = threads.min(runs.len() / RUNS_EACH).max(1);
+    (at_once, threads / at_once)
 }
 
 #[cfg(test)]
@@ -48,8 +34,7 @@ mod tests {
             entry.expect("each profile has a scenario").clone(),
             RuleSet::Tv2,
         );
-        let allocation = ThreadAllocation::of(&args, &vec![run.into(); runs]);
-        (allocation.at_once, allocation.threads_each)
+        of(&args, &vec![run.into(); runs])
     }
 
     #[test]

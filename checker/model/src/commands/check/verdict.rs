@@ -71,9 +71,8 @@ impl Status {
         if report.violations().next().is_some() {
             return Self::Violated;
         }
-        let is_whole = report.skipped().is_empty() && invariants::are_decided(report);
         match outcome.conclusion() {
-            Conclusion::Passed if is_whole => Self::Holds,
+            Conclusion::Passed if invariants::is_all_checked(report) => Self::Holds,
             Conclusion::Passed | Conclusion::Inconclusive => Self::Inconclusive,
             Conclusion::Failed => Self::NotAsDeclared,
         }

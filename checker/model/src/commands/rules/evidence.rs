@@ -1,5 +1,6 @@
 //! Whether each rule's default is Kafka's behaviour, from `evidence.txt`.
 
+use itertools::Itertools;
 use serde::Serialize;
 
 const TABLE: &str = include_str!("evidence.txt");
@@ -40,27 +41,22 @@ impl Evidence {
 
 /// Each `KEY=DEFAULT` with its evidence, up to the first malformed entry.
 fn entries() -> impl Iterator<Item = (&'static str, Evidence)> {
-    let mut lines = TABLE
-        .lines()
-        .filter(|it| !it.is_empty() && !it.starts_with('#'));
-    std::iter::from_fn(move || {
-        let mut words = lines.next()?.split(' ');
+    let lines = TABLE.lines();
+    let lines = lines.filter(|it| !it.is_empty() && !it.starts_with('#'));
+    lines.tuples().map_while(|(heading, note)| {
+        let mut words = heading.split(' ');
         let setting = words.next()?;
-        let status = match words.next()? {
-            "confirmed" => Status::Confirmed,
-            "assumed" => Status::Assumed,
-            "differs" => Status::Differs,
-            _ => return None,
-        };
-        let (kafka, note) = (words.next(), lines.next()?.strip_prefix("    ")?);
-        Some((
-            setting,
-            Evidence {
-                status,
-                kafka,
-                note,
+        let evidence = Evidence {
+            status: match words.next()? {
+                "confirmed" => Status::Confirmed,
+                "assumed" => Status::Assumed,
+                "differs" => Status::Differs,
+                _ => return None,
             },
-        ))
+            kafka: words.next(),
+            note: note.strip_prefix("    ")?,
+        };
+        Some((setting, evidence))
     })
 }
 

@@ -10,7 +10,6 @@ use evidence::{Evidence, Status};
 use fencepost_spec::rules::{ProtocolRules, Rule};
 use fencepost_spec::types::TransactionVersion;
 use serde::Serialize;
-use std::fmt::Write;
 
 #[derive(Serialize)]
 struct Row {
@@ -41,7 +40,6 @@ pub(super) fn run(args: &RulesArgs, json: bool) -> Result<Exit, Failure> {
             description: rule.description(),
         }
     };
-
     for word in &args.words {
         if !Rule::all().any(|rule| mentions(rule, word)) {
             let keys = Rule::all().map(|rule| rule.key);
@@ -70,10 +68,8 @@ fn text(rules: &[Row]) -> String {
     for rows in rules.chunk_by(|a, b| group(a) == group(b)) {
         text.push('\n');
         for row in rows {
-            // Writing to a string does not fail.
-            let _ = writeln!(
-                text,
-                "{}={}  (or {})\n    {} {}\n    {}",
+            text += &format!(
+                "{}={}  (or {})\n    {} {}\n    {}\n",
                 bold(row.key),
                 row.value,
                 row.choices.join(", "),
@@ -83,12 +79,8 @@ fn text(rules: &[Row]) -> String {
             );
         }
     }
-    let with = |status| {
-        rules
-            .iter()
-            .filter(|it| it.evidence.status == status)
-            .count()
-    };
+    let statuses = rules.iter().map(|it| it.evidence.status);
+    let with = |status| statuses.clone().filter(|it| *it == status).count();
     text + &format!(
         "\nDefaults: {} confirmed in Kafka's code, {} assumed, {} different from Kafka.\n",
         with(Status::Confirmed),

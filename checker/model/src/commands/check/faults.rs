@@ -1,13 +1,49 @@
-//! Random walks that each sample a few of a scenario's faults.
+//! Runs that combine faults: whether those interacted, and which combinations random walks have sampled.
 
 use crate::numbers::several;
 use crate::select::Run;
 use fencepost_runs::FaultCoverage;
+use fencepost_runs::protocol::FaultInteraction;
 use fencepost_spec::properties::Id;
 use fencepost_spec::system::Fault;
-use fencepost_spec_models::scenarios::pairs::{Faults, reasons};
+use fencepost_spec_models::scenarios::pairs::{FaultCombination, Faults, found, reasons};
 use itertools::Itertools;
 use serde::Serialize;
+
+/// Whether the faults of a pair interacted.
+#[derive(Debug, Serialize)]
+pub(super) struct Interaction {
+    /// The number of states that are reachable only with both faults.
+    pub states: u64,
+    /// Whether any such states are expected.
+    pub expected: bool,
+    /// The shortest path to one, if the scenario was selected by name.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub way: Vec<String>,
+}
+
+impl Interaction {
+    /// There is no expectation under rules other than Kafka's.
+    pub(super) fn of((entry, rules): &Run, changed: bool, met: &FaultInteraction) -> Option<Self> {
+        let known = found::recorded(FaultCombination::of(entry)?, *rules);
+        let states = met.mattered;
+        let expected = match known.filter(|_| !changed) {
+            Some(known) => known.meet,
+            None => states > 0,
+        };
+        let actions = met.way.iter().flat_map(|path| &path.actions);
+        Some(Self {
+            states,
+            expected,
+            way: actions.map(|it| it.line().to_string()).collect(),
+        })
+    }
+
+    /// Whether it is as expected.
+    pub(super) fn is_ok(&self) -> bool {
+        (self.states > 0) == self.expected
+    }
+}
 
 /// The coverage of fault combinations of one size.
 #[derive(Debug, Serialize)]
@@ -23,16 +59,11 @@ pub(super) struct CombinationCoverage {
 impl CombinationCoverage {
     /// The coverage of each combination size from two upwards.
     pub(super) fn of(coverage: &FaultCoverage) -> Vec<Self> {
-        let sizes = 2..=fencepost_runs::AT_ONCE;
-        let of_size = sizes.map(|faults| {
-            let (injected, of) = coverage.count(faults);
-            Self {
-                faults,
-                struck: injected,
-                of,
-            }
-        });
-        of_size.collect()
+        let of_size = |faults| {
+            let (struck, of) = coverage.count(faults);
+            Self { faults, struck, of }
+        };
+        (2..=fencepost_runs::AT_ONCE).map(of_size).collect()
     }
 }
 
