@@ -3,7 +3,6 @@
 mod backup;
 mod broker;
 mod chaos;
-mod client;
 mod cluster;
 mod conform;
 mod simulate;
@@ -12,10 +11,9 @@ mod txn;
 pub(crate) use backup::{Backup, Restore};
 pub(crate) use broker::{LogFormat, Serve};
 pub(crate) use chaos::{Chaos, Compared, RecordsFormat};
-pub(crate) use client::ClientArgs;
 pub(crate) use cluster::{Cluster, ClusterAccess, ClusterInit, ClusterRecover};
 pub(crate) use conform::{Conform, ConformProfile};
-pub(crate) use simulate::Simulate;
+pub(crate) use simulate::{ProfileArg, Simulate};
 pub(crate) use txn::{Audit, Hanging, Txn, TxnCommand};
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
@@ -110,19 +108,21 @@ pub(crate) enum Command {
     Bench(Bench),
     /// Print a shell completion script.
     #[command(after_help = "Example:\n  fencepost completions bash")]
-    Completions(Completions),
+    Completions {
+        /// The shell.
+        shell: Shell,
+    },
     /// Print the manual page.
     #[command(after_help = "Example:\n  fencepost man | man -l -")]
     Man,
 }
 
-/// Which scenarios to run where none is named.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum ProfileArg {
-    /// The quick set.
-    Default,
-    /// The large set.
-    Nightly,
+/// The arguments that every command with `--bootstrap` shares.
+#[derive(Clone, Debug, Args)]
+pub(crate) struct ClientArgs {
+    /// A client properties file with the TLS and SASL settings, under Java's or librdkafka's names.
+    #[arg(long, value_name = "FILE", global = true)]
+    pub command_config: Option<PathBuf>,
 }
 
 /// `fencepost answers`.
@@ -200,13 +200,6 @@ pub(crate) struct Validate {
     /// no timestamps or keys, so this also accepts a broker that loses them.
     #[arg(long)]
     pub allow_expiry: bool,
-}
-
-/// `fencepost completions`.
-#[derive(Debug, Args)]
-pub(crate) struct Completions {
-    /// The shell.
-    pub shell: Shell,
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Turns `--bootstrap` and `--command-config` into endpoints.
 
 use std::fs::File;
-use std::io::{self, Read, Write};
+use std::io::{self, Read};
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::Path;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use fencepost_client::{ClientConfig, Connection, Endpoint, WireError};
 
 use crate::args::ClientArgs;
 use fencepost_model::exit::Failure;
-use fencepost_model::input;
+use fencepost_model::{input, progress};
 
 /// A broker that accepts no connection within this time counts as unreachable.
 pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -19,12 +19,10 @@ const MAX_CONFIG_MIB: u64 = 4;
 /// The endpoints of `[PROTOCOL://]HOST:PORT[,...]`: at least one. As in Kafka's clients, a host name that does not resolve, such as
 /// a stopped container's, is skipped unless none does.
 pub(crate) fn endpoints(bootstrap: &str, client: &ClientArgs) -> Result<Vec<Endpoint>, Failure> {
-    let config = client
-        .command_config
-        .as_deref()
-        .map(load)
-        .transpose()?
-        .unwrap_or_default();
+    let config = match &client.command_config {
+        Some(path) => load(path)?,
+        None => ClientConfig::default(),
+    };
     let (mut endpoints, mut unresolved) = (Vec::new(), Vec::new());
     for entry in bootstrap.split(',') {
         let entry = without_protocol(entry, config.protocol())?;
@@ -49,7 +47,7 @@ pub(crate) fn endpoints(bootstrap: &str, client: &ClientArgs) -> Result<Vec<Endp
         return Err(unresolved.remove(0));
     }
     for failure in unresolved {
-        let _ = writeln!(io::stderr(), "warning: {failure}");
+        progress::note(&format!("warning: {failure}"));
     }
     Ok(endpoints)
 }
@@ -62,12 +60,11 @@ pub(crate) fn first_reachable(bootstrap: &str, client: &ClientArgs) -> Result<En
     if endpoints.len() > 1 || endpoints[0].config().is_secured() {
         for endpoint in &endpoints {
             // Under TLS 1.3, a rejected client certificate shows only with the first response.
-            match Connection::connect(endpoint, CONNECT_TIMEOUT).and_then(|it| {
-                match endpoint.config().is_secured() {
-                    true => it.negotiate(),
-                    false => Ok(it),
-                }
-            }) {
+            let mut connection = Connection::connect(endpoint, CONNECT_TIMEOUT);
+            if endpoint.config().is_secured() {
+                connection = connection.and_then(Connection::negotiate);
+            }
+            match connection {
                 Ok(_) => return Ok(endpoint.clone()),
                 Err(WireError::Io(error)) if error.kind() == io::ErrorKind::PermissionDenied => {
                     return Err(Failure::Usage(format!("{endpoint}: {error}")));
@@ -111,19 +108,16 @@ fn load(path: &Path) -> Result<ClientConfig, Failure> {
         .and_then(|file| file.take(limit + 1).read_to_end(&mut bytes))
         .map_err(|error| input::failure(path, error))?;
     if bytes.len() as u64 > limit {
-        return Err(Failure::Usage(format!(
-            "{shown}: larger than {MAX_CONFIG_MIB} MiB"
-        )));
+        let error = format!("larger than {MAX_CONFIG_MIB} MiB");
+        return Err(Failure::in_file(path, error));
     }
-    let config =
-        ClientConfig::parse(&bytes).map_err(|error| Failure::Usage(format!("{shown}: {error}")))?;
+    let config = ClientConfig::parse(&bytes).map_err(|error| Failure::in_file(path, error))?;
     if !config.unused().is_empty() {
         let (unused, protocol) = (config.unused().join(", "), config.protocol());
-        let _ = writeln!(
-            io::stderr(),
+        progress::note(&format!(
             "warning: {shown}: connecting with {protocol} and ignoring {}",
             unused.escape_debug()
-        );
+        ));
     }
     Ok(config)
 }

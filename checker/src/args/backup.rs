@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::{PathBufValueParser, TypedValueParser};
 
-use super::client::ClientArgs;
+use super::ClientArgs;
 use fencepost_model::args::time;
 
 /// `fencepost backup`.

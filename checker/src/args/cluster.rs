@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use fencepost_cluster::{parse_member, parse_members};
 
-use super::client::ClientArgs;
+use super::ClientArgs;
 use fencepost_model::args::{help, time};
 
 /// `fencepost cluster`.

@@ -1,6 +1,6 @@
 //! The arguments of `fencepost conform`.
 
-use super::client::ClientArgs;
+use super::ClientArgs;
 use clap::{Args, ValueEnum};
 use fencepost_conformance::suite::{Configuration, Format, Level, UnknownFormat};
 use fencepost_model::args::{RulesArg, Shard, help};
@@ -145,21 +145,15 @@ pub(super) fn report_file(text: &str) -> Result<ReportFile, String> {
 /// Parses a level name.
 pub(super) fn level(word: &str) -> Result<Level, String> {
     Level::parse(word).ok_or_else(|| {
-        let words: Vec<_> = Level::ALL.into_iter().map(Level::name).collect();
-        format!("no level `{word}`; expected one of {}", words.join(", "))
+        let words = Level::ALL.map(Level::name).join(", ");
+        format!("no level `{word}`; expected one of {words}")
     })
 }
 
 /// Parses a configuration name.
 pub(super) fn configuration(word: &str) -> Result<Configuration, String> {
     Configuration::parse(word).ok_or_else(|| {
-        let words: Vec<_> = Configuration::ALL
-            .into_iter()
-            .map(Configuration::name)
-            .collect();
-        format!(
-            "no configuration `{word}`; expected one of {}",
-            words.join(", ")
-        )
+        let words = Configuration::ALL.map(Configuration::name).join(", ");
+        format!("no configuration `{word}`; expected one of {words}")
     })
 }

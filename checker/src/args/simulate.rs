@@ -2,10 +2,17 @@
 
 use std::path::PathBuf;
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 use fencepost_model::args::help;
 
-use super::ProfileArg;
+/// How many seeds to run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum ProfileArg {
+    /// The quick set.
+    Default,
+    /// The large set.
+    Nightly,
+}
 
 fn nodes(text: &str) -> Result<u8, &'static str> {
     match text.parse() {

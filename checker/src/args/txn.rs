@@ -4,7 +4,7 @@ use clap::{Args, Subcommand};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::client::ClientArgs;
+use super::ClientArgs;
 use fencepost_model::args::time;
 
 /// `fencepost txn`.

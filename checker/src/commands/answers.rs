@@ -7,19 +7,14 @@ use fencepost_model::output::{bold, print_list, print_text};
 use fencepost_spec::spelling::did_you_mean;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write;
 use std::iter;
 
 #[derive(Serialize)]
 struct Line {
     transaction_version: i16,
     brokers: u8,
-    area: String,
-    before: String,
-    request: String,
-    promised: String,
-    answered: String,
-    after: String,
+    #[serde(flatten)]
+    answer: Answer,
 }
 
 /// Runs the command.
@@ -42,7 +37,11 @@ pub(super) fn run(args: &Answers, json: bool) -> Result<Exit, Failure> {
     let (mut lines, mut text) = (Vec::new(), String::new());
     for (cluster, session) in found {
         text += &session_text(cluster, &session);
-        lines.extend(session.into_iter().map(|it| line(cluster, it)));
+        lines.extend(session.into_iter().map(|answer| Line {
+            transaction_version: cluster.transaction_version,
+            brokers: cluster.brokers,
+            answer,
+        }));
     }
     print_list(json, true, "answers", &lines, |_| text + LEGEND)
 }
@@ -55,7 +54,7 @@ fn nothing(words: &[String], clusters: &[&Cluster]) -> String {
         .collect();
     let is_part = |it: char| it.is_ascii_alphanumeric() || it == '_';
     let known = texts.iter().flat_map(|text| text.split(|it| !is_part(it)));
-    let known: Vec<_> = known.collect::<BTreeSet<_>>().into_iter().collect();
+    let known = BTreeSet::from_iter(known);
     let has = |word: &&String| {
         let word = word.to_lowercase();
         known.iter().any(|it| it.to_lowercase().contains(&word))
@@ -120,14 +119,8 @@ fn lines(session: &[Answer]) -> impl Iterator<Item = String> {
     // Omit the request that led to the state: `EndTxn CompleteAbort` searches for an EndTxn sent in that state.
     let first = session[0].before.split(" by ").next().unwrap_or_default();
     let states = iter::once(first).chain(session.iter().map(|it| it.after.as_str()));
-    session.iter().zip(states).map(|(response, before)| {
-        let Answer {
-            area,
-            request,
-            answered,
-            ..
-        } = response;
-        format!("{area} {before} {request} {answered}").to_lowercase()
+    session.iter().zip(states).map(|(it, before)| {
+        format!("{} {before} {} {}", it.area, it.request, it.answered).to_lowercase()
     })
 }
 
@@ -150,7 +143,7 @@ fn contents(transaction_version: i16, clusters: &[&Cluster]) -> String {
         format!("Apache Kafka 4.4.0 at transaction.version {transaction_version}: {sum} responses");
     let mut text = format!("{}\n\n", bold(&head));
     for (area, count) in areas {
-        let _ = writeln!(text, "  {area:<10} {count:>4}");
+        text += &format!("  {area:<10} {count:>4}\n");
     }
     text.push_str(
         "\nFilter by words of the area, state, request or response:\n  fencepost answers EndTxn v5 CompleteAbort\n  \
@@ -164,12 +157,10 @@ fn contents(transaction_version: i16, clusters: &[&Cluster]) -> String {
 
 /// Formats a test session: the initial state, then each request, its response and the resulting state.
 fn session_text(cluster: &Cluster, session: &[Answer]) -> String {
-    let brokers = if cluster.brokers > 1 {
-        ", two brokers"
-    } else {
-        ""
-    };
-    let head = format!("{}{brokers}", session[0].before);
+    let mut head = session[0].before.clone();
+    if cluster.brokers > 1 {
+        head += ", two brokers";
+    }
     let mut text = format!("{}\n", bold(&head));
     let wide = |of: fn(&Answer) -> &str| {
         let widths = session.iter().map(|it| of(it).chars().count());
@@ -181,29 +172,13 @@ fn session_text(cluster: &Cluster, session: &[Answer]) -> String {
             "  {:<request$}  {:<response$}  {}",
             reply.request, reply.answered, reply.after
         );
-        let _ = writeln!(text, "{}", line.trim_end());
-        match reply.standing() {
-            Standing::Differs => {
-                let _ = writeln!(text, "  {:<request$}  documented: {}", "", reply.promised);
-            }
-            Standing::AsPromised | Standing::Settled | Standing::NotServed => {}
+        text += &format!("{}\n", line.trim_end());
+        if reply.standing() == Standing::Differs {
+            text += &format!("  {:<request$}  documented: {}\n", "", reply.promised);
         }
     }
     text.push('\n');
     text
-}
-
-fn line(cluster: &Cluster, response: Answer) -> Line {
-    Line {
-        transaction_version: cluster.transaction_version,
-        brokers: cluster.brokers,
-        area: response.area,
-        before: response.before,
-        request: response.request,
-        promised: response.promised,
-        answered: response.answered,
-        after: response.after,
-    }
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use fencepost_broker::backup::{self, Error, Manifest, Network, Options, format_bytes};
+use fencepost_broker::backup::{self, Error, Network, Options, format_bytes};
 use fencepost_client::{Connection, Endpoint, Frame, WireError};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::print_report;
@@ -50,9 +50,7 @@ pub(super) fn run(args: &Backup, json: bool) -> Result<Exit, Failure> {
     if let Err(error) = backup::announce(&mut sockets, &summary.manifest) {
         sockets.warn(format!("the backup is complete, but the brokers' metric may not show it, which is normal for an earlier release ({error})"));
     }
-    let Manifest {
-        generation, shards, ..
-    } = &summary.manifest;
+    let (generation, shards) = (summary.manifest.generation, &summary.manifest.shards);
     let pause_ms = summary.pause.as_millis();
     let fields = json!({
         "generation": generation,
@@ -75,10 +73,8 @@ pub(super) fn run(args: &Backup, json: bool) -> Result<Exit, Failure> {
         text += &format!("Responses were held for at most {pause_ms} ms.\n");
     }
     if !summary.pruned.is_empty() {
-        text += &format!(
-            "Pruned generations: {}.\n",
-            summary.pruned.iter().join(", ")
-        );
+        let pruned = summary.pruned.iter().join(", ");
+        text += &format!("Pruned generations: {pruned}.\n");
     }
     print_report(json, true, &fields, |_| text)
 }
@@ -111,13 +107,11 @@ impl Network for Sockets {
             Some((host, port)) => endpoint = endpoint.sibling(&host, port),
             None => self.bootstrap.rotate_left(1),
         }
-        let connection = Connection::connect(&endpoint, CONNECT_TIMEOUT)
-            .and_then(|connection| {
-                connection
-                    .set_timeout(self.response_timeout)
-                    .map(|()| connection)
-            })
-            .map_err(|error| failure(&endpoint, error))?;
+        let failed = |error| failure(&endpoint, error);
+        let connection = Connection::connect(&endpoint, CONNECT_TIMEOUT).map_err(failed)?;
+        connection
+            .set_timeout(self.response_timeout)
+            .map_err(failed)?;
         Ok((endpoint, connection))
     }
 

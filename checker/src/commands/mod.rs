@@ -22,7 +22,6 @@ mod record;
 mod replay;
 mod replay_broker;
 mod replay_impl;
-
 mod replay_shards;
 mod replay_verdict;
 mod restore;
@@ -41,24 +40,20 @@ use fencepost_model::interrupt::LongWork;
 use fencepost_model::progress::Heartbeat;
 use fencepost_model::{reports, warnings};
 
-/// Whether the command can take more than a few seconds to reach its verdict.
-const fn is_long_work(command: &Command) -> bool {
-    matches!(
-        command,
-        Command::Model(_)
-            | Command::Explain(_)
-            | Command::Replay(_)
-            | Command::Validate(_)
-            | Command::Conform(_)
-            | Command::Simulate(_)
-            | Command::Txn(_)
-    )
-}
-
 /// Runs the command.
 pub(crate) fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let (json, progress) = (arguments.output.json, arguments.output.progress);
-    let _work = is_long_work(&arguments.command).then(|| LongWork::start(json, progress));
+    // These can take more than a few seconds to reach their verdict.
+    let _work = match &arguments.command {
+        Command::Model(_)
+        | Command::Explain(_)
+        | Command::Replay(_)
+        | Command::Validate(_)
+        | Command::Conform(_)
+        | Command::Simulate(_)
+        | Command::Txn(_) => Some(LongWork::start(json, progress)),
+        _ => None,
+    };
     // These have no cases for Ctrl-C to report, or report them on their own.
     let _heartbeat = match &arguments.command {
         Command::Chaos(_)
@@ -95,7 +90,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Exit, Failure> {
             open_files::allow_many();
             fencepost_bench::run(args, json)
         }
-        Command::Completions(args) => completions::run(args),
+        Command::Completions { shell } => completions::run(*shell),
         Command::Man => man::run(),
     }
 }

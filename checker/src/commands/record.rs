@@ -6,8 +6,9 @@ use fencepost_client::Connection;
 use fencepost_conformance::recording::Proxy;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::print_verbatim;
+use fencepost_model::progress;
 use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -37,19 +38,13 @@ pub(super) fn run(args: &Record) -> Result<Exit, Failure> {
     let file = File::create(&args.out).map_err(|source| Failure::writing(&args.out, source))?;
     match replaced {
         Ok(None) => {}
-        Ok(Some(copy)) => {
-            let _ = writeln!(
-                io::stderr(),
-                "note: the previous {shown} is saved as {}",
-                copy.display()
-            );
-        }
-        Err(error) => {
-            let _ = writeln!(
-                io::stderr(),
-                "warning: the previous {shown} was overwritten; cannot copy it: {error}"
-            );
-        }
+        Ok(Some(copy)) => progress::note(&format!(
+            "note: the previous {shown} is saved as {}",
+            copy.display()
+        )),
+        Err(error) => progress::note(&format!(
+            "warning: the previous {shown} was overwritten; cannot copy it: {error}"
+        )),
     }
     let proxy = Proxy::for_endpoint(listener, &bootstrap, Box::new(file)).map_err(no_listener)?;
     let has_input = ended.recv_timeout(ENDED_BEFORE) == Err(RecvTimeoutError::Timeout);
@@ -62,10 +57,9 @@ pub(super) fn run(args: &Record) -> Result<Exit, Failure> {
         proxy.address()
     ))?;
     if let Err(error) = Connection::connect(&bootstrap, CONNECT_TIMEOUT) {
-        let _ = writeln!(
-            io::stderr(),
+        progress::note(&format!(
             "warning: cannot connect to {bootstrap} ({error}); client connections are closed until it is reachable"
-        );
+        ));
     }
     if !has_input {
         loop {

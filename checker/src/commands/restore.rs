@@ -11,14 +11,12 @@ use fencepost_broker::backup::{self, Point, Verified, format_bytes};
 use fencepost_broker::node::timestamp;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::print_report;
-use fencepost_model::progress;
-use fencepost_model::wrap;
+use fencepost_model::{numbers, progress, wrap};
 use fencepost_storage::backup::{Target, is_ignorable};
 use fencepost_storage::{Disk, METADATA_TOPIC_ID, PartitionId, RealDisk};
 use itertools::Itertools;
 use serde::Serialize;
 use serde_json::json;
-use time::OffsetDateTime;
 
 use super::backup::private_directory;
 use super::cluster::corruption;
@@ -60,10 +58,7 @@ pub(super) fn run(args: &Restore, json: bool) -> Result<Exit, Failure> {
     };
     let dropped = corruption::named(std::mem::take(&mut backup.dropped));
     let (now, topics) = (timestamp(SystemTime::now()), end_offsets(&backup));
-    let mut text = dropped
-        .iter()
-        .map(corruption::Segment::describe_loss)
-        .join("");
+    let mut text = String::from_iter(dropped.iter().map(corruption::Segment::describe_loss));
     let generation = backup.manifest.generation;
     text += &if dropped.is_empty() {
         format!("Generation {generation} is intact.\n")
@@ -78,10 +73,7 @@ pub(super) fn run(args: &Restore, json: bool) -> Result<Exit, Failure> {
         text += "\nAdd your listener, security and other settings, and start:\n";
         text.extend(nodes.iter().map(|node| format!("  {}\n", node.command)));
         if !is_single_broker {
-            let members = nodes
-                .iter()
-                .filter_map(|node| node.member.as_ref())
-                .join(", ");
+            let members = nodes.iter().flat_map(|node| &node.member).join(", ");
             text += &format!(
                 "The new cluster ID is {cluster}.\nEach shard has one voter ({members}).\nAdd the others with `fencepost cluster add`.\n"
             );
@@ -115,11 +107,8 @@ fn list(from: &Arc<dyn Disk>, json: bool) -> Result<Exit, Failure> {
     let mut text = format!("generation  {:19}  {:>14}\n", "time (UTC)", "size");
     for generation in &catalog.generations {
         let size = format_bytes(generation.total_bytes);
-        text += &format!(
-            "{:>10}  {:19}  {size:>14}\n",
-            generation.number,
-            utc(generation.unix_ms)
-        );
+        let time = utc(generation.unix_ms);
+        text += &format!("{:>10}  {time:19}  {size:>14}\n", generation.number);
     }
     text.extend(corrupt.iter().map(|error| format!("{error}\n")));
     let fields = json!({ "generations": catalog.generations, "corrupt_manifests": corrupt });
@@ -127,11 +116,7 @@ fn list(from: &Arc<dyn Disk>, json: bool) -> Result<Exit, Failure> {
 }
 
 fn utc(unix_ms: i64) -> String {
-    let Ok(time) = OffsetDateTime::from_unix_timestamp(unix_ms / 1000) else {
-        return format!("{unix_ms} ms");
-    };
-    let (hour, minute, second) = time.to_hms();
-    format!("{} {hour:02}:{minute:02}:{second:02}", time.date())
+    numbers::utc(unix_ms).map_or(format!("{unix_ms} ms"), |it| it.replace(" UTC", ""))
 }
 
 fn restore(
@@ -160,15 +145,11 @@ fn restore(
     let failed =
         |error: io::Error| Failure::Usage(format!("restoring into {}: {error}", to.display()));
     let root = Target::new(&private_directory(to, RealDisk::new)?);
-    if let Some(name) = root
-        .list("")
-        .map_err(failed)?
-        .iter()
-        .find(|name| !is_ignorable(name) && *name != UNFINISHED)
-    {
+    let mut names = root.list("").map_err(failed)?.into_iter();
+    if let Some(name) = names.find(|name| !is_ignorable(name) && name != UNFINISHED) {
+        let to = to.display();
         return Err(Failure::Usage(format!(
-            "{} is not empty: it has {name:?}",
-            to.display()
+            "{to} is not empty: it has {name:?}"
         )));
     }
     root.remove_dir(UNFINISHED).map_err(failed)?;
@@ -180,11 +161,9 @@ fn restore(
     let cluster =
         backup::restore(backup, &targets.collect::<Result<Vec<_>, _>>()?, now).map_err(failed)?;
     for point in &shards {
-        std::fs::rename(staged(point), to.join(name(point))).map_err(|error| {
-            Failure::Usage(format!(
-                "cannot rename {}: {error}",
-                staged(point).display()
-            ))
+        let from = staged(point);
+        std::fs::rename(&from, to.join(name(point))).map_err(|error| {
+            Failure::Usage(format!("cannot rename {}: {error}", from.display()))
         })?;
     }
     root.remove_dir(UNFINISHED)
@@ -199,28 +178,15 @@ fn restore(
 
 fn node(point: &Point, directory: &Path, peer: &str) -> Node {
     let member = point.voters.first().map(|id| format!("{id}@{peer}"));
-    let (data_dir, listen) = (
-        directory.display().to_string(),
-        format!("127.0.0.1:{}", FIRST_CLIENT_PORT + point.shard),
-    );
+    let data_dir = directory.display().to_string();
+    let listen = format!("127.0.0.1:{}", FIRST_CLIENT_PORT + point.shard);
     let own = member.as_ref().map(|_| format!("cluster.listen={peer}"));
-    let settings = own
-        .iter()
-        .chain(&point.settings)
-        .flat_map(|setting| ["--set", setting]);
-    let words = [
-        "fencepost",
-        "serve",
-        "--data-dir",
-        &data_dir,
-        "--listen",
-        &listen,
-    ]
-    .into_iter()
-    .chain(settings);
-    let command = words
-        .filter_map(|word| shlex::try_quote(word).ok())
-        .join(" ");
+    let mut options = vec![("--data-dir", &data_dir), ("--listen", &listen)];
+    options.extend(own.iter().chain(&point.settings).map(|it| ("--set", it)));
+    let mut command = "fencepost serve".to_owned();
+    for (option, value) in options {
+        command += &format!(" {option} {}", shlex::try_quote(value).unwrap_or_default());
+    }
     Node {
         shard: point.shard,
         data_dir,
@@ -231,27 +197,21 @@ fn node(point: &Point, directory: &Path, peer: &str) -> Node {
 
 /// Of each topic's partitions. The controller's metadata is the newest.
 fn end_offsets(backup: &Verified) -> BTreeMap<&str, Vec<i64>> {
-    let end = |at| {
-        backup
-            .contents
-            .iter()
-            .filter_map(|contents| contents.ends.get(&at))
-            .max()
-            .map_or(0, |end| end.get())
-    };
-    let topics = backup.contents[0]
-        .metadata
-        .topics
-        .iter()
-        .filter(|(id, _)| **id != METADATA_TOPIC_ID);
-    let ends = |topic, count| {
-        (0..count)
-            .map(|partition| end(PartitionId { topic, partition }))
-            .collect()
-    };
+    let mut topics = BTreeMap::new();
+    for (&id, topic) in &backup.contents[0].metadata.topics {
+        let end = |partition| {
+            let at = PartitionId {
+                topic: id,
+                partition,
+            };
+            let ends = backup.contents.iter().filter_map(|it| it.ends.get(&at));
+            ends.max().map_or(0, |end| end.get())
+        };
+        if id != METADATA_TOPIC_ID {
+            topics.insert(&*topic.name, (0..topic.partitions).map(end).collect());
+        }
+    }
     topics
-        .map(|(id, topic)| (topic.name.as_str(), ends(*id, topic.partitions)))
-        .collect()
 }
 
 fn describe(shards: &[Point], topics: &BTreeMap<&str, Vec<i64>>, now: Timestamp) -> String {
@@ -271,20 +231,13 @@ fn describe(shards: &[Point], topics: &BTreeMap<&str, Vec<i64>>, now: Timestamp)
     let width = topics.keys().map(|name| name.len()).max().unwrap_or(0);
     text += &format!("\n{:width$}  partitions  sum of end offsets\n", "topic");
     for (name, ends) in topics {
-        text += &format!(
-            "{name:width$}  {:>10}  {:>18}\n",
-            ends.len(),
-            ends.iter().sum::<i64>()
-        );
+        let sum: i64 = ends.iter().sum();
+        text += &format!("{name:width$}  {:>10}  {sum:>18}\n", ends.len());
     }
-    let two_phase = shards
-        .iter()
-        .flat_map(|point| &point.two_phase)
-        .map(|id| format!("  {id:?}\n"))
-        .join("");
+    let two_phase = Vec::from_iter(shards.iter().flat_map(|point| &point.two_phase));
     if !two_phase.is_empty() {
         text += "\nThese two-phase transactions stay open. Commit one only if it was prepared before\nthe backup, because it may otherwise lack records:\n";
-        text += &two_phase;
+        text.extend(two_phase.iter().map(|id| format!("  {id:?}\n")));
     }
     text
 }

@@ -9,7 +9,9 @@ use std::path::PathBuf;
 use std::{env, fs, thread};
 
 use fencepost_broker::settings::{KEYS, SettingError};
+use fencepost_broker::testing::Control;
 use fencepost_broker::{Broker, Settings};
+use itertools::Itertools;
 use serde_json::json;
 use tracing::{info, warn};
 
@@ -63,10 +65,8 @@ fn serve(args: &Serve, json: bool) -> Result<Exit, Failure> {
         warn!(%address, "other machines can read the metrics, which include topic names");
     }
     open_files::allow_many();
-    if let Some(root) = settings
-        .data_dir
-        .as_ref()
-        .filter(|_| args.shards * args.nodes > 1)
+    if args.shards * args.nodes > 1
+        && let Some(root) = &settings.data_dir
     {
         return local_cluster::run(&settings, root, args.shards, args.nodes, args.orders);
     }
@@ -74,29 +74,19 @@ fn serve(args: &Serve, json: bool) -> Result<Exit, Failure> {
     broker.stop_on_signals().map_err(Failure::internal)?;
     print_verbatim(&format!("ready {}\n", broker.address()))?;
     if args.orders {
-        let (control, stop) = (
-            fencepost_broker::testing::Control::of(&broker),
-            broker.stopper(),
-        );
-        let is_member = settings
-            .data_dir
-            .as_deref()
-            .is_some_and(Broker::is_cluster_member);
+        let (control, stop) = (Control::of(&broker), broker.stopper());
+        let directory = settings.data_dir.as_deref();
+        let is_member = directory.is_some_and(Broker::is_cluster_member);
         thread::spawn(move || {
             fault_commands::execute((!is_member).then_some(control));
             // stdin is closed, and a broker must not outlive its test.
             stop();
         });
     }
-    match broker.wait() {
-        Ok(()) => {
-            info!("stopped");
-            Ok(Exit::AsExpected)
-        }
-        Err(error) => Err(Failure::Internal(format!(
-            "{error}; the broker has stopped"
-        ))),
-    }
+    let stopped = |error| Failure::Internal(format!("{error}; the broker has stopped"));
+    broker.wait().map_err(stopped)?;
+    info!("stopped");
+    Ok(Exit::AsExpected)
 }
 
 /// Reports all errors together.
@@ -112,8 +102,7 @@ fn settings(args: &Serve) -> Result<Settings, Failure> {
         (settings, errors) = apply(args, file.as_ref(), settings.defaults_for_single_broker());
     }
     if !errors.is_empty() {
-        let lines: Vec<_> = errors.iter().map(ToString::to_string).collect();
-        return Err(Failure::Usage(lines.join("\n")));
+        return Err(Failure::Usage(errors.iter().join("\n")));
     }
     Ok(settings)
 }

@@ -6,8 +6,6 @@ pub(crate) mod validation;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
-use std::convert::Infallible;
-use std::fmt::Write;
 use std::fs;
 use std::path::Path;
 use std::rc::Rc;
@@ -58,14 +56,13 @@ impl Size {
     }
 
     fn flags(self) -> String {
-        let flag = |name, value| {
+        let mut flags = String::new();
+        for (name, value) in [("shards", self.shards), ("nodes", self.nodes)] {
             if value > 1 {
-                format!(" --{name} {value}")
-            } else {
-                String::new()
+                flags += &format!(" --{name} {value}");
             }
-        };
-        flag("shards", self.shards) + &flag("nodes", self.nodes)
+        }
+        flags
     }
 }
 
@@ -92,15 +89,6 @@ struct Violation {
     property: &'static str,
     /// The minimised trace for a property's first violation; otherwise the observation alone.
     steps: Vec<String>,
-}
-
-/// The result of one seed.
-struct Seed {
-    seed: u64,
-    counts: Counts,
-    judged: ValidationStats,
-    replication: ReplicationCounts,
-    violations: Vec<cluster::Violation>,
 }
 
 /// Runs the command.
@@ -161,7 +149,8 @@ fn report(first: u64, seeds: u64, size: Size, pace: Pace) -> Result<Report, Fail
     let coverage = Mutex::new(Coverage::default());
     let work = |at| {
         let seed = first + at as u64;
-        let (ran, covered) = one(seed, size);
+        let (mut ran, stats) = one(seed, size);
+        let covered = std::mem::take(&mut ran.coverage);
         *coverage.lock().unwrap_or_else(PoisonError::into_inner) += covered;
         pace.report(|| format!("seed {seed}"));
         let (verdict, evidence) = match ran.violations.first() {
@@ -169,30 +158,27 @@ fn report(first: u64, seeds: u64, size: Size, pace: Pace) -> Result<Report, Fail
             None => (Verdict::Held, ""),
         };
         interrupt::finished([Case::new(format!("seed {seed}"), verdict, evidence)]);
-        Ok(ran)
+        Ok::<_, Failure>((ran, stats))
     };
-    let ran = in_order(cores(), number, work, |_| Ok(()));
-    let Ok::<Vec<Seed>, Infallible>(ran) = ran;
+    let ran = in_order(cores(), number, work, |_| Ok(()))?;
     let (mut counts, mut model) = (Counts::default(), ValidationStats::default());
     let mut replication = ReplicationCounts::default();
     let mut violations = Vec::new();
     let mut rendered = BTreeSet::new();
-    for mut it in ran {
+    for (seed, (mut it, stats)) in (first..first + seeds).zip(ran) {
         counts += it.counts;
-        model += it.judged;
+        model += stats;
         replication += it.replication;
         it.violations.dedup_by_key(|violation| violation.property);
-        for cluster::Violation {
-            property, evidence, ..
-        } in it.violations
-        {
+        for violation in it.violations {
+            let property = violation.property;
             let steps = if rendered.insert(property) {
-                explain(it.seed, size, property)
+                explain(seed, size, property)
             } else {
-                vec![evidence]
+                vec![violation.evidence]
             };
             violations.push(Violation {
-                seed: it.seed,
+                seed,
                 property,
                 steps,
             });
@@ -226,19 +212,14 @@ fn run_plan(seed: u64, plan: &Plan) -> (Outcome, ValidationStats) {
     (outcome, stats)
 }
 
-fn one(seed: u64, size: Size) -> (Seed, Coverage) {
-    let (outcome, stats) = match size.plan(seed) {
+/// Runs a seed. The outcome has no history, because those of all seeds are in memory together.
+fn one(seed: u64, size: Size) -> (Outcome, ValidationStats) {
+    let (mut outcome, stats) = match size.plan(seed) {
         None => run_plan(seed, &Plan::new(seed)),
         Some(plan) => (cluster::simulate(&plan), ValidationStats::default()),
     };
-    let ran = Seed {
-        seed,
-        counts: outcome.counts,
-        judged: stats,
-        replication: outcome.replication,
-        violations: outcome.violations,
-    };
-    (ran, outcome.coverage)
+    outcome.history = Vec::new();
+    (outcome, stats)
 }
 
 /// The minimised run in which a seed violates a property.
@@ -253,17 +234,12 @@ fn text(report: &Report) -> String {
     let mut text = String::new();
     let flags = report.size.flags();
     for violation in &report.violations {
-        let Violation {
-            seed,
-            property,
-            steps,
-        } = violation;
-        // Writing to a string does not fail.
-        let _ = writeln!(text, "{}", bold(&format!("seed {seed}: {property}")));
-        for step in steps {
-            let _ = writeln!(text, "  {step}");
+        let (seed, property) = (violation.seed, violation.property);
+        text += &format!("{}\n", bold(&format!("seed {seed}: {property}")));
+        for step in &violation.steps {
+            text += &format!("  {step}\n");
         }
-        let _ = writeln!(text, "Reproduce: fencepost simulate{flags} --seed {seed}\n");
+        text += &format!("Reproduce: fencepost simulate{flags} --seed {seed}\n\n");
     }
     let it = &report.counts;
     let truncated = match report.size.is_cluster() {
@@ -274,11 +250,10 @@ fn text(report: &Report) -> String {
         1 => "1 seed".to_owned(),
         _ => format!("{} seeds", count(number)),
     };
-    let _ = writeln!(
-        text,
+    text += &format!(
         "{}: {} commits acknowledged, {} of their records lost, {} violations\n\
          {} crashes, {} power losses, {} torn writes{truncated}, {} I/O errors, {} full disks, \
-         {} clock steps, {} dropped connections",
+         {} clock steps, {} dropped connections\n",
         seeds(report.seeds),
         count(it.commits_acknowledged),
         count(it.lost),
@@ -297,18 +272,16 @@ fn text(report: &Report) -> String {
         Size { nodes: 1, shards } => format!("{shards} shards"),
         Size { nodes, shards } => format!("{shards} shards of {nodes} nodes"),
     };
-    let _ = match report.size.is_cluster() {
-        false => writeln!(
-            text,
-            "{} validated against the model: {} responses, markers and records checked, {} transactional IDs inconclusive",
+    text += &match report.size.is_cluster() {
+        false => format!(
+            "{} validated against the model: {} responses, markers and records checked, {} transactional IDs inconclusive\n",
             seeds(report.model.seeds),
             count(report.model.judged),
             count(report.model.given_up)
         ),
-        true => writeln!(
-            text,
+        true => format!(
             "{} network partitions, {} pauses, {} corrupted files, {} disks replaced\n\
-             {nodes}: {} elections, {} snapshots installed, {} membership changes, {} migrations",
+             {nodes}: {} elections, {} snapshots installed, {} membership changes, {} migrations\n",
             count(it.network_partitions),
             count(it.pauses),
             count(it.corruptions),
@@ -345,8 +318,8 @@ mod tests {
     /// The seed loses acknowledged writes, as `fsync=never` allows. The model has no such step.
     #[test]
     fn validation_ends_at_a_power_loss_without_fsync() {
-        let (seed, _) = one(7_700_000_000, SINGLE);
-        assert!(seed.counts.power_losses > 0 && seed.judged.judged > 0);
+        let (seed, stats) = one(7_700_000_000, SINGLE);
+        assert!(seed.counts.power_losses > 0 && stats.judged > 0);
         assert_eq!(seed.violations, []);
     }
 

@@ -72,7 +72,7 @@ impl Cluster {
 }
 
 /// One request and Kafka's response. P, Q and R are producer IDs in order of appearance.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct Answer {
     /// The area of the protocol.
     pub area: String,

@@ -1,6 +1,6 @@
 //! The report as one self-contained page. It has no scripts, and its policy forbids them.
 
-use fencepost_chaos::{Report, Run, Status, Verdict};
+use fencepost_chaos::{Report, Run, Verdict};
 use itertools::Itertools;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
@@ -67,10 +67,6 @@ fn page(title: &str, class: &str, body: &Markup) -> String {
     page.into_string()
 }
 
-fn has_section(run: &Run) -> bool {
-    !matches!(run.status, Status::Passed | Status::Untested)
-}
-
 /// A fault's kind, request and position.
 fn coordinates(run: &Run) -> (&str, &str, &str) {
     let name = report::name(run);
@@ -91,22 +87,17 @@ fn matrix(result: &Report) -> Markup {
         "EndTxn",
         "OffsetCommit",
     ];
-    let runs = result
-        .runs
-        .iter()
-        .enumerate()
-        .filter(|it| !report::is_schedule(it.1));
-    let all: Vec<_> = runs.clone().map(|it| coordinates(it.1)).collect();
-    let requests = REQUESTS
-        .into_iter()
-        .filter(|request| all.iter().any(|it| it.1 == *request));
-    let kinds = all.iter().map(|it| it.0).unique();
+    let runs = result.runs.iter().enumerate();
+    let faults = runs.filter(|(_, run)| !report::is_schedule(run));
+    let faults = Vec::from_iter(faults.map(|(index, run)| (coordinates(run), index, run)));
+    let is_used = |request: &&str| faults.iter().any(|((_, own, _), ..)| own == request);
+    let requests = REQUESTS.into_iter().filter(is_used);
+    let kinds = faults.iter().map(|((kind, ..), ..)| *kind).unique();
     let cell = |kind, request| {
-        let runs = runs
-            .clone()
-            .zip(&all)
-            .filter(|(_, it)| (it.0, it.1) == (kind, request));
-        html! { @for ((index, run), (.., position)) in runs { (badge(index, run, position)) } }
+        let runs = faults
+            .iter()
+            .filter(|(at, ..)| (at.0, at.1) == (kind, request));
+        html! { @for ((.., position), index, run) in runs { (badge(*index, run, position)) } }
     };
     html! {
         div.scroll { table {
@@ -120,7 +111,7 @@ fn matrix(result: &Report) -> Markup {
 
 fn badge(index: usize, run: &Run, position: &str) -> Markup {
     html! {
-        a class=(report::status(run.status)) href=[has_section(run).then(|| format!("#run-{index}"))]
+        a class=(report::status(run.status)) href=[report::is_notable(run).then(|| format!("#run-{index}"))]
             title=(run.reason.as_deref().unwrap_or(run.description)) {
             (report::status(run.status))
             @if !position.is_empty() { " " small { (position) } }

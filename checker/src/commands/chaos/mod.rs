@@ -89,7 +89,7 @@ fn experiment(args: &Chaos) -> Result<Experiment, Failure> {
         experiment.records = match args.records_format {
             None | Some(RecordsFormat::Lines) => lines(path, args.key_separator.as_deref())?,
             Some(RecordsFormat::Json) => InputRecord::from_json(&text(path)?)
-                .map_err(|error| Failure::Usage(format!("{}: {error}", path.display())))?,
+                .map_err(|error| Failure::in_file(path, error))?,
         };
     }
     experiment.records_command = args.records_command.clone();

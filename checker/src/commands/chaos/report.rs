@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
+use std::path::Path;
 use std::time::Duration;
 
 use fencepost_chaos::{Report, Run, Status, Verdict, Violation, ViolationKind};
@@ -42,10 +43,15 @@ pub(super) fn is_schedule(run: &Run) -> bool {
     name(run).starts_with("schedule:")
 }
 
+/// Whether it needs attention.
+pub(super) fn is_notable(run: &Run) -> bool {
+    !matches!(run.status, Status::Passed | Status::Untested)
+}
+
 /// The runs that need attention, with their indices. Failures that are explained and easy to repeat come first.
 pub(super) fn notable(report: &Report) -> Vec<(usize, &Run)> {
     let mut runs = Vec::from_iter(report.runs.iter().enumerate());
-    runs.retain(|it| !matches!(it.1.status, Status::Passed | Status::Untested));
+    runs.retain(|(_, run)| is_notable(run));
     runs.sort_by_key(|(_, it)| {
         (
             it.status != Status::Failed,
@@ -184,11 +190,9 @@ fn details(run: &Run, args: &Chaos) -> String {
         text += &format!("\n{}\n", chart::text(run));
     }
     text.extend(run.fix.map(|it| format!("  Usual fix: {it}\n")));
-    text.extend(
-        run.directory
-            .iter()
-            .map(|it| format!("  Logs, chart.svg and report.html: {}\n", it.display())),
-    );
+    if let Some(path) = &run.directory {
+        text += &format!("  Logs, chart.svg and report.html: {}\n", path.display());
+    }
     text.extend(rate(run).map(|it| format!("  {it}\n")));
     text += &format!("  Replay: {}\n", replay(run, args));
     text
@@ -230,6 +234,7 @@ fn selection(args: &Chaos) -> String {
 fn command_with(selection: &str, repeats: Option<u32>, args: &Chaos) -> String {
     let list = |it: &[String]| (!it.is_empty()).then(|| it.join(","));
     let time = |it: Duration| format!("{}s", it.as_secs());
+    let path = |it: &Path| it.display().to_string();
     let word = |it: &dyn Debug| format!("{it:?}").to_lowercase();
     let topics = args
         .topic
@@ -241,12 +246,7 @@ fn command_with(selection: &str, repeats: Option<u32>, args: &Chaos) -> String {
         ("topic", list(&Vec::from_iter(topics))),
         ("group", args.group.clone()),
         ("records", args.records.map(|it| it.to_string())),
-        (
-            "records-from",
-            args.records_from
-                .as_ref()
-                .map(|it| it.display().to_string()),
-        ),
+        ("records-from", args.records_from.as_deref().map(path)),
         ("records-format", args.records_format.map(|it| word(&it))),
         ("key-separator", args.key_separator.clone()),
         ("records-command", args.records_command.clone()),
@@ -257,10 +257,7 @@ fn command_with(selection: &str, repeats: Option<u32>, args: &Chaos) -> String {
         ("partitions", args.partitions.map(|it| it.to_string())),
         ("compare", args.compare.map(|it| word(&it))),
         ("compare-with", args.compare_with.clone()),
-        (
-            "artifacts",
-            args.artifacts.as_ref().map(|it| it.display().to_string()),
-        ),
+        ("artifacts", args.artifacts.as_deref().map(path)),
         ("budget", args.budget.map(time)),
         ("hold", args.hold.map(time)),
         ("stall-timeout", args.stall_timeout.map(time)),
@@ -299,17 +296,15 @@ pub(super) fn outcome(report: &Report, args: &Chaos) -> Outcome {
             Status::Untested if !needs_every_fault => Judged::Skipped,
             _ => Judged::Inconclusive,
         };
-        let violation = run
-            .violations
-            .first()
-            .filter(|_| run.status == Status::Failed);
-        let reason = violation.map(|it| &it.message).or(run.reason.as_ref());
-        let case = Case::new(name(run), verdict, reason.map_or("", String::as_str));
-        match run.status {
-            Status::Passed | Status::Untested => case,
-            _ => case.with_details(&details(run, args)),
+        let reason = match run.violations.first() {
+            Some(violation) if run.status == Status::Failed => &violation.message,
+            _ => run.reason.as_deref().unwrap_or_default(),
+        };
+        let case = Case::new(name(run), verdict, reason).with_seconds(run.seconds);
+        match is_notable(run) {
+            true => case.with_details(&details(run, args)),
+            false => case,
         }
-        .with_seconds(run.seconds)
     };
     let cases = report.runs.iter().map(case).collect();
     Outcome::new("fencepost chaos", cases).with_seconds(report.seconds)

@@ -18,16 +18,6 @@ pub(crate) struct Segment {
 }
 
 impl Segment {
-    fn new(topic: String, segment: CorruptSegment) -> Self {
-        Self {
-            topic,
-            partition: segment.at.partition,
-            path: segment.path,
-            intact_below: segment.offsets.start.get(),
-            end_offset: segment.offsets.end.get(),
-        }
-    }
-
     pub(crate) fn describe_loss(&self) -> String {
         let consequence = match self.topic.as_str() {
             "__consumer_offsets" => {
@@ -65,17 +55,22 @@ pub(super) fn find(
     let selected = topics.iter().filter(|(_, topic)| is_selected(&topic.name));
     let corrupt =
         fencepost_cluster::corrupt_segments(disk, &selected.map(|(id, _)| *id).collect())?;
-    let segments = corrupt
-        .into_iter()
-        .map(|segment| Segment::new(topics[&segment.at.topic].name.clone(), segment));
-    Ok(segments.sorted_by(|a, b| a.topic.cmp(&b.topic)).collect())
+    let name = |segment: CorruptSegment| (topics[&segment.at.topic].name.clone(), segment);
+    let mut segments = named(corrupt.into_iter().map(name));
+    segments.sort_by(|a, b| a.topic.cmp(&b.topic));
+    Ok(segments)
 }
 
-pub(crate) fn named(segments: Vec<(String, CorruptSegment)>) -> Vec<Segment> {
-    segments
-        .into_iter()
-        .map(|(topic, segment)| Segment::new(topic, segment))
-        .collect()
+/// Each segment comes with the name of its topic.
+pub(crate) fn named(segments: impl IntoIterator<Item = (String, CorruptSegment)>) -> Vec<Segment> {
+    let segment = |(topic, segment): (_, CorruptSegment)| Segment {
+        topic,
+        partition: segment.at.partition,
+        path: segment.path,
+        intact_below: segment.offsets.start.get(),
+        end_offset: segment.offsets.end.get(),
+    };
+    segments.into_iter().map(segment).collect()
 }
 
 /// A leader loads these whole, and exits at a corrupt batch.

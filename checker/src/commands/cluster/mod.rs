@@ -9,16 +9,18 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use fencepost_cluster::Identity;
 use fencepost_storage::backup::DryRun;
 use fencepost_storage::replica::{self, Contents};
 use fencepost_storage::{Disk, PartitionId, RealDisk};
-use serde_json::json;
+use itertools::Itertools;
+use serde_json::{Value, json};
 
 use crate::args::{Cluster, ClusterAccess, ClusterInit, ClusterRecover};
 use crate::{bootstrap, failure};
 use fencepost_admin::cluster::{Admin, Status, StoredTopic, preview};
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::{print_json, print_report, print_text};
+use fencepost_model::output::{print_json, print_report, print_result};
 use fencepost_model::progress;
 
 pub(super) fn run(args: &Cluster, json: bool) -> Result<Exit, Failure> {
@@ -72,10 +74,8 @@ fn await_voters(access: &ClusterAccess, timeout: Duration, json: bool) -> Result
                 "no member has responded within {timeout:?}: {reason}"
             ));
             if json {
-                print_json(
-                    false,
-                    &json!({ "leader": null, "members": [], "shards": [] }),
-                )?;
+                let status = json!({ "leader": null, "members": [], "shards": [] });
+                print_json(false, &status)?;
             }
             Ok(Exit::of_report(false))
         }
@@ -89,12 +89,11 @@ fn admin(access: &ClusterAccess) -> Result<Admin, Failure> {
 }
 
 fn open(directory: &Path) -> Result<Arc<dyn Disk>, Failure> {
-    let disk = RealDisk::new(directory)
-        .map_err(|error| Failure::Usage(format!("{}: {error}", directory.display())))?;
+    let disk = RealDisk::new(directory).map_err(|error| Failure::in_file(directory, error))?;
     Ok(Arc::new(disk))
 }
 
-pub(super) fn init(args: &ClusterInit) -> Result<fencepost_cluster::Identity, Failure> {
+pub(super) fn init(args: &ClusterInit) -> Result<Identity, Failure> {
     fencepost_cluster::init_shard(
         &open(&args.data_dir)?,
         &args.cluster_id,
@@ -125,13 +124,9 @@ fn report_init(args: &ClusterInit, json: bool) -> Result<Exit, Failure> {
             "The cluster forms once every voter has been started with `fencepost serve`.".to_owned()
         }
     };
-    report_identity(
-        &args.data_dir,
-        &identity,
-        &next,
-        json.then(|| json!({})),
-        Exit::AsExpected,
-    )
+    let mut fields = json!({});
+    let text = describe_identity(&args.data_dir, &identity, &mut fields);
+    print_report(json, true, &fields, |_| format!("{text} {next}\n"))
 }
 
 fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
@@ -226,19 +221,14 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
             fields["corrupt_segments"] = json!(segments);
         }
     }
-    text = format!(
-        "{}\n\nWhat applies to a recovery of this directory:\n- {}",
+    fields["caveats"] = json!(caveats);
+    let text = format!(
+        "{} {}\n\nWhat applies to a recovery of this directory:\n- {}\n",
+        describe_identity(&args.data_dir, &identity, &mut fields),
         text.trim_end(),
         caveats.join("\n- ")
     );
-    fields["caveats"] = json!(caveats);
-    report_identity(
-        &args.data_dir,
-        &identity,
-        text.trim_end(),
-        json.then_some(fields),
-        exit,
-    )
+    print_result(json, exit, &fields, |_| text)
 }
 
 /// A single broker has no quorum to recover, so it only gives up its unreadable records.
@@ -273,11 +263,8 @@ fn salvage_single_broker(
 
 /// The broker could not open the files that root creates.
 fn check_owner(directory: &Path) -> Result<(), Failure> {
-    match directory
-        .join(replica::FORMAT)
-        .metadata()
-        .map(|file| file.uid())
-    {
+    let format = directory.join(replica::FORMAT);
+    match format.metadata().map(|file| file.uid()) {
         Ok(owner @ 1..) if rustix::process::geteuid().is_root() => Err(Failure::Usage(format!(
             "{} belongs to user {owner}. Run this command as that user, for example with `sudo -u '#{owner}'`",
             directory.display()
@@ -313,52 +300,28 @@ fn stored_topics(contents: Contents) -> Vec<StoredTopic> {
 }
 
 fn describe_topics(topics: &[StoredTopic]) -> String {
-    let width = topics
-        .iter()
-        .map(|topic| topic.name.len())
-        .max()
-        .unwrap_or(0);
+    let width = topics.iter().map(|it| it.name.len()).max().unwrap_or(0);
     let mut text = format!(
         "\n{:width$}  partitions  end offsets in this directory\n",
         "topic"
     );
     for topic in topics {
         let ends = topic.end_offsets.iter();
-        let ends = Vec::from_iter(ends.map(|(partition, end)| format!("{partition}:{end}")));
-        let line = format!(
-            "{:width$}  {:>10}  {}",
-            topic.name,
-            topic.partitions,
-            ends.join(" ")
-        );
+        let ends = ends.map(|(index, end)| format!("{index}:{end}")).join(" ");
+        let line = format!("{:width$}  {:>10}  {ends}", topic.name, topic.partitions);
         text += &format!("{}\n", line.trim_end());
     }
     text
 }
 
-/// `json` has further fields of a JSON report.
-fn report_identity(
-    directory: &Path,
-    identity: &fencepost_cluster::Identity,
-    next: &str,
-    json: Option<serde_json::Value>,
-    exit: Exit,
-) -> Result<Exit, Failure> {
-    let (cluster, node, address) = (&identity.cluster, identity.id.node, &identity.address);
-    match json {
-        Some(mut fields) => {
-            fields["cluster_id"] = json!(cluster);
-            fields["node_id"] = json!(node);
-            fields["shard"] = json!(identity.sharding.shard);
-            fields["directory_id"] = json!(identity.id.directory.to_string());
-            fields["peer_address"] = json!(address);
-            print_json(exit == Exit::AsExpected, &fields)?;
-        }
-        None => print_text(&format!(
-            "{} is node {node} of cluster {cluster}, in shard {}. {next}\n",
-            directory.display(),
-            identity.sharding.shard
-        ))?,
-    }
-    Ok(exit)
+/// A sentence that says which member a directory is. It also adds that to the `fields` of a JSON report.
+fn describe_identity(directory: &Path, identity: &Identity, fields: &mut Value) -> String {
+    let (cluster, node, shard) = (&identity.cluster, identity.id.node, identity.sharding.shard);
+    fields["cluster_id"] = json!(cluster);
+    fields["node_id"] = json!(node);
+    fields["shard"] = json!(shard);
+    fields["directory_id"] = json!(identity.id.directory.to_string());
+    fields["peer_address"] = json!(identity.address);
+    let directory = directory.display();
+    format!("{directory} is node {node} of cluster {cluster}, in shard {shard}.")
 }

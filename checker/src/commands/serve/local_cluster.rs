@@ -1,6 +1,5 @@
 //! `fencepost serve --shards S --nodes N`: a cluster in one process, with its members in `node-1`, `node-2` and so on.
 
-use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
@@ -29,14 +28,13 @@ pub(super) fn run(
     let nodes = shards * per_shard;
     let start = |index| Broker::start(&member(settings, root, index)?).map_err(Failure::usage);
     let brokers = (0..nodes).map(start).collect::<Result<Vec<_>, _>>()?;
-    if let Some((index, _)) = (0..)
-        .zip(&brokers)
-        .find(|(index, it)| it.shard().is_some_and(|shard| shard != index / per_shard))
-    {
-        return Err(Failure::Usage(format!(
-            "{} was created with other values of --shards and --nodes",
-            directory(root, index).display()
-        )));
+    for (index, broker) in (0..).zip(&brokers) {
+        if broker.shard().is_some_and(|it| it != index / per_shard) {
+            return Err(Failure::Usage(format!(
+                "{} was created with other values of --shards and --nodes",
+                directory(root, index).display()
+            )));
+        }
     }
     let began = Instant::now();
     while !brokers.iter().all(Broker::is_in_service) {
@@ -47,10 +45,9 @@ pub(super) fn run(
         }
         thread::sleep(Duration::from_millis(10));
     }
-    brokers
-        .iter()
-        .try_for_each(Broker::stop_on_signals)
-        .map_err(Failure::internal)?;
+    for broker in &brokers {
+        broker.stop_on_signals().map_err(Failure::internal)?;
+    }
     let addresses: Vec<_> = brokers.iter().map(|it| it.address().to_string()).collect();
     print_verbatim(&format!("ready {}\n", addresses.join(",")))?;
     if reads_orders {
@@ -60,20 +57,11 @@ pub(super) fn run(
             stoppers.iter().for_each(|stop| stop());
         });
     }
-    let wait = |broker: Broker| {
-        thread::spawn(|| {
-            broker
-                .wait()
-                .inspect_err(|error| tracing::error!("{error}; a node has stopped"))
-        })
-    };
+    let log = |error: &_| tracing::error!("{error}; a node has stopped");
+    let wait = |broker: Broker| thread::spawn(move || broker.wait().inspect_err(log));
     let waiting: Vec<_> = brokers.into_iter().map(wait).collect();
-    match waiting
-        .into_iter()
-        .map(|it| it.join())
-        .filter(|it| !matches!(it, Ok(Ok(()))))
-        .count()
-    {
+    let results = waiting.into_iter().map(|it| it.join());
+    match results.filter(|it| !matches!(it, Ok(Ok(())))).count() {
         0 => Ok(Exit::AsExpected),
         failed => Err(Failure::Internal(format!(
             "{failed} of {nodes} nodes failed"
@@ -92,17 +80,15 @@ fn init(root: &Path, shards: u16, per_shard: u16) -> Result<(), Failure> {
             "{shown} is one broker's data directory; a cluster needs a directory of its own"
         )));
     }
-    match (0..=nodes)
-        .filter(|it| Broker::is_cluster_member(&directory(root, *it)))
-        .collect::<Vec<_>>()
-    {
-        found if found.is_empty() => {}
-        found if found.iter().copied().eq(0..nodes) => return Ok(()),
-        _ => {
-            return Err(Failure::Usage(format!(
-                "{shown} holds a cluster, but not exactly node-1 to node-{nodes}"
-            )));
-        }
+    let is_member = |index: &u16| Broker::is_cluster_member(&directory(root, *index));
+    let members = Vec::from_iter((0..=nodes).filter(is_member));
+    if members.iter().copied().eq(0..nodes) {
+        return Ok(());
+    }
+    if !members.is_empty() {
+        return Err(Failure::Usage(format!(
+            "{shown} holds a cluster, but not exactly node-1 to node-{nodes}"
+        )));
     }
     let first = RandomState::new().hash_one(root) as usize % PEER_PORTS.len();
     let free = PEER_PORTS
@@ -110,16 +96,11 @@ fn init(root: &Path, shards: u16, per_shard: u16) -> Result<(), Failure> {
         .skip(first)
         .take(PEER_PORTS.len())
         .filter(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok());
-    let voters: BTreeMap<_, _> = (1..=i32::from(nodes))
-        .zip(free.map(|port| format!("127.0.0.1:{port}")))
-        .collect();
+    let addresses = free.map(|port| format!("127.0.0.1:{port}"));
+    let voters = Vec::from_iter((1..=i32::from(nodes)).zip(addresses));
     let of_shard = |shard: u16| {
-        voters
-            .clone()
-            .into_iter()
-            .skip((shard * per_shard).into())
-            .take(per_shard.into())
-            .collect()
+        let own = voters.iter().skip((shard * per_shard).into());
+        own.take(per_shard.into()).cloned().collect()
     };
     for index in 0..nodes {
         let shard = index / per_shard;

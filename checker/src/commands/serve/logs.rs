@@ -6,7 +6,6 @@ use std::str::FromStr;
 
 use tracing::Subscriber;
 use tracing_subscriber::filter::{LevelFilter, Targets};
-use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::{Layer, Registry};
 
@@ -63,21 +62,11 @@ fn subscriber<W: Write + 'static>(
         // A closed stderr must not stop the broker.
         .log_internal_errors(false);
     let lines = match format {
-        LogFormat::Text => lines.with_writer(Lines(out)).boxed(),
+        LogFormat::Text => lines.with_writer(move || Line(out())).boxed(),
         // JSON escapes line breaks itself.
         LogFormat::Json => lines.json().flatten_event(true).with_writer(out).boxed(),
     };
     Registry::default().with(lines.with_filter(filter))
-}
-
-struct Lines<F>(F);
-
-impl<'a, W: Write, F: Fn() -> W> MakeWriter<'a> for Lines<F> {
-    type Writer = Line<W>;
-
-    fn make_writer(&'a self) -> Line<W> {
-        Line((self.0)())
-    }
 }
 
 /// Escapes control characters in an event, so that names from clients cannot forge log lines.

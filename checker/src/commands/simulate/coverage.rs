@@ -1,6 +1,7 @@
 //! Prints what a simulation has reached.
 
 use fencepost_simulation::CoverageItems;
+use itertools::izip;
 
 /// The names of the items in each category, such as `Fetch 4-9,12` for API versions.
 fn names(items: &CoverageItems) -> [Vec<String>; 4] {
@@ -24,10 +25,7 @@ fn names(items: &CoverageItems) -> [Vec<String>; 4] {
 pub(super) fn text(reached: &CoverageItems, missed: &CoverageItems) -> String {
     let categories = ["API versions", "Journal entries", "Faults", "Behaviours"];
     let mut text = String::new();
-    for (category, (reached, missed)) in categories
-        .iter()
-        .zip(names(reached).into_iter().zip(names(missed)))
-    {
+    for (category, reached, missed) in izip!(categories, names(reached), names(missed)) {
         for (verb, names) in [("reached", reached), ("missed", missed)] {
             if !names.is_empty() {
                 text += &format!("{category} {verb}: {}\n", names.join(", "));

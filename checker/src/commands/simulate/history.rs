@@ -1,6 +1,5 @@
 //! Checks a history written by a simulation or an external test.
 
-use std::fmt::Write;
 use std::path::Path;
 
 use fencepost_simulation::history::{What, check, read};
@@ -28,16 +27,13 @@ struct Violation {
 
 /// Reports the anomalies in a history.
 pub(super) fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
-    let shown = path.display();
-    let history = read(&input::text(path)?)
-        .map_err(|unreadable| Failure::Usage(format!("{shown}: {unreadable}")))?;
+    let history = read(&input::text(path)?).map_err(|error| Failure::in_file(path, error))?;
     let count = |is_it: fn(&What) -> bool| history.iter().filter(|it| is_it(&it.what)).count();
     // Each transaction has one start event and one end event.
     let transactions = count(|it| matches!(it, What::Txn(_))).div_ceil(2);
     if transactions == 0 || count(|it| matches!(it, What::Poll(_))) == 0 {
-        return Err(Failure::Usage(format!(
-            "{shown}: no verdict: expected transactions, and a consumer that read every partition to its end"
-        )));
+        let error = "no verdict: expected transactions, and a consumer that read every partition to its end";
+        return Err(Failure::in_file(path, error));
     }
     let violations: Vec<Violation> = check(&history)
         .into_iter()
@@ -48,7 +44,7 @@ pub(super) fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
         .collect();
     let ok = violations.is_empty();
     let report = Report {
-        history: shown.to_string(),
+        history: path.display().to_string(),
         events: history.len(),
         transactions,
         violations,
@@ -59,12 +55,10 @@ pub(super) fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
 fn text(report: &Report) -> String {
     let mut text = String::new();
     for it in &report.violations {
-        // Writing to a string does not fail.
-        let _ = writeln!(text, "{}: {}", bold(it.property), it.description);
+        text += &format!("{}: {}\n", bold(it.property), it.description);
     }
-    let _ = writeln!(
-        text,
-        "{}, {}: {}",
+    text += &format!(
+        "{}, {}: {}\n",
         several(report.events, "event"),
         several(report.transactions, "transaction"),
         several(report.violations.len(), "violation")

@@ -19,7 +19,7 @@ use fencepost_junit::{Case, Verdict};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::interrupt;
 use fencepost_model::numbers::{count, several, utc};
-use fencepost_model::output::{print_json, print_text};
+use fencepost_model::output::print_result;
 use fencepost_model::progress::{self, Pace};
 
 const BY_TIMESTAMP: &str = "--last selects by timestamp. Recent records with an older event time are audited only if they follow \
@@ -126,10 +126,8 @@ fn compare_live(cluster: &mut Cluster, partitions: &[TopicPartition], report: &m
     let stable = txn::last_stable_offsets(cluster, Vec::from_iter(suspects));
     for mut conflict in conflicts {
         let first = conflict.finding.written.first_offset.get();
-        match stable
-            .get(&partitions[conflict.partition])
-            .filter(|_| may_hang(&conflict))
-        {
+        let offset = stable.get(&partitions[conflict.partition]);
+        match offset.filter(|_| may_hang(&conflict)) {
             Some(Ok(offset)) if *offset == first => conflict.confirm_open(),
             // It has ended, or an older transaction hides whether it has.
             Some(Ok(_)) => continue,
@@ -157,17 +155,12 @@ pub(super) fn live(cluster: &mut Cluster, args: &Audit, json: bool) -> Result<Ex
     let pace = Pace::of(false);
     let mut report = Report::default();
     let on_start = |partition: &_| pace.report(|| partition_name(partition));
-    let results = txn::audit(
-        cluster,
-        partitions,
-        args.last,
-        on_start,
-        |partition, audit| {
-            let mut part = Report::default();
-            part.add(partition_name(partition), audit);
-            part
-        },
-    );
+    let summarize = |partition: &_, audit: &_| {
+        let mut part = Report::default();
+        part.add(partition_name(partition), audit);
+        part
+    };
+    let results = txn::audit(cluster, partitions, args.last, on_start, summarize);
     let mut read = Vec::new();
     for (partition, result) in results {
         match result {
@@ -276,46 +269,38 @@ impl Report {
     fn print(mut self, json: bool) -> Result<Exit, Failure> {
         self.write_notes();
         for (partition, error) in self.not_read.iter().zip(&self.errors) {
-            failure::about(&format!("{} was not read", printable(partition)), error).print();
+            let subject = format!("{} was not read", printable(partition));
+            Failure::print_message(&failure::about(&subject, error).to_string());
         }
-        let exit = match self
-            .errors
-            .iter()
-            .all(|it| matches!(it, RequestError::NoLeader) || is_corrupt(it))
-        {
+        let has_responded = |it: &_| matches!(it, &RequestError::NoLeader) || is_corrupt(it);
+        let exit = match self.errors.iter().all(has_responded) {
             true if self.findings.is_empty() && self.errors.iter().any(is_corrupt) => Exit::Usage,
             true if self.inconclusive_reason().is_some() => Exit::Usage,
             true => Exit::of_report(self.findings.is_empty() && self.not_read.is_empty()),
             false => Exit::Unreachable,
         };
-        if json {
-            print_json(exit == Exit::AsExpected, &self)?;
-            return Ok(exit);
-        }
-        for row in &self.findings {
-            print_text(&row.text())?;
-        }
+        print_result(json, exit, &self, Self::text)
+    }
+
+    fn text(&self) -> String {
+        let mut text = String::from_iter(self.findings.iter().map(Row::text));
         let rules: BTreeSet<&str> = self.findings.iter().map(|it| it.rule).collect();
-        for rule in rules {
-            print_text(&format!("{rule}\n"))?;
-        }
+        text.extend(rules.iter().map(|rule| format!("{rule}\n")));
         let ended: u64 = self.partitions.iter().map(|it| it.transactions).sum();
         let open: usize = self.partitions.iter().map(|it| it.open).sum();
-        print_text(&format!(
+        text += &format!(
             "{} in {}; transactions: {} ended, {} open\n",
             several(self.findings.len(), "finding"),
             several(self.partitions.len(), "partition"),
             count(ended),
             count(open as u64),
-        ))?;
-        for note in &self.notes {
-            print_text(&format!("{note}\n"))?;
-        }
+        );
+        text.extend(self.notes.iter().map(|note| format!("{note}\n")));
         if !self.not_read.is_empty() {
             let unread = several(self.not_read.len(), "partition");
-            print_text(&format!("inconclusive: {unread} could not be read\n"))?;
+            text += &format!("inconclusive: {unread} could not be read\n");
         }
-        Ok(exit)
+        text
     }
 }
 

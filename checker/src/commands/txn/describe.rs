@@ -11,7 +11,7 @@ use fencepost_admin::txn::{self, PendingGroups, age_ms, partition_name};
 use fencepost_incident::evidence::{is_open, printable};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::several;
-use fencepost_model::output::{print_json, print_text};
+use fencepost_model::output::print_report;
 
 #[derive(Serialize)]
 struct Row {
@@ -76,16 +76,13 @@ pub(super) fn all(cluster: &mut Cluster, json: bool) -> Result<Exit, Failure> {
     report
         .transactions
         .sort_by_key(|it| Reverse(it.open_for_ms));
-    if json {
-        print_json(listing.unavailable.is_none(), &report)?;
-    } else {
-        print_text(&table(&report.transactions))?;
-        if listing.unavailable.is_none() {
-            let count = several(report.transactions.len(), "transactional ID");
-            let caveat = listing.caveat.map(|it| format!(" ({it})"));
-            print_text(&format!("{count}{}\n", caveat.unwrap_or_default()))?;
-        }
+    let mut text = table(&report.transactions);
+    if listing.unavailable.is_none() {
+        text += &several(report.transactions.len(), "transactional ID");
+        text.extend(listing.caveat.map(|it| format!(" ({it})")));
+        text.push('\n');
     }
+    print_report(json, listing.unavailable.is_none(), &report, |_| text)?;
     match listing.unavailable {
         Some((subject, error)) => Err(failure::about(
             &format!("the list is incomplete: {subject}"),
@@ -122,17 +119,10 @@ pub(super) fn one(cluster: &mut Cluster, id: &str, json: bool) -> Result<Exit, F
     let found = found.map_err(|error| failure::about(&printable(id), &error))?;
     let pending = PendingGroups::read(cluster, &found.partitions);
     let row = Row::new(id.to_owned(), found, &pending);
-    if json {
-        print_json(true, &row)?;
-        return Ok(Exit::AsExpected);
-    }
     let mut text = printable(&format!("{id}: {}", row.state));
     if let Some(ms) = row.open_for_ms {
-        text += &format!(
-            ", open for {} s (timeout {} s)",
-            ms / 1000,
-            row.timeout_ms / 1000
-        );
+        let (open, timeout) = (ms / 1000, row.timeout_ms / 1000);
+        text += &format!(", open for {open} s (timeout {timeout} s)");
     }
     text += &format!(
         "\nproducer {} at epoch {}\n",
@@ -141,6 +131,5 @@ pub(super) fn one(cluster: &mut Cluster, id: &str, json: bool) -> Result<Exit, F
     for partition in &row.labels {
         text += &format!("  {}\n", printable(partition));
     }
-    print_text(&text)?;
-    Ok(Exit::AsExpected)
+    print_report(json, true, &row, |_| text)
 }

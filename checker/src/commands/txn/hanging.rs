@@ -5,7 +5,7 @@ use fencepost_client::Cluster;
 use fencepost_incident::evidence::printable;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::several;
-use fencepost_model::output::{print_json, print_text};
+use fencepost_model::output::print_result;
 
 use super::with_groups;
 use crate::args::Hanging;
@@ -22,11 +22,7 @@ pub(super) fn run(cluster: &mut Cluster, args: &Hanging, json: bool) -> Result<E
     };
     let report = find(cluster, &options).map_err(failure::of)?;
     let exit = exit(&report, args.abort);
-    match json {
-        true => print_json(exit == Exit::AsExpected, &report)?,
-        false => print_text(&text(&report, args.abort))?,
-    }
-    Ok(exit)
+    print_result(json, exit, &report, |report| text(report, args.abort))
 }
 
 fn exit(report: &Report, abort: bool) -> Exit {
@@ -47,11 +43,8 @@ fn text(report: &Report, abort: bool) -> String {
     }
     if !report.hanging.is_empty() {
         let found = several(report.hanging.len(), "hanging transaction");
-        let eligible = report
-            .hanging
-            .iter()
-            .filter(|it| it.reason.is_none())
-            .count();
+        let eligible = report.hanging.iter().filter(|it| it.reason.is_none());
+        let eligible = eligible.count();
         text += &match abort {
             true => format!("{found}, {eligible} aborted\n"),
             false => {
