@@ -1,5 +1,6 @@
 //! What every state machine may read during a step.
 
+use crate::map::Topics;
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::Scenario;
 use fencepost_spec::system::Actors;
@@ -15,4 +16,12 @@ pub(crate) struct StepFrame<'a> {
     pub before: &'a Actors,
     /// Whether a request that would get a retriable error is treated as not yet enabled.
     pub blocking: bool,
+}
+
+impl StepFrame<'_> {
+    pub(crate) fn topics(&self) -> Topics {
+        Topics {
+            data: self.scenario.partitions,
+        }
+    }
 }

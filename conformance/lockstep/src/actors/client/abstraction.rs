@@ -35,14 +35,14 @@ impl Client {
                 takeover: closed.takeover,
                 ..model.clone()
             }),
-            Self::Running(client) => client.abstracted(StepContext { version, ..context }, model),
+            Self::Running(client) => client.abstracted(&StepContext { version, ..context }, model),
         }
     }
 }
 
 impl StepContext<'_> {
     /// The model's seeded producer has its producer ID and epoch before it starts.
-    fn seeded_identity(self) -> Option<Identity> {
+    fn seeded_identity(&self) -> Option<Identity> {
         self.seeded.map(|(identity, _)| identity)
     }
 }
@@ -79,7 +79,7 @@ impl Running {
 
     fn abstracted(
         &self,
-        context: StepContext<'_>,
+        context: &StepContext<'_>,
         model: &Producer,
     ) -> Result<Producer, Difference> {
         let phase = self.phase()?;
@@ -130,7 +130,7 @@ impl Running {
     /// begun.
     fn registered(
         &self,
-        context: StepContext<'_>,
+        context: &StepContext<'_>,
         phase: Phase,
         model: &Producer,
     ) -> Result<PartitionSet, Difference> {
@@ -158,7 +158,7 @@ impl Running {
         Ok(registered)
     }
 
-    fn next_sequence(&self, context: StepContext<'_>, model: &Producer) -> [Sequence; 3] {
+    fn next_sequence(&self, context: &StepContext<'_>, model: &Producer) -> [Sequence; 3] {
         let mut next = model.next_sequence;
         if context.seeded.is_some() && self.core.producer().is_none() {
             return next;
@@ -174,7 +174,7 @@ impl Running {
     }
 
     /// The model schedules the epoch bump for an upgrade later than production does, so its flag is used meanwhile.
-    fn needs_bump(&self, context: StepContext<'_>, phase: Phase, model: &Producer) -> bool {
+    fn needs_bump(&self, context: &StepContext<'_>, phase: Phase, model: &Producer) -> bool {
         let ends = matches!(phase, Phase::Ending(_));
         let upgrades = self.version() == TransactionVersion::Tv1
             && context.version == TransactionVersion::Tv2

@@ -1,7 +1,7 @@
 //! The application: the model's script, as calls of the production client.
 
-use super::driver::{batch_id, partition_of};
-use super::{ClientInput, ClientOutput, Ended, Gap, Running, StepContext};
+use super::driver::batch_id;
+use super::{ClientInput, Ended, Gap, Running, StepContext};
 use crate::actors::Difference;
 use crate::actors::offsets::consumer::Consumer;
 use crate::map::{self, DATA_TOPIC, GROUP, cluster_version};
@@ -17,53 +17,48 @@ use std::collections::BTreeMap;
 impl Running {
     pub(super) fn start(
         &mut self,
-        context: StepContext<'_>,
-        output: &mut ClientOutput,
+        context: &mut StepContext<'_>,
     ) -> Result<Option<Ended>, Difference> {
         let init = Input::Call(Call::InitTransactions);
         match context.seeded.filter(|_| context.is_initialized) {
-            None => self.drive(context, init, output)?,
+            None => self.drive(context, init)?,
             Some((identity, _)) => {
                 self.core.step(init);
-                self.core
-                    .step(Input::Answered(Response::Identity(map::identity(
-                        identity,
-                    )?)));
+                let response = Response::Identity(map::identity(identity)?);
+                self.core.step(Input::Answered(response));
                 self.skip_seeded_records(context)?;
             }
         }
-        self.proceed(context, output)
+        self.proceed(context)
     }
 
     pub(super) fn take(
         &mut self,
-        context: StepContext<'_>,
+        context: &mut StepContext<'_>,
         input: &ClientInput,
-        output: &mut ClientOutput,
     ) -> Result<Option<Ended>, Difference> {
         match input {
             ClientInput::Start => return Err(Difference::Missing("client to start".to_owned())),
-            ClientInput::TwoPhase => self.prepare_or_end(context, output)?,
+            ClientInput::TwoPhase => self.prepare_or_end(context)?,
             ClientInput::Crash => return Ok(Some(Ended::Closed(Phase::Crashed))),
-            ClientInput::End(result) => self.end(context, *result, output)?,
-            ClientInput::ResendRequest => self.lose_request(context, output)?,
-            ClientInput::ResendBatch(at) => self.resend_batch(context, usize::from(*at), output)?,
+            ClientInput::End(result) => self.end(context, *result)?,
+            ClientInput::ResendRequest => self.lose_request(context)?,
+            ClientInput::ResendBatch(at) => self.resend_batch(context, usize::from(*at))?,
             ClientInput::GiveUp(at) if usize::from(*at) >= self.in_flight().count() => {
                 return Ok(Some(Ended::LeftOut(Gap::GivenUpOffsets)));
             }
-            ClientInput::GiveUp(at) => self.expire(context, usize::from(*at), output)?,
-            ClientInput::Answer(response) => self.on_response(context, response, output)?,
+            ClientInput::GiveUp(at) => self.expire(context, usize::from(*at))?,
+            ClientInput::Answer(response) => self.on_response(context, response)?,
         }
-        let ended = self.proceed(context, output)?;
+        let ended = self.proceed(context)?;
         self.forget_tries();
         Ok(ended)
     }
 
     pub(super) fn end(
         &mut self,
-        context: StepContext<'_>,
+        context: &mut StepContext<'_>,
         result: TransactionResult,
-        output: &mut ClientOutput,
     ) -> Result<(), Difference> {
         let (call, requested) = match result {
             TransactionResult::Commit => (Call::CommitTransaction, Outcome::CommitRequested),
@@ -77,20 +72,19 @@ impl Running {
             upgraded.step(Input::Features(cluster_version(TransactionVersion::Tv2)));
             self.upgraded = Some(upgraded);
         }
-        self.drive(context, Input::Call(call), output)
+        self.drive(context, Input::Call(call))
     }
 
     /// Runs the script until it needs a response. Returns `Some` if the application has finished.
     pub(super) fn proceed(
         &mut self,
-        context: StepContext<'_>,
-        output: &mut ClientOutput,
+        context: &mut StepContext<'_>,
     ) -> Result<Option<Ended>, Difference> {
         if self.is_consumed {
             return Ok(Some(Ended::Closed(Phase::Done)));
         }
         if self.core.is_idempotent() {
-            return self.proceed_idempotent(context, output);
+            return self.proceed_idempotent(context);
         }
         loop {
             let state = self.core.state();
@@ -106,10 +100,11 @@ impl Running {
                 let is_exhausted = advances && self.position.0 >= workload.inputs;
                 if is_exhausted || self.txn >= workload.transactions {
                     if state == State::Initializing {
-                        output
+                        context
+                            .output
                             .messages
                             .retain(|it| !matches!(it, Message::InitProducerId(_)));
-                        output.gaps.push(Gap::LastBump);
+                        context.output.gaps.push(Gap::LastBump);
                     }
                     return Ok(Some(Ended::Closed(Phase::Done)));
                 }
@@ -120,15 +115,15 @@ impl Running {
                 }
                 State::Ready => {
                     self.item = u8::from(self.skips_fetch(context.workload));
-                    self.drive(context, Input::Call(Call::BeginTransaction), output)?;
+                    self.drive(context, Input::Call(Call::BeginTransaction))?;
                     true
                 }
-                State::InTransaction => self.next_item(context, output)?,
+                State::InTransaction => self.next_item(context)?,
                 State::AbortableError if self.upgrades_after_empty_transaction(context) => {
                     return Ok(Some(Ended::LeftOut(Gap::LateUpgrade)));
                 }
                 // The external decision is final, so the application cannot abort a resumed transaction instead.
-                State::AbortableError if !self.is_taking_over() => self.abort(context, output)?,
+                State::AbortableError if !self.is_taking_over() => self.abort(context)?,
                 State::AbortableError | State::FatalError => {
                     self.failed();
                     return Ok(Some(Ended::Closed(Phase::Fatal)));
@@ -187,11 +182,7 @@ impl Running {
     }
 
     /// Runs the next item of the script, unless the client is blocked.
-    pub(super) fn next_item(
-        &mut self,
-        context: StepContext<'_>,
-        output: &mut ClientOutput,
-    ) -> Result<bool, Difference> {
+    pub(super) fn next_item(&mut self, context: &mut StepContext<'_>) -> Result<bool, Difference> {
         let most = usize::from(context.workload.max_in_flight);
         if self.waits() || self.in_flight().count() >= most || self.core.unsent() > 0 {
             return Ok(false);
@@ -205,7 +196,7 @@ impl Running {
                     count: 1,
                 };
                 self.item += 1;
-                self.drive(context, Input::Call(call), output)?;
+                self.drive(context, Input::Call(call))?;
             }
             // The model's application waits until an idempotent producer has bumped its epoch. Production only holds batches back.
             Some(Item::FetchOffset)
@@ -213,7 +204,7 @@ impl Running {
             {
                 return Ok(false);
             }
-            Some(Item::FetchOffset) => self.fetch_offset(context, output),
+            Some(Item::FetchOffset) => self.fetch_offset(context),
             Some(Item::Poll(_)) => {
                 unreachable!("only the model's producer runs a script that polls")
             }
@@ -228,7 +219,7 @@ impl Running {
                     member: self.member(context.index),
                     offsets: BTreeMap::from([(input(), offset)]),
                 };
-                self.drive(context, Input::Call(call), output)?;
+                self.drive(context, Input::Call(call))?;
             }
         }
         Ok(true)
@@ -249,11 +240,7 @@ impl Running {
     }
 
     /// After a failed send the transaction must abort, once no request or batch is in flight.
-    fn abort(
-        &mut self,
-        context: StepContext<'_>,
-        output: &mut ClientOutput,
-    ) -> Result<bool, Difference> {
+    fn abort(&mut self, context: &mut StepContext<'_>) -> Result<bool, Difference> {
         let batch_failed = matches!(
             self.core.manager().and_then(|it| it.last_error()),
             Some(
@@ -265,18 +252,18 @@ impl Running {
             )
         );
         while batch_failed && !self.sent.is_empty() {
-            output.gaps.push(Gap::GivenUpTogether);
-            self.expire(context, 0, output)?;
+            context.output.gaps.push(Gap::GivenUpTogether);
+            self.expire(context, 0)?;
         }
         if self.waits() || !self.sent.is_empty() {
             return Ok(false);
         }
-        self.end(context, TransactionResult::Abort, output)?;
+        self.end(context, TransactionResult::Abort)?;
         Ok(true)
     }
 
     /// Whether the transaction has failed before it added a partition, and only an upgrade asks for a bump before the next.
-    fn upgrades_after_empty_transaction(&self, context: StepContext<'_>) -> bool {
+    fn upgrades_after_empty_transaction(&self, context: &StepContext<'_>) -> bool {
         (self.version(), context.version) == (TransactionVersion::Tv1, TransactionVersion::Tv2)
             && self.txn + 1 < context.workload.transactions
             && self
@@ -303,19 +290,10 @@ impl Running {
     }
 
     /// Expires the in-flight batch at index `at`.
-    fn expire(
-        &mut self,
-        context: StepContext<'_>,
-        at: usize,
-        output: &mut ClientOutput,
-    ) -> Result<(), Difference> {
+    fn expire(&mut self, context: &mut StepContext<'_>, at: usize) -> Result<(), Difference> {
         let sent = self.in_flight().nth(at).copied();
         let sent = sent.ok_or_else(|| Difference::Missing("batch in flight".to_owned()))?;
-        let input = Input::BatchExpired {
-            partition: partition_of(context, sent.partition),
-            batch: sent.batch,
-        };
-        self.drive(context, input, output)
+        self.drive(context, sent.expiry(context.topics))
     }
 }
 

@@ -1,12 +1,12 @@
 //! The client's driver: it translates requests to the model's messages and correlates responses.
 
-use super::{ClientOutput, Gap, Running, StepContext};
+use super::{Gap, Running, StepContext};
 use crate::actors::Difference;
+use crate::map::Topics;
 use fencepost::client::{
     BatchId, Cause, Effect, Input, Operation, Request, Response, State, TwoPhaseInput,
 };
 use fencepost::error_code::ErrorCode as ImplError;
-use fencepost::types::TopicPartition;
 use fencepost_spec::actors::producer::Workload;
 use fencepost_spec::message::*;
 use fencepost_spec::types::*;
@@ -37,8 +37,23 @@ pub(super) enum Early {
     Acknowledged,
 }
 
-pub(super) fn partition_of(context: StepContext<'_>, partition: PartitionIndex) -> TopicPartition {
-    context.topics.partition(partition)
+impl Sent {
+    /// The input that tells the client of a response to this batch.
+    pub(super) fn response(&self, topics: Topics, code: ImplError) -> Input {
+        Input::BatchAnswered {
+            partition: topics.partition(self.partition),
+            batch: self.batch,
+            code,
+        }
+    }
+
+    /// The input that tells the client that this batch has expired.
+    pub(super) fn expiry(&self, topics: Topics) -> Input {
+        Input::BatchExpired {
+            partition: topics.partition(self.partition),
+            batch: self.batch,
+        }
+    }
 }
 
 impl Running {
@@ -82,18 +97,16 @@ impl Running {
     /// Delivers one input to the client and executes all resulting effects.
     pub(super) fn drive(
         &mut self,
-        context: StepContext<'_>,
+        context: &mut StepContext<'_>,
         input: Input,
-        output: &mut ClientOutput,
     ) -> Result<(), Difference> {
-        self.drive_any(context, TwoPhaseInput::Transactional(input), output)
+        self.drive_any(context, TwoPhaseInput::Transactional(input))
     }
 
     pub(super) fn drive_any(
         &mut self,
-        context: StepContext<'_>,
+        context: &mut StepContext<'_>,
         input: TwoPhaseInput,
-        output: &mut ClientOutput,
     ) -> Result<(), Difference> {
         let waiting = self.core.in_flight().cloned();
         let mut inputs = VecDeque::from([input]);
@@ -108,7 +121,7 @@ impl Running {
                         request: Request::FindCoordinator(_),
                         ..
                     } => {
-                        output.gaps.push(Gap::Lookup);
+                        context.output.gaps.push(Gap::Lookup);
                         let found = Input::Answered(Response::Code(ImplError::None));
                         inputs.push_back(TwoPhaseInput::Transactional(found));
                     }
@@ -116,10 +129,10 @@ impl Running {
                         if waiting.as_ref() != Some(&request) {
                             self.start_request(context);
                         }
-                        output.messages.push(self.message(context, &request)?);
+                        context.send(self.message(context, &request)?);
                     }
                     Effect::Produce(batch) => {
-                        let response = self.produce(context, &batch, output)?;
+                        let response = self.produce(context, &batch)?;
                         inputs.extend(response.map(TwoPhaseInput::Transactional));
                     }
                     Effect::BatchFinished { batch, .. } => {

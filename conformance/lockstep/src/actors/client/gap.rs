@@ -3,10 +3,6 @@
 /// Client behaviour that is excluded from the comparison.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Gap {
-    /// Two-phase commit clients (KIP-939). They are compared, so no run reports this.
-    TwoPhase,
-    /// Producers without a transactional ID. They are compared, so no run reports this.
-    Idempotent,
     /// Everything after an abandoned TxnOffsetCommit.
     GivenUpOffsets,
     /// Everything after an upgrade that the client learns of during an epoch bump, a takeover or an empty transaction.
@@ -24,21 +20,10 @@ pub enum Gap {
 }
 
 impl Gap {
-    /// Every gap that a run can report.
-    pub const ALL: &[Self] = &[
-        Self::GivenUpOffsets,
-        Self::LateUpgrade,
-        Self::Lookup,
-        Self::EarlyCopy,
-        Self::AskedInError,
-        Self::GivenUpTogether,
-        Self::LastBump,
-    ];
-
     /// Whether the client is excluded from all further comparison.
     pub fn leaves_out(self) -> bool {
         match self {
-            Self::TwoPhase | Self::Idempotent | Self::GivenUpOffsets | Self::LateUpgrade => true,
+            Self::GivenUpOffsets | Self::LateUpgrade => true,
             Self::Lookup
             | Self::EarlyCopy
             | Self::AskedInError
@@ -50,8 +35,6 @@ impl Gap {
     /// A description of what is excluded.
     pub fn what(self) -> &'static str {
         match self {
-            Self::TwoPhase => "two-phase commit client",
-            Self::Idempotent => "client without a transactional ID",
             Self::GivenUpOffsets => "client after an abandoned TxnOffsetCommit",
             Self::LateUpgrade => {
                 "client after an upgrade during an epoch bump, a takeover or an empty transaction"
@@ -67,7 +50,6 @@ impl Gap {
     /// The reason for the exclusion.
     pub fn reason(self) -> &'static str {
         match self {
-            Self::TwoPhase | Self::Idempotent => "none: these clients are compared",
             Self::GivenUpOffsets => {
                 "production, like Kafka, retries until it gets a response; the model's client aborts"
             }

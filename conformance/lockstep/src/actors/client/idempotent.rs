@@ -1,6 +1,6 @@
 //! The application of a producer without a transactional ID.
 
-use super::{ClientOutput, Ended, Running, StepContext};
+use super::{Ended, Running, StepContext};
 use crate::actors::Difference;
 use fencepost::client::{BatchId, Call, Input, State};
 use fencepost::error_code::ErrorCode;
@@ -11,8 +11,7 @@ impl Running {
     /// Runs the script until it needs a response. It sends one more batch during an epoch bump, which the client must hold.
     pub(super) fn proceed_idempotent(
         &mut self,
-        context: StepContext<'_>,
-        output: &mut ClientOutput,
+        context: &mut StepContext<'_>,
     ) -> Result<Option<Ended>, Difference> {
         if self.core.state() == State::FatalError {
             return Ok(Some(Ended::Closed(Phase::Fatal)));
@@ -24,7 +23,7 @@ impl Running {
             if is_flushed || workload.transactions == 0 {
                 return Ok(Some(Ended::Closed(Phase::Done)));
             }
-            if !self.next_item(context, output)? {
+            if !self.next_item(context)? {
                 break;
             }
         }
@@ -35,7 +34,7 @@ impl Running {
     /// acknowledged.
     pub(super) fn skip_seeded_records(
         &mut self,
-        context: StepContext<'_>,
+        context: &StepContext<'_>,
     ) -> Result<(), Difference> {
         let identity = self.identity()?;
         let Some((_, last)) = context.seeded.filter(|it| Some(it.0) == identity) else {

@@ -28,7 +28,7 @@ macro_rules! common {
 }
 
 impl Machine {
-    pub(super) fn new(context: StepContext<'_>) -> Self {
+    pub(super) fn new(context: &StepContext<'_>) -> Self {
         let features = cluster_version(context.version);
         let config = ProducerConfig {
             features,

@@ -84,8 +84,8 @@ pub struct Running {
     sent: Vec<Sent>,
 }
 
-/// The context of a client's step.
-#[derive(Clone, Copy, Debug)]
+/// What a client reads during a step, and what it has produced so far.
+#[derive(Debug)]
 struct StepContext<'a> {
     index: ProducerIndex,
     workload: &'a Workload,
@@ -101,6 +101,7 @@ struct StepContext<'a> {
     manager: Manager,
     /// The producer ID and epoch with which this producer has already written up to a sequence of p0.
     seeded: Option<(Identity, Sequence)>,
+    output: ClientOutput,
 }
 
 impl<'a> StepContext<'a> {
@@ -108,9 +109,7 @@ impl<'a> StepContext<'a> {
         Self {
             index,
             workload: &frame.scenario.workloads[usize::from(index.0)],
-            topics: Topics {
-                data: frame.scenario.partitions,
-            },
+            topics: frame.topics(),
             version: frame.before.version,
             tagged: frame.scenario.granularity == Granularity::E2,
             may_upgrade: frame.before.budgets.left(Fault::Upgrade) > 0,
@@ -124,7 +123,12 @@ impl<'a> StepContext<'a> {
                 }
                 _ => None,
             },
+            output: ClientOutput::default(),
         }
+    }
+
+    fn send(&mut self, message: Message) {
+        self.output.messages.push(message);
     }
 }
 
@@ -164,15 +168,11 @@ impl Client {
         let Self::Running(running) = self else {
             return None;
         };
-        match &running.core {
-            Machine::Transactional(manager) => Some(manager),
-            Machine::TwoPhase(two_phase) => Some(two_phase.manager()),
-            Machine::Idempotent(_) => None,
-        }
+        running.core.manager()
     }
 
     /// Creates the client for a model producer in the scenario's initial state.
-    pub fn new(producer: &Producer, _workload: &Workload) -> Self {
+    pub fn new(producer: &Producer) -> Self {
         if producer.is_started() {
             Self::Closed(Closed {
                 phase: producer.phase,
@@ -196,20 +196,16 @@ impl Client {
         index: ProducerIndex,
         input: &ClientInput,
     ) -> Result<ClientOutput, Difference> {
-        let context = StepContext::new(frame, index);
-        let mut output = ClientOutput::default();
+        let mut context = StepContext::new(frame, index);
         let ended = match (&mut *self, input) {
-            (Self::LeftOut(gap), _) => {
-                output.gaps.push(*gap);
-                return Ok(output);
-            }
+            (Self::LeftOut(gap), _) => Some(Ended::LeftOut(*gap)),
             (Self::Unstarted, ClientInput::Start) => {
-                let mut client = Running::new(context);
-                let ended = client.start(context, &mut output)?;
+                let mut client = Running::new(&context);
+                let ended = client.start(&mut context)?;
                 *self = Self::Running(Box::new(client));
                 ended
             }
-            (Self::Running(client), input) => client.take(context, input, &mut output)?,
+            (Self::Running(client), input) => client.take(&mut context, input)?,
             // No client is running to receive it.
             (Self::Closed(_) | Self::Unstarted, ClientInput::Answer(_)) => None,
             (Self::Closed(_) | Self::Unstarted, _) => {
@@ -217,9 +213,9 @@ impl Client {
             }
         };
         if let Some(ended) = ended {
-            self.end(ended, &mut output);
+            self.end(ended, &mut context.output);
         }
-        Ok(output)
+        Ok(context.output)
     }
 
     /// Notifies the client of a newly finalized transaction version. All clients learn of it immediately.
@@ -279,7 +275,7 @@ enum Ended {
 }
 
 impl Running {
-    fn new(context: StepContext<'_>) -> Self {
+    fn new(context: &StepContext<'_>) -> Self {
         Self {
             core: Machine::new(context),
             upgraded: None,

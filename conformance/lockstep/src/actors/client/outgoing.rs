@@ -1,25 +1,25 @@
 //! Translates the client's requests to the model's messages.
 
 use super::application::input;
-use super::driver::{Early, Sent, partition_of, payload};
-use super::{ClientOutput, Running, StepContext};
+use super::driver::{Early, Sent, payload};
+use super::{Running, StepContext};
 use crate::actors::Difference;
 use crate::actors::offsets::consumer::spec_member_of;
 use crate::map;
-use fencepost::client::{Input, ProduceBatch, Request};
+use fencepost::client::{Batch, Batches, Input, ProduceBatch, Request};
 use fencepost::error_code::ErrorCode as ImplError;
 use fencepost_spec::message::*;
 use fencepost_spec::types::*;
 
 impl Running {
     /// Starts a new request.
-    pub(super) fn start_request(&mut self, context: StepContext<'_>) {
+    pub(super) fn start_request(&mut self, context: &StepContext<'_>) {
         self.number += 1;
         self.attempt = u8::from(context.tagged);
         self.resent = false;
     }
 
-    pub(super) fn correlation(&self, context: StepContext<'_>) -> Correlation {
+    pub(super) fn correlation(&self, context: &StepContext<'_>) -> Correlation {
         Correlation {
             producer: context.index,
             number: self.number,
@@ -27,17 +27,15 @@ impl Running {
         }
     }
 
-    pub(super) fn fetch_offset(&mut self, context: StepContext<'_>, output: &mut ClientOutput) {
+    pub(super) fn fetch_offset(&mut self, context: &mut StepContext<'_>) {
         self.fetching = true;
         self.start_request(context);
-        output
-            .messages
-            .push(Message::OffsetFetch(self.correlation(context)));
+        context.send(Message::OffsetFetch(self.correlation(context)));
     }
 
     pub(super) fn message(
         &self,
-        context: StepContext<'_>,
+        context: &StepContext<'_>,
         request: &Request,
     ) -> Result<Message, Difference> {
         let correlation = self.correlation(context);
@@ -117,9 +115,8 @@ impl Running {
     /// Sends or resends a batch. If an early copy was sent, it stands for this send, and its response may already have arrived.
     pub(super) fn produce(
         &mut self,
-        context: StepContext<'_>,
+        context: &mut StepContext<'_>,
         batch: &ProduceBatch,
-        output: &mut ClientOutput,
     ) -> Result<Option<Input>, Difference> {
         let partition = context.topics.spec_partition(&batch.partition)?;
         let sent = match self.sent.iter_mut().find(|sent| sent.batch == batch.batch) {
@@ -129,11 +126,7 @@ impl Running {
                     Early::None => *sent,
                     Early::UnderWay => return Ok(None),
                     Early::Acknowledged => {
-                        return Ok(Some(Input::BatchAnswered {
-                            partition: batch.partition.clone(),
-                            batch: batch.batch,
-                            code: ImplError::None,
-                        }));
+                        return Ok(Some(sent.response(context.topics, ImplError::None)));
                     }
                 }
             }
@@ -153,21 +146,18 @@ impl Running {
                 sent
             }
         };
-        output.messages.push(self.batch_message(
-            context,
-            &sent,
-            (
-                map::spec_identity(batch.producer)?,
-                map::spec_sequence(batch.base_sequence),
-                map::spec_version(batch.version),
-            ),
-        ));
+        let number = (
+            map::spec_identity(batch.producer)?,
+            map::spec_sequence(batch.base_sequence),
+            map::spec_version(batch.version),
+        );
+        context.send(self.batch_message(context, &sent, number));
         Ok(None)
     }
 
     pub(super) fn batch_message(
         &self,
-        context: StepContext<'_>,
+        context: &StepContext<'_>,
         sent: &Sent,
         (identity, sequence, version): (Identity, Sequence, TransactionVersion),
     ) -> Message {
@@ -191,17 +181,14 @@ impl Running {
     /// The producer ID, epoch and sequence that a batch was sent with.
     pub(super) fn numbered(
         &self,
-        context: StepContext<'_>,
+        context: &StepContext<'_>,
         sent: &Sent,
     ) -> Result<(Identity, Sequence), Difference> {
-        let batches = self
-            .core
-            .batches()
-            .get(&partition_of(context, sent.partition));
-        let mut queue = batches.into_iter().flat_map(|batches| batches.queue());
-        let number = queue
-            .find(|it| it.id == sent.batch)
-            .and_then(|it| it.number);
+        let queued = self
+            .queue(context, sent)
+            .iter()
+            .find(|it| it.id == sent.batch);
+        let number = queued.and_then(|it| it.number);
         let number =
             number.ok_or_else(|| Difference::Missing("batch with a sequence".to_owned()))?;
         Ok((
@@ -211,13 +198,17 @@ impl Running {
     }
 
     /// Whether the production client would also send this batch next: no batch of its partition precedes it.
-    pub(super) fn is_its_turn(&self, context: StepContext<'_>, sent: &Sent) -> bool {
-        let batches = self
-            .core
+    pub(super) fn is_its_turn(&self, context: &StepContext<'_>, sent: &Sent) -> bool {
+        let first = self.queue(context, sent).first();
+        first.is_some_and(|first| first.id == sent.batch)
+    }
+
+    /// The client's unfinished batches for the partition of this one.
+    fn queue(&self, context: &StepContext<'_>, sent: &Sent) -> &[Batch] {
+        let partition = context.topics.partition(sent.partition);
+        self.core
             .batches()
-            .get(&partition_of(context, sent.partition));
-        batches
-            .and_then(|batches| batches.queue().first())
-            .is_some_and(|first| first.id == sent.batch)
+            .get(&partition)
+            .map_or(&[], Batches::queue)
     }
 }

@@ -2,8 +2,6 @@
 
 use super::Client;
 use crate::actors::{Difference, StepFrame, expect_ignored};
-use crate::map::Topics;
-use fencepost::client::Input;
 use fencepost::error_code::ErrorCode;
 
 impl Client {
@@ -16,19 +14,12 @@ impl Client {
         let (Self::Running(after), Self::Running(before)) = (self, before) else {
             return Ok(());
         };
-        let topics = Topics {
-            data: frame.scenario.partitions,
-        };
         for sent in &before.sent {
             if after.sent.iter().any(|it| it.batch == sent.batch) {
                 continue;
             }
             for code in [ErrorCode::None, ErrorCode::InvalidProducerEpoch] {
-                let input = Input::BatchAnswered {
-                    partition: topics.partition(sent.partition),
-                    batch: sent.batch,
-                    code,
-                };
+                let input = sent.response(frame.topics(), code);
                 expect_ignored("a stale Produce response", &after.core, |core| {
                     core.step(input)
                 })?;

@@ -1,7 +1,7 @@
 //! Retries after a disconnect, and duplicates in the network.
 
-use super::driver::{Early, Sent, partition_of};
-use super::{ClientOutput, Gap, Running, StepContext};
+use super::driver::{Early, Sent};
+use super::{Gap, Running, StepContext};
 use crate::actors::Difference;
 use crate::map::impl_error;
 use fencepost::client::{Class, Input, Request, State, classify};
@@ -11,23 +11,17 @@ use fencepost_spec::message::*;
 
 impl Running {
     /// The connection drops before the response arrives.
-    pub(super) fn lose_request(
-        &mut self,
-        context: StepContext<'_>,
-        output: &mut ClientOutput,
-    ) -> Result<(), Difference> {
+    pub(super) fn lose_request(&mut self, context: &mut StepContext<'_>) -> Result<(), Difference> {
         self.resent = true;
         self.attempt += u8::from(context.tagged);
         if self.fetching {
-            output
-                .messages
-                .push(Message::OffsetFetch(self.correlation(context)));
+            context.send(Message::OffsetFetch(self.correlation(context)));
             return Ok(());
         }
         if self.core.state() == State::AbortableError {
-            return self.send_in_error_state(context, output);
+            return self.send_in_error_state(context);
         }
-        self.drive(context, Input::Disconnected, output)
+        self.drive(context, Input::Disconnected)
     }
 
     /// Whether the client would drop the request on this error instead of retrying, because the transaction can only abort.
@@ -49,13 +43,12 @@ impl Running {
     /// response.
     pub(super) fn send_in_error_state(
         &mut self,
-        context: StepContext<'_>,
-        output: &mut ClientOutput,
+        context: &mut StepContext<'_>,
     ) -> Result<(), Difference> {
-        output.gaps.push(Gap::AskedInError);
+        context.output.gaps.push(Gap::AskedInError);
         self.resent = true;
         if let Some(request) = self.core.in_flight() {
-            output.messages.push(self.message(context, request)?);
+            context.send(self.message(context, request)?);
         }
         Ok(())
     }
@@ -63,9 +56,8 @@ impl Running {
     /// Resends a batch without having received a response.
     pub(super) fn resend_batch(
         &mut self,
-        context: StepContext<'_>,
+        context: &mut StepContext<'_>,
         at: usize,
-        output: &mut ClientOutput,
     ) -> Result<(), Difference> {
         let batch = self.in_flight().nth(at).map(|sent| sent.batch);
         let mut found = self.sent.iter_mut();
@@ -75,29 +67,22 @@ impl Running {
         sent.attempt += u8::from(context.tagged);
         let sent = *sent;
         if sent.early == Early::None && self.is_its_turn(context, &sent) {
-            let input = Input::BatchAnswered {
-                partition: partition_of(context, sent.partition),
-                batch: sent.batch,
-                code: ImplError::NetworkException,
-            };
-            return self.drive(context, input, output);
+            let input = sent.response(context.topics, ImplError::NetworkException);
+            return self.drive(context, input);
         }
-        self.copy_early(context, &sent, output)
+        self.copy_early(context, &sent)
     }
 
     /// Sends a copy of a batch ahead of the client's own retry.
     pub(super) fn copy_early(
         &self,
-        context: StepContext<'_>,
+        context: &mut StepContext<'_>,
         sent: &Sent,
-        output: &mut ClientOutput,
     ) -> Result<(), Difference> {
-        output.gaps.push(Gap::EarlyCopy);
+        context.output.gaps.push(Gap::EarlyCopy);
         let (identity, sequence) = self.numbered(context, sent)?;
         let number = (identity, sequence, self.version());
-        output
-            .messages
-            .push(self.batch_message(context, sent, number));
+        context.send(self.batch_message(context, sent, number));
         Ok(())
     }
 }

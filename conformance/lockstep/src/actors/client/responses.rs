@@ -1,8 +1,8 @@
 //! Matches responses to requests and delivers them to the client.
 
 use super::application::input;
-use super::driver::{Early, Sent, item_of, partition_of};
-use super::{ClientOutput, Running, StepContext};
+use super::driver::{Early, Sent, item_of};
+use super::{Running, StepContext};
 use crate::actors::Difference;
 use crate::map::{self, impl_error};
 use fencepost::client::{Api, BatchId, Class, Input, Request, Response, classify};
@@ -16,9 +16,8 @@ impl Running {
     /// Handles a response, or drops it if no request is waiting for it.
     pub(super) fn on_response(
         &mut self,
-        context: StepContext<'_>,
+        context: &mut StepContext<'_>,
         reply: &Message,
-        output: &mut ClientOutput,
     ) -> Result<(), Difference> {
         match reply {
             Message::CoordinatorResponse(m) => {
@@ -26,13 +25,13 @@ impl Running {
                     return Ok(());
                 }
                 if self.is_sent_in_error_state(m.error)? {
-                    return self.send_in_error_state(context, output);
+                    return self.send_in_error_state(context);
                 }
                 if let Some(resumed) = m.identity.zip(m.ongoing) {
-                    return self.take_over(context, resumed, output);
+                    return self.take_over(context, resumed);
                 }
                 let response = self.response(m)?;
-                self.on_request_response(context, response, output)?;
+                self.on_request_response(context, response)?;
                 self.skip_seeded_records(context)
             }
             Message::TxnOffsetCommitResponse { correlation, error } => {
@@ -40,10 +39,10 @@ impl Running {
                     return Ok(());
                 }
                 if self.is_sent_in_error_state(*error)? {
-                    return self.send_in_error_state(context, output);
+                    return self.send_in_error_state(context);
                 }
                 let lines = vec![(input(), impl_error(*error)?)];
-                self.on_request_response(context, Response::Partitions(lines), output)
+                self.on_request_response(context, Response::Partitions(lines))
             }
             Message::OffsetFetchResponse {
                 correlation,
@@ -56,9 +55,7 @@ impl Running {
                 }
                 if *error != ErrorCode::None {
                     self.resent = true;
-                    output
-                        .messages
-                        .push(Message::OffsetFetch(self.correlation(context)));
+                    context.send(Message::OffsetFetch(self.correlation(context)));
                     return Ok(());
                 }
                 self.fetching = false;
@@ -77,7 +74,7 @@ impl Running {
             } => {
                 let number = (*identity, *sequence);
                 match self.awaiting(context, *partition, number, correlation.attempt)? {
-                    Some(sent) => self.on_batch_response(context, sent, *error, output),
+                    Some(sent) => self.on_batch_response(context, sent, *error),
                     None => Ok(()),
                 }
             }
@@ -116,7 +113,7 @@ impl Running {
     /// The in-flight batch that this response belongs to.
     fn awaiting(
         &self,
-        context: StepContext<'_>,
+        context: &StepContext<'_>,
         partition: PartitionIndex,
         number: (Identity, Sequence),
         attempt: u8,
@@ -148,13 +145,12 @@ impl Running {
 
     fn on_request_response(
         &mut self,
-        context: StepContext<'_>,
+        context: &mut StepContext<'_>,
         response: Response,
-        output: &mut ClientOutput,
     ) -> Result<(), Difference> {
         let number = self.number;
         let resent = std::mem::replace(&mut self.resent, true);
-        self.drive(context, Input::Answered(response), output)?;
+        self.drive(context, Input::Answered(response))?;
         // `resent` stays set only if the same request was retried.
         if self.number == number && !self.waits() {
             self.resent = resent;
@@ -164,32 +160,20 @@ impl Running {
 
     fn on_batch_response(
         &mut self,
-        context: StepContext<'_>,
+        context: &mut StepContext<'_>,
         sent: Sent,
         error: ErrorCode,
-        output: &mut ClientOutput,
     ) -> Result<(), Difference> {
         if sent.early != Early::None {
-            return self.on_early_response(context, sent, error, output);
+            return self.on_early_response(context, sent, error);
         }
-        let sent_before = output.messages.len();
-        let partition = partition_of(context, sent.partition);
-        let batch = sent.batch;
+        let sent_before = context.output.messages.len();
         let input = match impl_error(error)? {
-            // The client retries until the batch expires. The model never recreates a deleted topic, so this is one step.
-            ImplError::UnknownTopicOrPartition => Input::BatchExpired { partition, batch },
-            // It also retries a batch that a later one has overtaken until it expires (KAFKA-14359).
-            ImplError::OutOfOrderSequenceNumber if self.is_overtaken(context, &sent) => {
-                Input::BatchExpired { partition, batch }
-            }
-            code => Input::BatchAnswered {
-                partition,
-                batch,
-                code,
-            },
+            code if self.retries_until_expiry(context, &sent, code) => sent.expiry(context.topics),
+            code => sent.response(context.topics, code),
         };
         // The client decides whether to retry. The driver records that a response arrived.
-        self.record_response(batch);
+        self.record_response(sent.batch);
         let remaining = &context.workload.items[usize::from(self.item)..];
         let is_idempotent = self.core.is_idempotent();
         if error != ErrorCode::None
@@ -198,11 +182,11 @@ impl Running {
             let effects = self.core.clone().step(input.clone());
             // A postponed retry blocks later batches, which the model sends. So only a copy of the client gets this response.
             if effects.is_empty() {
-                return self.copy_early(context, &sent, output);
+                return self.copy_early(context, &sent);
             }
         }
         let producer = self.core.producer();
-        self.drive(context, input, output)?;
+        self.drive(context, input)?;
         if is_idempotent && self.core.producer() != producer {
             // The partition's batches have been sent anew.
             for it in self
@@ -214,17 +198,29 @@ impl Running {
             }
         }
         let waits = self.sent.iter_mut().find(|it| it.batch == sent.batch);
-        let has_gone = output.messages.len() > sent_before;
+        let has_gone = context.output.messages.len() > sent_before;
         if let Some(waits) = waits.filter(|_| !has_gone) {
             waits.early = Early::UnderWay;
             let waits = *waits;
-            self.copy_early(context, &waits, output)?;
+            self.copy_early(context, &waits)?;
         }
         Ok(())
     }
 
+    /// Whether the client retries the batch after this error until it expires, which is one step in the model.
+    fn retries_until_expiry(
+        &self,
+        context: &StepContext<'_>,
+        sent: &Sent,
+        code: ImplError,
+    ) -> bool {
+        // The model never recreates a deleted topic, and an overtaken batch stays out of order (KAFKA-14359).
+        code == ImplError::UnknownTopicOrPartition
+            || code == ImplError::OutOfOrderSequenceNumber && self.is_overtaken(context, sent)
+    }
+
     /// Whether a transaction's oldest batch in flight to a partition has been overtaken by a later one that is acknowledged.
-    fn is_overtaken(&self, context: StepContext<'_>, sent: &Sent) -> bool {
+    fn is_overtaken(&self, context: &StepContext<'_>, sent: &Sent) -> bool {
         let in_flight = || self.in_flight().filter(|it| it.partition == sent.partition);
         let is_oldest = in_flight().next().is_some_and(|it| it.batch == sent.batch);
         let items = context.workload.items[..usize::from(self.item)].iter();
@@ -244,10 +240,9 @@ impl Running {
     /// Handles the response to a copy that was sent ahead of the client's own retry.
     fn on_early_response(
         &mut self,
-        context: StepContext<'_>,
+        context: &mut StepContext<'_>,
         sent: Sent,
         error: ErrorCode,
-        output: &mut ClientOutput,
     ) -> Result<(), Difference> {
         if error == ErrorCode::None {
             for it in &mut self.sent {
@@ -259,31 +254,21 @@ impl Running {
         }
         self.record_response(sent.batch);
         let class = match impl_error(error)? {
-            // As in `on_batch_response`, the retries can only end with the batch's expiry.
-            ImplError::UnknownTopicOrPartition => Class::Abortable,
-            ImplError::OutOfOrderSequenceNumber if self.is_overtaken(context, &sent) => {
-                Class::Abortable
-            }
+            code if self.retries_until_expiry(context, &sent, code) => Class::Abortable,
             code => classify(Api::Produce, code),
         };
         match class {
             Class::Retry | Class::FindAndRetry | Class::OutOfOrder => {
-                self.copy_early(context, &sent, output)
+                self.copy_early(context, &sent)
             }
             // The client has not sent its own retry yet, so it sees the batch expire.
-            Class::Abortable => {
-                let expired = Input::BatchExpired {
-                    partition: partition_of(context, sent.partition),
-                    batch: sent.batch,
-                };
-                self.drive(context, expired, output)
-            }
+            Class::Abortable => self.drive(context, sent.expiry(context.topics)),
             // The error concerns the producer, not the batch, so the client gets it for the batch that it does await.
             Class::Fatal => {
                 let awaited = self.sent.iter().find(|it| it.early == Early::None);
                 let awaited =
                     *awaited.ok_or_else(|| Difference::effect("client", (error, sent)))?;
-                self.on_batch_response(context, awaited, error, output)
+                self.on_batch_response(context, awaited, error)
             }
             Class::Success | Class::AbortableWithBump => {
                 Err(Difference::effect("client", (error, sent)))

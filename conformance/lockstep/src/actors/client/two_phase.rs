@@ -1,6 +1,6 @@
 //! The application of a two-phase producer, which follows the external transaction manager (KIP-939).
 
-use super::{ClientOutput, Running, StepContext};
+use super::{Running, StepContext};
 use crate::actors::Difference;
 use crate::map;
 use fencepost::client::{State, TwoPhaseInput};
@@ -11,34 +11,32 @@ impl Running {
     /// Prepares the transaction, or applies the decision if it is prepared.
     pub(super) fn prepare_or_end(
         &mut self,
-        context: StepContext<'_>,
-        output: &mut ClientOutput,
+        context: &mut StepContext<'_>,
     ) -> Result<(), Difference> {
         let decision = context.manager.decision_for((context.index, self.txn));
         if let Some(result) = decision
             && self.core.is_prepared()
         {
-            return self.end(context, result, output);
+            return self.end(context, result);
         }
-        self.drive_any(context, TwoPhaseInput::PrepareTransaction, output)
+        self.drive_any(context, TwoPhaseInput::PrepareTransaction)
     }
 
     /// Handles an InitProducerId response with an open transaction, and completes that. As in the KIP, the manager stores a
     /// producer ID and epoch only for a transaction that it commits.
     pub(super) fn take_over(
         &mut self,
-        context: StepContext<'_>,
+        context: &mut StepContext<'_>,
         (producer, ongoing): (Identity, Identity),
-        output: &mut ClientOutput,
     ) -> Result<(), Difference> {
         let resumed = TwoPhaseInput::Resumed {
             producer: map::identity(producer)?,
             ongoing: map::identity(ongoing)?,
         };
-        self.drive_any(context, resumed, output)?;
+        self.drive_any(context, resumed)?;
         let stored = Some(ongoing).filter(|it| context.manager.has_committed(*it));
         let complete = TwoPhaseInput::CompleteTransaction(stored.map(map::identity).transpose()?);
-        self.drive_any(context, complete, output)?;
+        self.drive_any(context, complete)?;
         self.ending = true;
         self.takeover = match self.core.state() {
             State::CommittingTransaction => Outcome::CommitRequested,

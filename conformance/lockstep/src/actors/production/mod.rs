@@ -101,8 +101,8 @@ impl Production {
         };
         let mut clients = Vec::new();
         if has_own_clients(scenario, rules) {
-            for (producer, workload) in initial.producers.iter().zip(&scenario.workloads) {
-                clients.push(Arc::new(Client::new(producer, workload)));
+            for producer in &initial.producers {
+                clients.push(Arc::new(Client::new(producer)));
             }
         }
         let mut production = Self {
