@@ -1,11 +1,10 @@
 //! A broker's state as the model's coordinator, in the form of [`crate::map::normal_coordinator`].
 
+use super::broker::{continuation, slot};
 use super::{Broker, Difference};
 use crate::map::{self, CoordinatorToken, Unmapped, abstract_metadata};
 use fencepost::coordinator as i;
-use fencepost_spec::actors::coordinator::{
-    Coordinator, Pending, Role, Slot, Stage, Then, TransactionMetadata,
-};
+use fencepost_spec::actors::coordinator::{Coordinator, Pending, Role, Slot, Stage, Then};
 use fencepost_spec::message::RequestKind;
 use fencepost_spec::types::*;
 
@@ -42,11 +41,18 @@ impl Broker {
     }
 
     fn abstract_slot(&self, id: TransactionalId, blocking: bool) -> Result<Slot, Difference> {
-        let Some(slot) = self.slot(id) else {
+        let Some(slot) = slot(&self.core, id) else {
             return Ok(Slot::default());
         };
         let current = slot.current();
-        let metadata = abstract_metadata(self.topics, current)?.map(without_decided_partitions);
+        let mut metadata = abstract_metadata(self.topics, current)?;
+        let mut has_failed_epoch_fence = current.has_failed_epoch_fence;
+        if let Some(metadata) = &mut metadata
+            && metadata.state.prepared().is_some()
+        {
+            metadata.partitions = PartitionSet::EMPTY;
+            has_failed_epoch_fence = false;
+        }
         let created = match metadata {
             None => Some(map::spec_producer_id(current.producer_id)?),
             Some(_) => None,
@@ -58,8 +64,7 @@ impl Broker {
             metadata,
             created,
             pending,
-            has_failed_epoch_fence: current.has_failed_epoch_fence
-                && metadata.is_none_or(|metadata| metadata.state.prepared().is_none()),
+            has_failed_epoch_fence,
             round: 0,
         })
     }
@@ -80,7 +85,7 @@ impl Broker {
             || Difference::Missing(format!("pending append for transactional ID {}", id.0));
         let stage = match &pending.stage {
             i::Stage::Appending | i::Stage::AppendingCompletion => {
-                let ticket = self.ticket(id).ok_or_else(missing)?;
+                let ticket = self.appending.get(&id).ok_or_else(missing)?;
                 Stage::Appending(then(ticket, blocking)?)
             }
             i::Stage::WritingMarkers { queued: again } if again.is_empty() => {
@@ -112,22 +117,10 @@ impl Broker {
     }
 }
 
-fn without_decided_partitions(metadata: TransactionMetadata) -> TransactionMetadata {
-    if metadata.state.prepared().is_some() {
-        TransactionMetadata {
-            partitions: PartitionSet::EMPTY,
-            ..metadata
-        }
-    } else {
-        metadata
-    }
-}
-
 /// The continuation of an append, as the model represents it.
 fn then(ticket: &i::AppendTicket, blocking: bool) -> Result<Then, Difference> {
-    let then = match ticket {
-        i::AppendTicket::Tombstones { .. } => return Ok(Then::Expire),
-        i::AppendTicket::Transition { then, .. } => then,
+    let Some(then) = continuation(ticket) else {
+        return Ok(Then::Expire);
     };
     let unmapped = |token| Difference::from(Unmapped::new("pending request", token));
     match then {

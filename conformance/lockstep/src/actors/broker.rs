@@ -4,7 +4,7 @@ use super::broker_timeline::Timeline;
 use super::{Difference, Outbox, Write};
 use crate::map::{
     self, Clock, CoordinatorToken, Topics, coordinator_epoch, coordinator_request,
-    coordinator_response, marker_outcome, read_log_record, spec_transactional_id, spec_version,
+    coordinator_response, read_log_record, spec_transactional_id, spec_version,
 };
 use fencepost::coordinator::{
     AppendOutcome, AppendTicket, Config, Coordinator, Effect, Effects, Input, LogRecord,
@@ -121,9 +121,9 @@ impl Broker {
         let effects = self.core.step(Input::Request(token.pack()?, request), now);
         let fenced = effects.iter().any(begins_fence);
         self.absorb(effects, out)?;
-        self.timeline
-            .iter_mut()
-            .for_each(|timeline| timeline.requested_ms = None);
+        if let Some(timeline) = &mut self.timeline {
+            timeline.requested_ms = None;
+        }
         if fenced && blocking {
             out.push(*message);
         }
@@ -174,16 +174,6 @@ impl Broker {
         self.absorb(effects, out)
     }
 
-    /// Handles a partition leader's response to a marker of the current completion.
-    pub(super) fn marker_answered(
-        &mut self,
-        response: &MarkerResponse,
-        out: &mut Outbox,
-    ) -> Result<(), Difference> {
-        let outcome = marker_outcome(response.error)?;
-        self.marker_outcome(response.transactional_id, response.partition, outcome, out)
-    }
-
     /// Reports a marker's outcome for the completion in progress.
     pub(super) fn marker_outcome(
         &mut self,
@@ -197,8 +187,7 @@ impl Broker {
         };
         let outcomes = vec![(self.topics.partition(partition), outcome)];
         let input = Input::MarkersAnswered(sending.ticket.clone(), outcomes);
-        let effects = self.core.step(input, self.now());
-        self.absorb(effects, out)?;
+        self.handle(input, out)?;
         self.retry(out)
     }
 
@@ -243,21 +232,15 @@ impl Broker {
         Ok(())
     }
 
-    /// Delivers an input that is not a request, such as a periodic sweep.
-    pub(super) fn sweep(
-        &mut self,
-        input: Input,
-        now: Timestamp,
-        out: &mut Outbox,
-    ) -> Result<(), Difference> {
-        let effects = self.core.step(input, now);
+    /// Delivers an input at the current time.
+    pub(super) fn handle(&mut self, input: Input, out: &mut Outbox) -> Result<(), Difference> {
+        let effects = self.core.step(input, self.now());
         self.absorb(effects, out)
     }
 
     /// Retries failed completions immediately.
     pub(super) fn retry(&mut self, out: &mut Outbox) -> Result<(), Difference> {
-        let effects = self.core.step(Input::RetryCompletions, self.now());
-        self.absorb(effects, out)
+        self.handle(Input::RetryCompletions, out)
     }
 
     /// Converts effects to messages and driver state.
@@ -290,8 +273,8 @@ impl Broker {
                 }
             }
         }
-        let core = &self.core;
-        self.sending.retain(|id, _| is_writing_markers(core, *id));
+        self.sending
+            .retain(|id, _| matches!(stage(&self.core, *id), Some(Stage::WritingMarkers { .. })));
         Ok(())
     }
 
@@ -329,13 +312,8 @@ impl Broker {
         (id, value): (TransactionalId, Option<&TransactionMetadata>),
         record: &LogRecord,
     ) -> Result<bool, Difference> {
-        let is_init_producer_id = matches!(
-            ticket,
-            AppendTicket::Transition {
-                then: Then::AnswerInitProducerId(..),
-                ..
-            }
-        );
+        let is_init_producer_id =
+            matches!(continuation(ticket), Some(Then::AnswerInitProducerId(..)));
         for form in map::record_forms(self.clock) {
             let mut expected = map::log_record(self.topics, form, id, value)?;
             if let Some(timeline) = &mut self.timeline {
@@ -358,11 +336,6 @@ impl Broker {
         };
         self.sending.insert(id, Sending { ticket, queued });
         Ok(())
-    }
-
-    /// The coordinator's state for a transactional ID, if it is the leader.
-    pub(super) fn slot(&self, id: TransactionalId) -> Option<&Slot> {
-        slot(&self.core, id)
     }
 
     /// The coordinator's own view of its ownership of the transaction log partition.
@@ -405,67 +378,41 @@ impl Broker {
     }
 }
 
-fn slot(core: &Coordinator, id: TransactionalId) -> Option<&Slot> {
+/// A coordinator's state for a transactional ID, if it is the leader.
+pub(super) fn slot(core: &Coordinator, id: TransactionalId) -> Option<&Slot> {
     match core.partitions().get(&LOG_PARTITION)? {
         Ownership::Led(led) => led.get(&map::transactional_id(id)),
         Ownership::Loading(_) => None,
     }
 }
 
-fn is_writing_markers(core: &Coordinator, id: TransactionalId) -> bool {
-    match slot(core, id)
-        .and_then(Slot::pending)
-        .map(|pending| &pending.stage)
-    {
-        Some(Stage::WritingMarkers { .. }) => true,
-        Some(
-            Stage::Appending
-            | Stage::AppendingCompletion
-            | Stage::CompletionQueued
-            | Stage::Abandoned,
-        )
-        | None => false,
-    }
+/// The stage of a transactional ID's pending transition.
+pub(super) fn stage(core: &Coordinator, id: TransactionalId) -> Option<&Stage> {
+    Some(&slot(core, id)?.pending()?.stage)
 }
 
 fn begins_fence(effect: &Effect) -> bool {
-    match effect {
-        Effect::Append { ticket, .. } => is_fence(ticket),
-        Effect::SendMarkers { .. }
-        | Effect::Reply(..)
-        | Effect::AllocateProducerIds
-        | Effect::Loaded { .. }
-        | Effect::LoadFailed { .. }
-        | Effect::MarkerAbandoned { .. } => false,
+    matches!(effect, Effect::Append { ticket, .. } if is_fence(ticket))
+}
+
+/// What follows an append, unless it writes tombstones.
+pub(super) fn continuation(ticket: &AppendTicket) -> Option<&Then> {
+    match ticket {
+        AppendTicket::Transition { then, .. } => Some(then),
+        AppendTicket::Tombstones { .. } => None,
     }
 }
 
 pub(super) fn is_fence(ticket: &AppendTicket) -> bool {
-    match ticket {
-        AppendTicket::Transition { then, .. } => match then {
-            Then::AnswerFencedInitProducerId(..) => true,
-            Then::AnswerInitProducerId(..)
-            | Then::AnswerAddPartitionsToTxn(..)
-            | Then::AnswerAddOffsetsToTxn(..)
-            | Then::AnswerEndTxn(..)
-            | Then::AbortTimedOut
-            | Then::Complete => false,
-        },
-        AppendTicket::Tombstones { .. } => false,
-    }
+    matches!(
+        continuation(ticket),
+        Some(Then::AnswerFencedInitProducerId(..))
+    )
 }
 
 fn is_retriable_response(effect: &Effect) -> bool {
-    match effect {
-        Effect::Reply(_, Response::InitProducerId(Err(error))) => {
-            map::spec_error(*error).is_ok_and(ErrorCode::is_retriable)
-        }
-        Effect::Reply(..)
-        | Effect::Append { .. }
-        | Effect::SendMarkers { .. }
-        | Effect::AllocateProducerIds
-        | Effect::Loaded { .. }
-        | Effect::LoadFailed { .. }
-        | Effect::MarkerAbandoned { .. } => false,
-    }
+    let Effect::Reply(_, Response::InitProducerId(Err(error))) = effect else {
+        return false;
+    };
+    map::spec_error(*error).is_ok_and(ErrorCode::is_retriable)
 }

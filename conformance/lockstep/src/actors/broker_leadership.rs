@@ -2,9 +2,9 @@
 
 use super::broker::LOG_PARTITION;
 use super::broker_timeline::Timeline;
-use super::{Broker, Difference, Outbox};
+use super::{Broker, Difference, Outbox, StepFrame};
 use crate::map::{self, Clock, RecordForm, log_record};
-use fencepost::coordinator::{AppendOutcome, AppendTicket, Input, Leadership, LogRecord};
+use fencepost::coordinator::{AppendOutcome, Input, Leadership, LogRecord};
 use fencepost::error_code::ErrorCode;
 use fencepost::types::Timestamp;
 use fencepost_spec::actors::coordinator::TransactionLog;
@@ -25,7 +25,7 @@ impl Broker {
             partition: LOG_PARTITION,
             coordinator_epoch: self.impl_epoch(),
         };
-        self.leadership(change, out)
+        self.handle(Input::Leadership(change), out)
     }
 
     /// Loads the replicated prefix of the log from its serialized records.
@@ -35,7 +35,8 @@ impl Broker {
         out: &mut Outbox,
     ) -> Result<(), Difference> {
         let records = self.records(log)?;
-        self.replay(records, out)
+        self.read_records(records, out)?;
+        self.finish_load(self.epoch, out)
     }
 
     /// The records that a load reads.
@@ -61,16 +62,6 @@ impl Broker {
         self.replica_log = Some(records);
     }
 
-    /// Replays the records of its log and starts serving.
-    pub(super) fn replay(
-        &mut self,
-        records: Vec<LogRecord>,
-        out: &mut Outbox,
-    ) -> Result<(), Difference> {
-        self.read_records(records, out)?;
-        self.finish_load(self.epoch, out)
-    }
-
     pub(super) fn read_records(
         &mut self,
         records: Vec<LogRecord>,
@@ -81,7 +72,7 @@ impl Broker {
             coordinator_epoch: self.impl_epoch(),
             records,
         };
-        self.leadership(replayed, out)
+        self.handle(Input::Leadership(replayed), out)
     }
 
     /// Ends the load that began at `epoch`.
@@ -94,7 +85,7 @@ impl Broker {
             partition: LOG_PARTITION,
             coordinator_epoch: map::coordinator_epoch(epoch),
         };
-        self.leadership(loaded, out)
+        self.handle(Input::Leadership(loaded), out)
     }
 
     /// Resigns because another broker leads. Its in-flight appends then fail.
@@ -108,7 +99,7 @@ impl Broker {
             partition: LOG_PARTITION,
             coordinator_epoch: map::coordinator_epoch(leads),
         };
-        self.leadership(resigned, out)?;
+        self.handle(Input::Leadership(resigned), out)?;
         let appending = std::mem::take(&mut self.appending);
         for ticket in appending.into_values() {
             let outcome = AppendOutcome::Failed(ErrorCode::NotLeaderOrFollower);
@@ -119,26 +110,30 @@ impl Broker {
         Ok(())
     }
 
-    /// Restarts the process. All in-memory state is lost except the producer ID block, which the harness keeps.
-    pub(super) fn crash(
-        &mut self,
-        version: TransactionVersion,
-        two_phase: bool,
-    ) -> Result<(), Difference> {
-        let next = self.next_producer_id()?;
+    /// Restarts the process.
+    pub(super) fn crash(&mut self, frame: &StepFrame<'_>) -> Result<(), Difference> {
+        let restarted = self.restarted(frame)?;
         *self = Self {
             epoch: self.epoch,
-            clock: self.clock,
             timeline: self.timeline.take(),
-            ..Self::new(self.id, self.topics, version, two_phase, next)
+            ..restarted
         };
         Ok(())
+    }
+
+    /// A new process of this broker. All in-memory state is lost except the producer ID block, which the harness keeps.
+    pub(super) fn restarted(&self, frame: &StepFrame<'_>) -> Result<Self, Difference> {
+        let (version, next) = (frame.before.version, self.next_producer_id()?);
+        Ok(Self {
+            clock: self.clock,
+            ..Self::new(self.id, self.topics, version, frame.rules.two_phase, next)
+        })
     }
 
     /// Upgrades the cluster's transaction version.
     pub(super) fn upgrade(&mut self, version: TransactionVersion) -> Result<(), Difference> {
         let input = Input::TransactionVersionChanged(map::cluster_version(version));
-        self.sweep(input, self.now(), &mut Outbox::default())
+        self.handle(input, &mut Outbox::default())
     }
 
     /// Times out one of the scenario's `ids` transactional IDs. The harness's clock makes all of them due together, so the
@@ -208,14 +203,5 @@ impl Broker {
             timeline.clock.wait_until(deadline);
         }
         self.now_or(fixed)
-    }
-
-    /// The ticket of a transactional ID's in-flight append.
-    pub(super) fn ticket(&self, id: TransactionalId) -> Option<&AppendTicket> {
-        self.appending.get(&id)
-    }
-
-    fn leadership(&mut self, change: Leadership, out: &mut Outbox) -> Result<(), Difference> {
-        self.sweep(Input::Leadership(change), self.now(), out)
     }
 }

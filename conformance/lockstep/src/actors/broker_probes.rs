@@ -1,6 +1,6 @@
 //! Stale responses, late callbacks, rare errors, timer deadlines and other forms of inputs at the transaction coordinator.
 
-use super::broker::LOG_PARTITION;
+use super::broker::{LOG_PARTITION, continuation, stage};
 use super::broker_timeline::Timeline;
 use super::request_shapes::Shapes;
 use super::{Broker, Difference, expect_ignored};
@@ -78,13 +78,8 @@ impl Broker {
             }
         }
         for (id, ticket) in &self.appending {
-            if matches!(
-                ticket,
-                AppendTicket::Transition {
-                    then: Then::Complete,
-                    ..
-                }
-            ) && before.appending.get(id) != Some(ticket)
+            if matches!(continuation(ticket), Some(Then::Complete))
+                && before.appending.get(id) != Some(ticket)
             {
                 is_retried(&|error| {
                     Input::AppendFinished(ticket.clone(), AppendOutcome::Failed(error))
@@ -103,11 +98,7 @@ impl Broker {
             .filter(|(id, _)| !self.sending.contains_key(id));
         for (id, sending) in ended {
             // An abandoned completion still accepts its responses.
-            let stage = self
-                .slot(*id)
-                .and_then(|slot| slot.pending())
-                .map(|pending| &pending.stage);
-            if stage != Some(&Stage::Abandoned) {
+            if stage(&self.core, *id) != Some(&Stage::Abandoned) {
                 self.ignores_marker_response(sending.ticket.clone())?;
             }
         }
@@ -216,22 +207,12 @@ impl Broker {
                 .plus_millis(i64::from(Clock::TRANSACTION_TIMEOUT_MS) + 1)
         };
         let expiry = |clock: Clock| clock.late().plus_millis(Clock::ID_EXPIRATION_MS);
-        for (timer, due, ids) in [
-            (
-                Input::AbortTimedOutTransactions,
-                timeout as fn(_) -> _,
-                Vec::from_iter(open),
-            ),
-            (
-                Input::RemoveExpiredTransactionalIds,
-                expiry,
-                Vec::from_iter(idle),
-            ),
-        ] {
+        let fires_when_due = |timer, due: fn(Clock) -> Timestamp, ids| {
             self.fires(&timer, due(self.clock).plus_millis(-1), Vec::new())?;
-            self.fires(&timer, due(Clock::default()), ids)?;
-        }
-        Ok(())
+            self.fires(&timer, due(Clock::default()), ids)
+        };
+        fires_when_due(Input::AbortTimedOutTransactions, timeout, open.collect())?;
+        fires_when_due(Input::RemoveExpiredTransactionalIds, expiry, idle.collect())
     }
 
     /// The timer fires for exactly the IDs that are due: on either side of each deadline, and long after all.

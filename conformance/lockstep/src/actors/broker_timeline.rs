@@ -42,15 +42,14 @@ impl Timeline {
     /// For a coordinator that has loaded this log with the times of [`Clock`].
     pub(super) fn new(log: &TransactionLog) -> Self {
         let fixed = Clock::default();
-        let slot = |value: TransactionMetadata| Slot {
-            current: Times {
+        let slot = |value: TransactionMetadata| {
+            let current = Times {
                 is_ongoing: value.state == TransactionState::Ongoing,
                 timeout_ms: Clock::TRANSACTION_TIMEOUT_MS,
                 start: fixed.start(&value),
                 last_update: fixed.last_update(&value),
-            },
-            durable_since: fixed.late(),
-            pending: None,
+            };
+            Slot::settled(current, fixed.late())
         };
         let values = (0..).map(TransactionalId).zip(&log.committed);
         Self {
@@ -131,16 +130,13 @@ impl Timeline {
         let requested_ms = self
             .requested_ms
             .unwrap_or_else(|| self.random_timeout_ms());
-        let slot = self.slots.entry(id).or_insert(Slot {
-            current: Times {
-                is_ongoing: false,
-                timeout_ms: requested_ms,
-                start: None,
-                last_update: now,
-            },
-            durable_since: now,
-            pending: None,
-        });
+        let unknown = Times {
+            is_ongoing: false,
+            timeout_ms: requested_ms,
+            start: None,
+            last_update: now,
+        };
+        let slot = self.slots.entry(id).or_insert(Slot::settled(unknown, now));
         slot.pending = None;
         let (Some(value), current) = (value, slot.current) else {
             return Ok(record);

@@ -8,15 +8,16 @@ use fencepost_spec::actors::partition::Parked;
 use fencepost_spec::types::{Identity, Sequence};
 use std::cmp::Reverse;
 
-/// The lowest copy number of a request that is not outstanding.
+/// The ID of the first copy of a request that is not outstanding.
 pub(super) fn free_copy(
-    token: PartitionToken,
+    request: RequestId,
     outstanding: impl Iterator<Item = RequestId>,
-) -> Result<u8, Difference> {
+) -> Result<RequestId, Difference> {
     let outstanding = Vec::from_iter(outstanding);
     for copy in 0..MAX_COPIES {
-        if !outstanding.contains(&token.copied(copy).pack()?) {
-            return Ok(copy);
+        let request = PartitionToken::unpack(request).copied(copy).pack()?;
+        if !outstanding.contains(&request) {
+            return Ok(request);
         }
     }
     Err(Difference::ThirdCopy)

@@ -4,6 +4,7 @@ use crate::map::Topics;
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::Scenario;
 use fencepost_spec::system::Actors;
+use fencepost_spec::types::PartitionIndex;
 
 /// The context of a step: the scenario, its rules, and the model's state before the step.
 #[derive(Clone, Copy, Debug)]
@@ -19,6 +20,10 @@ pub(crate) struct StepFrame<'a> {
 }
 
 impl StepFrame<'_> {
+    pub(crate) fn is_offsets(&self, partition: PartitionIndex) -> bool {
+        self.scenario.offsets && partition.0 == self.scenario.partitions
+    }
+
     pub(crate) fn topics(&self) -> Topics {
         Topics {
             data: self.scenario.partitions,

@@ -8,14 +8,11 @@ use std::sync::Arc;
 
 /// A description of each part in which two production states differ.
 pub(crate) fn differing_parts(first: &Production, second: &Production) -> BTreeSet<&'static str> {
-    fn offsets(production: &Production) -> &[Arc<Offsets>] {
-        production.offsets().map_or(&[], std::slice::from_ref)
-    }
     let parts = [
-        compare(first.brokers(), second.brokers()),
-        compare(first.replicas(), second.replicas()),
-        compare(offsets(first), offsets(second)),
-        compare(first.clients(), second.clients()),
+        compare(&first.brokers, &second.brokers),
+        compare(&first.replicas, &second.replicas),
+        compare(first.offsets.as_slice(), second.offsets.as_slice()),
+        compare(&first.clients, &second.clients),
     ];
     parts.into_iter().flatten().collect()
 }

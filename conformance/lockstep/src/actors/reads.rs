@@ -27,7 +27,7 @@ pub(crate) fn compare_read(
     let reader = &frame.before.consumers[usize::from(index)];
     let at = usize::from(reader.partition.0);
     let model = &frame.before.partitions[at];
-    let replica = &production.replicas()[at];
+    let replica = &production.replicas[at];
     if replica.is_deleted() {
         return Ok(None);
     }

@@ -2,7 +2,7 @@
 //!
 //! Recovery uses no in-memory state, only bytes: checksummed batches, the snapshot file and the transaction index.
 
-use super::{Broker, Difference, Outbox};
+use super::{Broker, Difference, Outbox, StepFrame};
 use crate::map::{self, RecordForm, Unmapped, log_record};
 use bytes::Bytes;
 use fencepost::batch::{NewBatch, NewRecord, RecordBatch, ScanEnd, scan};
@@ -193,16 +193,11 @@ impl Broker {
     /// The broker that is elected at `epoch` after a crash and loads this log.
     pub(super) fn recovered(
         &self,
-        version: TransactionVersion,
-        two_phase: bool,
+        frame: &StepFrame<'_>,
         epoch: CoordinatorEpoch,
         log: Bytes,
     ) -> Result<Self, Difference> {
-        let first = self.next_producer_id()?;
-        let mut broker = Self {
-            clock: self.clock,
-            ..Self::new(self.id, self.topics, version, two_phase, first)
-        };
+        let mut broker = self.restarted(frame)?;
         let mut out = Outbox::default();
         broker.elected(epoch, &mut out)?;
         let records = records_of(&whole_batches(log)?)?;
@@ -210,7 +205,8 @@ impl Broker {
         broker.timeline = timeline
             .map(|timeline| timeline.recovered(self.topics, &records))
             .transpose()?;
-        broker.replay(records, &mut out)?;
+        broker.read_records(records, &mut out)?;
+        broker.finish_load(epoch, &mut out)?;
         Ok(broker)
     }
 }

@@ -5,7 +5,6 @@ use super::{
     coordinator_epoch, identity, impl_error, producer_epoch, producer_id, result, sequence,
     transactional_id, version_of,
 };
-use bytes::Bytes;
 use fencepost::batch::{BatchProducer, NewBatch, NewRecord, no_codecs};
 use fencepost::group::{self as g, MemberIdentity, OffsetToCommit};
 use fencepost::{coordinator as c, partition as p, types as i};
@@ -154,26 +153,12 @@ fn claim(claimed: s::Identity) -> Result<c::Claim, Unmapped> {
     })
 }
 
-/// Translates a Produce request whose one record has this timestamp and key, and validates it at `now`.
-pub(crate) fn produce_at(
-    m: &Produce,
-    copy: u8,
-    created: i::Timestamp,
-    key: Option<&'static [u8]>,
-    now: i::Timestamp,
-) -> Result<p::ProduceBatch, Unmapped> {
-    let value = Bytes::copy_from_slice(&[m.payload.0]);
-    let record = NewRecord::new(created, key.map(Bytes::from_static), Some(value));
-    produce(m, copy, vec![record], now)
-}
-
 /// Translates a Produce request with these records, at version 11 under TV1 and 12 under TV2, and validates it at `now`.
 ///
 /// # Errors
 /// [`Unmapped`] for a value that a valid batch cannot hold.
 pub fn produce(
     m: &Produce,
-    copy: u8,
     records: Vec<NewRecord>,
     now: i::Timestamp,
 ) -> Result<p::ProduceBatch, Unmapped> {
@@ -181,7 +166,7 @@ pub fn produce(
         correlation: m.correlation,
         identity: m.identity,
         sequence: m.sequence,
-        copy,
+        copy: 0,
     };
     let batch = NewBatch {
         base_offset: i::Offset::ZERO,
@@ -225,11 +210,10 @@ pub fn produce(
 pub fn txn_offset_commit(
     m: &TxnOffsetCommit,
     member: MemberIdentity,
-    copy: u8,
 ) -> Result<g::TxnOffsetCommit, Unmapped> {
     let token = PartitionToken::TxnOffsetCommit {
         correlation: m.correlation,
-        copy,
+        copy: 0,
     };
     Ok(g::TxnOffsetCommit {
         request: token.pack()?,
@@ -251,13 +235,13 @@ pub fn txn_offset_commit(
 ///
 /// # Errors
 /// [`Unmapped`] for an epoch that a marker cannot hold.
-pub fn write_txn_marker(m: &WriteTxnMarkers, copy: u8) -> Result<p::WriteTxnMarker, Unmapped> {
+pub fn write_txn_marker(m: &WriteTxnMarkers) -> Result<p::WriteTxnMarker, Unmapped> {
     let token = PartitionToken::Marker {
         broker: m.broker,
         coordinator_epoch: m.coordinator_epoch,
         transactional_id: m.transactional_id,
         round: m.round,
-        copy,
+        copy: 0,
     };
     Ok(p::WriteTxnMarker {
         request: token.pack()?,

@@ -13,13 +13,11 @@ mod normal;
 mod record;
 mod response;
 mod token;
-mod with_ghosts;
 
 pub use clock::Clock;
 pub use error_code::{impl_error, spec_error};
-pub use ghost::without_ghost;
+pub(crate) use ghost::{with_ghosts, without_ghost};
 pub use ids::*;
-pub(crate) use input::produce_at;
 pub use input::{
     GROUP, coordinator_request, is_to_coordinator, marker_outcome, produce, txn_offset_commit,
     write_txn_marker,
@@ -28,9 +26,9 @@ pub use metadata::{abstract_metadata, version_of};
 pub(crate) use normal::{applied_group, normal_group};
 pub use normal::{normal_coordinator, normal_partition};
 pub use record::{RecordForm, log_record, read_log_record, record_forms};
+pub(crate) use response::response_to_marker;
 pub use response::{coordinator_response, group_response, partition_response};
 pub use token::{CoordinatorToken, PartitionToken};
-pub(crate) use with_ghosts::with_ghosts;
 
 use thiserror::Error;
 

@@ -4,7 +4,7 @@
 //! each such field as an exclusion.
 
 use super::without_ghost;
-use fencepost_spec::actors::coordinator::{Coordinator, Slot, TransactionMetadata};
+use fencepost_spec::actors::coordinator::{Coordinator, Slot};
 use fencepost_spec::actors::group::Group;
 use fencepost_spec::actors::partition::{ParkedRequest, Partition};
 use fencepost_spec::actors::{Context, Out, Step};
@@ -25,22 +25,17 @@ pub fn normal_coordinator(coordinator: &Coordinator) -> Coordinator {
 fn normal_slot(slot: &mut Slot) {
     slot.round = 0;
     if let Some(metadata) = slot.metadata.as_mut() {
-        normal_metadata(metadata);
+        metadata.ghost = Ghost::NONE;
         if metadata.state.prepared().is_some() {
             metadata.partitions = PartitionSet::EMPTY;
             slot.has_failed_epoch_fence = false;
         }
     }
-    let Some(pending) = slot.pending.as_mut() else {
-        return;
-    };
-    if let Some(to) = pending.to.as_mut() {
-        normal_metadata(to);
+    if let Some(pending) = &mut slot.pending
+        && let Some(to) = &mut pending.to
+    {
+        to.ghost = Ghost::NONE;
     }
-}
-
-fn normal_metadata(metadata: &mut TransactionMetadata) {
-    metadata.ghost = Ghost::NONE;
 }
 
 /// A partition without ghost variables or the harness's own fields: the known coordinator, the pace and the lagging follower.

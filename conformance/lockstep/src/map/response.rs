@@ -5,8 +5,8 @@ use fencepost::error_code::ErrorCode as ImplError;
 use fencepost::records::offset_commit::OffsetCommitKey;
 use fencepost::{coordinator as c, group as g, partition as p};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::message::{CoordinatorResponse, MarkerResponse, Message};
-use fencepost_spec::types::{CoordinatorEpoch, Generation, Identity, PartitionIndex, Payload};
+use fencepost_spec::message::{CoordinatorResponse, MarkerResponse, Message, WriteTxnMarkers};
+use fencepost_spec::types::{CoordinatorEpoch, Generation, PartitionIndex, Payload};
 
 /// Translates a transaction coordinator's response. `epoch` is the responder's coordinator epoch.
 ///
@@ -18,15 +18,44 @@ pub fn coordinator_response(
     response: &c::Response,
     epoch: CoordinatorEpoch,
 ) -> Result<Message, Unmapped> {
-    let verdict = verdict(topics, token, response)?;
+    let (mut identity, mut ongoing) = (None, None);
+    let error = match response {
+        c::Response::InitProducerId(Ok(assigned)) => {
+            identity = Some(spec_identity(assigned.producer)?);
+            ongoing = assigned.ongoing.map(spec_identity).transpose()?;
+            ErrorCode::None
+        }
+        c::Response::EndTxn(Ok(producer)) => {
+            identity = producer.map(spec_identity).transpose()?;
+            ErrorCode::None
+        }
+        c::Response::AddPartitionsToTxn(Ok(outcomes)) => {
+            let [(added, error)] = outcomes.as_slice() else {
+                return Err(Unmapped::new("outcomes", outcomes));
+            };
+            if let CoordinatorToken::Leader { partition, .. } = token
+                && topics.spec_partition(added)? != partition
+            {
+                return Err(Unmapped::new("partition", added));
+            }
+            spec_error(*error)?
+        }
+        c::Response::AddOffsetsToTxn(result) => code(result)?,
+        c::Response::InitProducerId(Err(error))
+        | c::Response::EndTxn(Err(error))
+        | c::Response::AddPartitionsToTxn(Err(error)) => spec_error(*error)?,
+        c::Response::DescribeTransactions(_) | c::Response::ListTransactions(_) => {
+            return Err(Unmapped::new("answer", response));
+        }
+    };
     Ok(match token {
         CoordinatorToken::Producer(request, correlation) => {
             Message::CoordinatorResponse(CoordinatorResponse {
                 correlation,
                 request,
-                error: verdict.error,
-                identity: verdict.identity,
-                ongoing: verdict.ongoing,
+                error,
+                identity,
+                ongoing,
                 coordinator_epoch: epoch,
             })
         }
@@ -38,67 +67,10 @@ pub fn coordinator_response(
             partition,
             identity,
             sequence,
-            error: verdict.error,
+            error,
             coordinator_epoch: epoch,
         },
     })
-}
-
-struct Verdict {
-    error: ErrorCode,
-    identity: Option<Identity>,
-    ongoing: Option<Identity>,
-}
-
-impl Verdict {
-    fn of(error: ImplError) -> Result<Self, Unmapped> {
-        Ok(Self {
-            error: spec_error(error)?,
-            identity: None,
-            ongoing: None,
-        })
-    }
-}
-
-fn verdict(
-    topics: Topics,
-    token: CoordinatorToken,
-    response: &c::Response,
-) -> Result<Verdict, Unmapped> {
-    match response {
-        c::Response::InitProducerId(Ok(producer)) => Ok(Verdict {
-            error: ErrorCode::None,
-            identity: Some(spec_identity(producer.producer)?),
-            ongoing: producer.ongoing.map(spec_identity).transpose()?,
-        }),
-        c::Response::EndTxn(Ok(producer)) => Ok(Verdict {
-            error: ErrorCode::None,
-            identity: producer.map(spec_identity).transpose()?,
-            ongoing: None,
-        }),
-        c::Response::AddPartitionsToTxn(Ok(outcomes)) => match outcomes.as_slice() {
-            [(partition, error)] => {
-                if let CoordinatorToken::Leader {
-                    partition: requested,
-                    ..
-                } = token
-                    && topics.spec_partition(partition)? != requested
-                {
-                    return Err(Unmapped::new("partition", partition));
-                }
-                Verdict::of(*error)
-            }
-            _ => Err(Unmapped::new("outcomes", outcomes)),
-        },
-        c::Response::AddOffsetsToTxn(Ok(())) => Verdict::of(ImplError::None),
-        c::Response::InitProducerId(Err(error))
-        | c::Response::EndTxn(Err(error))
-        | c::Response::AddPartitionsToTxn(Err(error))
-        | c::Response::AddOffsetsToTxn(Err(error)) => Verdict::of(*error),
-        c::Response::DescribeTransactions(_) | c::Response::ListTransactions(_) => {
-            Err(Unmapped::new("answer", response))
-        }
-    }
 }
 
 fn code<T>(result: &Result<T, ImplError>) -> Result<ErrorCode, Unmapped> {
@@ -169,6 +141,18 @@ fn marker_response(
         partition,
         error,
     }))
+}
+
+/// The response that a marker gets with this error code.
+pub(crate) fn response_to_marker(marker: &WriteTxnMarkers, error: ErrorCode) -> MarkerResponse {
+    MarkerResponse {
+        broker: marker.broker,
+        coordinator_epoch: marker.coordinator_epoch,
+        transactional_id: marker.transactional_id,
+        round: marker.round,
+        partition: marker.partition,
+        error,
+    }
 }
 
 /// Translates a group coordinator's response. `generation` is the group's generation.

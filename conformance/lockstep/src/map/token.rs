@@ -74,10 +74,10 @@ impl Packer {
         Ok(())
     }
 
-    fn correlation(&mut self, it: &Correlation, attempt_bits: u32) -> Result<(), Unmapped> {
+    fn correlation(&mut self, it: &Correlation) -> Result<(), Unmapped> {
         self.put("producer", u64::from(it.producer.0), 2)?;
         self.put("request number", u64::from(it.number), 8)?;
-        self.put("attempt", u64::from(it.attempt), attempt_bits)
+        self.put("attempt", u64::from(it.attempt), 8)
     }
 
     fn batch(&mut self, identity: Identity, sequence: Sequence) -> Result<(), Unmapped> {
@@ -104,8 +104,8 @@ impl Unpacker {
         self.take(bits) as u8
     }
 
-    fn correlation(&mut self, attempt_bits: u32) -> Correlation {
-        let attempt = self.take_u8(attempt_bits);
+    fn correlation(&mut self) -> Correlation {
+        let attempt = self.take_u8(8);
         let number = self.take_u8(8);
         let producer = ProducerIndex(self.take_u8(2));
         Correlation {
@@ -143,7 +143,7 @@ impl CoordinatorToken {
             Self::Producer(kind, correlation) => {
                 let at = KINDS.iter().position(|known| *known == kind);
                 packer.put("request", at.unwrap_or(KINDS.len()) as u64, 3)?;
-                packer.correlation(&correlation, 8)?;
+                packer.correlation(&correlation)?;
                 packer.put("tag", 0, 1)?;
             }
             Self::Leader {
@@ -174,7 +174,7 @@ impl CoordinatorToken {
                 sequence,
             });
         }
-        let correlation = fields.correlation(8);
+        let correlation = fields.correlation();
         let kind = KINDS.get(fields.take(3) as usize);
         let kind = kind.ok_or_else(|| Unmapped::new("correlation", number))?;
         Ok(Self::Producer(*kind, correlation))
@@ -223,11 +223,11 @@ impl PartitionToken {
             }
             Self::TxnOffsetCommit { correlation, copy } => {
                 packer.put("copy", u64::from(copy), 8)?;
-                packer.correlation(&correlation, 8)?;
+                packer.correlation(&correlation)?;
                 2
             }
             Self::OffsetFetch(correlation) => {
-                packer.correlation(&correlation, 8)?;
+                packer.correlation(&correlation)?;
                 3
             }
         };
@@ -276,50 +276,26 @@ impl PartitionToken {
                 }
             }
             2 => {
-                let correlation = fields.correlation(8);
+                let correlation = fields.correlation();
                 Self::TxnOffsetCommit {
                     correlation,
                     copy: fields.take_u8(8),
                 }
             }
-            _three => Self::OffsetFetch(fields.correlation(8)),
+            _three => Self::OffsetFetch(fields.correlation()),
         }
     }
 
     /// The token for another copy of the same request.
     #[must_use]
-    pub fn copied(self, copy: u8) -> Self {
-        match self {
-            Self::Produce {
-                correlation,
-                identity,
-                sequence,
-                copy: _,
-            } => Self::Produce {
-                correlation,
-                identity,
-                sequence,
-                copy,
-            },
-            Self::Marker {
-                broker,
-                coordinator_epoch,
-                transactional_id,
-                round,
-                copy: _,
-            } => Self::Marker {
-                broker,
-                coordinator_epoch,
-                transactional_id,
-                round,
-                copy,
-            },
-            Self::TxnOffsetCommit {
-                correlation,
-                copy: _,
-            } => Self::TxnOffsetCommit { correlation, copy },
-            Self::OffsetFetch(correlation) => Self::OffsetFetch(correlation),
+    pub fn copied(mut self, number: u8) -> Self {
+        match &mut self {
+            Self::Produce { copy, .. }
+            | Self::Marker { copy, .. }
+            | Self::TxnOffsetCommit { copy, .. } => *copy = number,
+            Self::OffsetFetch(_) => {}
         }
+        self
     }
 }
 

@@ -19,7 +19,7 @@ pub(crate) fn normal(frame: &StepFrame<'_>, state: &Actors) -> Actors {
         **coordinator = normal_coordinator(coordinator);
     }
     for partition in &mut state.partitions {
-        let offsets = frame.scenario.offsets && partition.index.0 == frame.scenario.partitions;
+        let offsets = frame.is_offsets(partition.index);
         **partition = normal_partition(partition, offsets);
     }
     state.group = group.map(|group| normal_group(group).into());
@@ -46,21 +46,21 @@ impl Since<'_> {
     fn kept_coordinator(self, index: usize) -> bool {
         let (model_before, model_after) = self.model;
         let (before, after) = self.production;
-        Arc::ptr_eq(&before.brokers()[index], &after.brokers()[index])
+        Arc::ptr_eq(&before.brokers[index], &after.brokers[index])
             && model_before.coordinators[index] == model_after.coordinators[index]
     }
 
     fn kept_partition(self, index: usize) -> bool {
         let (model_before, model_after) = self.model;
         let (before, after) = self.production;
-        Arc::ptr_eq(&before.replicas()[index], &after.replicas()[index])
+        Arc::ptr_eq(&before.replicas[index], &after.replicas[index])
             && model_before.partitions[index] == model_after.partitions[index]
     }
 
     fn kept_offsets(self) -> bool {
         let (model_before, model_after) = self.model;
         let (before, after) = self.production;
-        let (Some(before), Some(after)) = (before.offsets(), after.offsets()) else {
+        let (Some(before), Some(after)) = (&before.offsets, &after.offsets) else {
             return false;
         };
         // The group's normal form depends on the transaction version.
@@ -79,22 +79,22 @@ fn abstract_into(
     since: Option<Since<'_>>,
 ) -> Result<bool, Difference> {
     let mut differs = false;
-    for (at, broker) in production.brokers().iter().enumerate() {
+    for (at, broker) in production.brokers.iter().enumerate() {
         if !since.is_some_and(|step| step.kept_coordinator(at)) {
             let found = broker.abstract_state(frame.scenario.ids, frame.blocking)?;
             differs |= replace(&mut state.coordinators[at], found);
         }
     }
-    for (at, replica) in production.replicas().iter().enumerate() {
+    for (at, replica) in production.replicas.iter().enumerate() {
         if !since.is_some_and(|step| step.kept_partition(at)) {
             differs |= replace(&mut state.partitions[at], replica.abstract_state()?);
         }
     }
-    for (client, producer) in production.clients().iter().zip(&mut state.producers) {
+    for (client, producer) in production.clients.iter().zip(&mut state.producers) {
         let found = client.abstracted(frame, state.version, producer)?;
         differs |= replace(producer, found);
     }
-    if let Some(offsets) = production.offsets()
+    if let Some(offsets) = &production.offsets
         && !since.is_some_and(Since::kept_offsets)
     {
         let at = usize::from(frame.scenario.partitions);
@@ -164,10 +164,10 @@ pub(crate) fn compare_actors(
             ));
         }
     }
-    for (partition, replica) in after.partitions.iter().zip(production.replicas()) {
+    for (partition, replica) in after.partitions.iter().zip(&production.replicas) {
         compare_follower(partition, replica.follower_log().map_err(rejected)?)?;
     }
-    if let Some((partition, offsets)) = after.offsets_partition().zip(production.offsets()) {
+    if let Some((partition, offsets)) = after.offsets_partition().zip(production.offsets.as_ref()) {
         compare_follower(partition, offsets.follower_log().map_err(rejected)?)?;
     }
     Ok(found)

@@ -52,14 +52,14 @@ impl Taken<'_> {
         let common = (write, sent, model.0.version);
         match write {
             Write::TransactionState { broker, .. } => {
-                let broker = &production.0.brokers()[usize::from(broker.0)];
+                let broker = &production.0.brokers[usize::from(broker.0)];
                 Fingerprint::of(&(common, &model.0.log, broker))
             }
             Write::Batch { partition, .. } | Write::Snapshot { partition } => {
                 let at = usize::from(partition.0);
                 let models = [model.0, model.1].map(|side| (&side.partitions[at], &side.group));
                 let replicas = [production.0, production.1]
-                    .map(|side| side.replicas().get(at).ok_or(side.offsets()));
+                    .map(|side| side.replicas.get(at).ok_or(&side.offsets));
                 Fingerprint::of(&(common, models, replicas))
             }
         }
@@ -204,7 +204,7 @@ fn recovered_partition(
     let mut out = Out::default();
     recovered.restart(&mut out);
     recovered.recover_state(frame.rules);
-    let is_offsets = frame.scenario.offsets && partition.0 == frame.scenario.partitions;
+    let is_offsets = frame.is_offsets(partition);
     let ctx = Context::new(frame.rules, state.version, frame.blocking);
     let mut group = None;
     if is_offsets {

@@ -31,7 +31,7 @@ pub(crate) fn compare_truncated(
     let mut recovered = model.partitions[index].clone();
     recovered.recover_state(frame.rules);
     let expected = comparable(frame, normal_partition(&recovered, false));
-    for leader in production.replicas()[index]
+    for leader in production.replicas[index]
         .truncated_leaders()
         .map_err(rejected)?
     {

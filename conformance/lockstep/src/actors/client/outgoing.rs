@@ -4,7 +4,7 @@ use super::application::input;
 use super::driver::{Early, Sent, payload};
 use super::{Running, StepContext};
 use crate::actors::Difference;
-use crate::actors::offsets::consumer::spec_member_of;
+use crate::actors::offsets::consumer::spec_member;
 use crate::map;
 use fencepost::client::{Batch, Batches, Input, ProduceBatch, Request};
 use fencepost::error_code::ErrorCode as ImplError;
@@ -91,7 +91,7 @@ impl Running {
                     correlation,
                     transactional_id,
                     identity: map::spec_identity(*producer)?,
-                    member: spec_member_of(member.generation, &member.member_id)?,
+                    member: spec_member(member.generation, &member.member_id)?,
                     offset: Payload(u8::try_from(offset).map_err(|_| unmapped())?),
                     version: map::spec_version(*version),
                     ghost: Ghost::NONE,

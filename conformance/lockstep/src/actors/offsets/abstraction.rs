@@ -4,8 +4,9 @@ use super::{Offsets, is_marker, key};
 use crate::actors::Difference;
 use crate::actors::offsets::consumer::spec_member;
 use crate::actors::offsets::membership::REQUEST;
-use crate::actors::replica::{abstract_batch, abstract_leading, abstract_leading_without_log};
+use crate::actors::replica::{abstract_batch, abstract_leading_without_log};
 use crate::map::{self, PartitionToken, Unmapped};
+use fencepost::batch::RecordBatch;
 use fencepost::group::ParkedCommit;
 use fencepost::partition::TransactionSupport;
 use fencepost::types::{Offset as ImplOffset, RequestId};
@@ -24,15 +25,12 @@ impl Offsets {
         let empty = s::Partition::new(self.index, Default::default());
         let core = self.core.partition();
         let log = core.log();
-        let is_tombstone = |batch: &fencepost::batch::RecordBatch| batch.producer().is_none();
+        let is_tombstone = |batch: &RecordBatch| batch.producer().is_none();
         let tombstones: Vec<ImplOffset> = log
             .batches_from(log.start_offset())
             .filter(|batch| is_tombstone(batch))
-            .map(fencepost::batch::RecordBatch::base_offset)
+            .map(RecordBatch::base_offset)
             .collect();
-        if tombstones.is_empty() {
-            return self.with_group_parts(abstract_leading(empty, core)?);
-        }
         let before = |offset: Offset| {
             let below = tombstones
                 .iter()
@@ -110,18 +108,14 @@ impl Offsets {
     /// # Errors
     /// [`Difference`] for a state that the model cannot represent.
     pub fn abstract_group(&self) -> Result<Group, Difference> {
-        let membership = match self.stopped {
-            Some(stopped) => stopped,
-            None => self.membership()?,
-        };
-        Ok(membership.of(self.abstract_offsets()?))
+        self.with_offsets(self.membership()?)
     }
 
-    /// The corresponding model group, with its offsets but no members.
+    /// Gives a model group the committed and pending offsets of this one.
     ///
     /// # Errors
     /// [`Difference`] for offsets that the model cannot represent.
-    pub fn abstract_offsets(&self) -> Result<Group, Difference> {
+    pub(in crate::actors) fn with_offsets(&self, mut group: Group) -> Result<Group, Difference> {
         let offsets = self.core.offsets();
         let payload = |offset: &fencepost::group::CommittedOffset| {
             u8::try_from(offset.value.offset.get())
@@ -131,7 +125,7 @@ impl Offsets {
         let staged = offsets.staged().map(|(id, _, offset)| {
             let log = self.core.partition().log();
             let batch = log.batches_from(offset.record_offset).next();
-            let producer = batch.and_then(fencepost::batch::RecordBatch::producer);
+            let producer = batch.and_then(RecordBatch::producer);
             let producer = producer.ok_or_else(|| Unmapped::new("pending offset", offset))?;
             Ok(Staged {
                 identity: Identity::new(
@@ -143,11 +137,8 @@ impl Offsets {
                 ghost: Ghost::NONE,
             })
         });
-        let mut group = Group {
-            committed: offsets.committed(&key()).map_or(Ok(Payload(0)), payload)?,
-            staged: staged.collect::<Result<_, Unmapped>>()?,
-            ..Group::default()
-        };
+        group.committed = offsets.committed(&key()).map_or(Ok(Payload(0)), payload)?;
+        group.staged = staged.collect::<Result<_, Unmapped>>()?;
         group.staged.sort_unstable();
         Ok(group)
     }
@@ -177,7 +168,7 @@ impl Offsets {
                 correlation,
                 transactional_id: map::spec_transactional_id(&commit.transactional_id)?,
                 identity: map::spec_identity(commit.producer)?,
-                member: spec_member(&commit.member)?,
+                member: spec_member(commit.member.generation, &commit.member.member_id)?,
                 offset: u8::try_from(offset.offset.get())
                     .map(Payload)
                     .map_err(|_| unmapped())?,

@@ -1,7 +1,6 @@
 //! Member IDs and instance IDs of the producers' consumers.
 
 use crate::map::Unmapped;
-use fencepost::group::MemberIdentity;
 use fencepost::types::{GenerationId, GroupInstanceId, MemberId};
 use fencepost_spec::message::GroupMember;
 use fencepost_spec::types::{Generation, ProducerIndex};
@@ -37,13 +36,8 @@ impl Consumer {
     }
 }
 
-/// Converts a member identity to the model's group member.
-pub(super) fn spec_member(member: &MemberIdentity) -> Result<Option<GroupMember>, Unmapped> {
-    spec_member_of(member.generation, &member.member_id)
-}
-
 /// Converts a generation and member ID to the model's group member.
-pub(in crate::actors) fn spec_member_of(
+pub(in crate::actors) fn spec_member(
     generation: Option<GenerationId>,
     member_id: &MemberId,
 ) -> Result<Option<GroupMember>, Unmapped> {

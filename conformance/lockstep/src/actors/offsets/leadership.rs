@@ -15,13 +15,6 @@ use fencepost_spec::message::{MarkerResponse, Message};
 use fencepost_spec::types::{List, Offset};
 
 impl Offsets {
-    pub(in crate::actors) fn with_follower(self, has_follower: bool) -> Self {
-        Self {
-            follower: has_follower.then(|| Box::new(Partition::new(self.config))),
-            ..self
-        }
-    }
-
     /// Recovers the offsets partition from this disk, ready to serve.
     pub(in crate::actors) fn recovered(&self, disk: &Disk) -> Result<Self, Difference> {
         let (recovered, _) = disk.recover(self.config)?;
@@ -52,7 +45,7 @@ impl Offsets {
         if let Some(follower) = &mut self.follower {
             follower.handle(partition::Event::Truncate { to }, now());
         }
-        let effects = self.step_core(Event::Truncate { to }, now());
+        let effects = self.core.handle(Event::Truncate { to }, now());
         self.effects(effects, out)
     }
 
@@ -64,9 +57,11 @@ impl Offsets {
     }
 
     fn resign(&mut self, out: &mut Outbox) -> Result<(), Difference> {
-        self.stopped = Some(self.membership()?);
+        self.stopped = Some(self.running_membership()?);
         let leader_epoch = LeaderEpoch::new(LEADERSHIP.get() + 1);
-        let effects = self.step_core(Event::BecomeFollower { leader_epoch }, now());
+        let effects = self
+            .core
+            .handle(Event::BecomeFollower { leader_epoch }, now());
         self.effects(effects, out)
     }
 
@@ -92,7 +87,9 @@ impl Offsets {
         let stopped = self.stopped.take().ok_or_else(missing)?;
         self.core = serving(partition);
         match stopped.state {
-            GroupState::PreparingRebalance if !stopped.has_owner() => self.expire_member(),
+            GroupState::PreparingRebalance if !stopped.members.contains(stopped.member) => {
+                self.expire_member()
+            }
             GroupState::PreparingRebalance => self.prepare_rebalance(),
             GroupState::Stable => Ok(()),
         }

@@ -52,58 +52,10 @@ const LONG_SESSION_MS: i32 = 1_800_000;
 /// The number of the `group.instance.id` in each producer's offset commits, under static membership.
 pub(in crate::actors) type Instances = [Option<u8>; PRODUCERS.len()];
 
-/// The group's members and the input partition's owner, as the model represents them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(in crate::actors) struct Membership {
-    pub(in crate::actors) state: GroupState,
-    pub(in crate::actors) generation: Generation,
-    pub(in crate::actors) owner: ProducerIndex,
-    members: MemberSet,
-    replaced: MemberSet,
-}
-
-impl Membership {
-    /// The model's initial membership, used until a member has joined.
-    fn of_nobody() -> Self {
-        let Group {
-            state,
-            generation,
-            member,
-            members,
-            replaced,
-            ..
-        } = Group::default();
-        Self {
-            state,
-            generation,
-            owner: member,
-            members,
-            replaced,
-        }
-    }
-
-    /// Whether the input partition's last owner is still a member.
-    pub(super) fn has_owner(self) -> bool {
-        self.members.contains(self.owner)
-    }
-
-    /// Applies this membership to `group`.
-    pub(in crate::actors) fn of(self, group: Group) -> Group {
-        Group {
-            state: self.state,
-            generation: self.generation,
-            member: self.owner,
-            members: self.members,
-            replaced: self.replaced,
-            ..group
-        }
-    }
-}
-
 impl Offsets {
     /// Brings the group to its first generation, in which the first producer owns the input partition. Under static membership
     /// each producer has its own instance ID.
-    pub(in crate::actors) fn with_members(mut self, are_static: bool) -> Result<Self, Difference> {
+    pub(in crate::actors) fn add_members(&mut self, are_static: bool) -> Result<(), Difference> {
         if are_static {
             self.instances = PRODUCERS.map(|producer| Some(producer.0));
         }
@@ -112,9 +64,8 @@ impl Offsets {
         self.join_helper(LAST_MEMBER, false)?;
         self.join(self.committer(first), false)?;
         // Twice the initial delay, because it is extended when more members join.
-        self.tick_after(2 * INITIAL_REBALANCE_DELAY_MS)?;
-        self.sync(first)?;
-        Ok(self)
+        self.member_step(Event::Tick, 2 * INITIAL_REBALANCE_DELAY_MS)?;
+        self.sync(first)
     }
 
     /// The member identity in an offset commit. It is anonymous in the old form of the request.
@@ -225,7 +176,7 @@ impl Offsets {
         let later = SESSION_MS.into();
         let ends_fencing = !self.is_fenced(self.owner);
         self.heartbeats(Some(self.owner), later)?;
-        self.tick_after(later)?;
+        self.member_step(Event::Tick, later)?;
         for producer in PRODUCERS.into_iter().filter(|_| ends_fencing) {
             if let Some(consumer) = self.consumers_of(producer).first() {
                 self.instances[usize::from(producer.0)] = consumer.instance;
@@ -338,37 +289,32 @@ impl Offsets {
             .map(|(id, member)| (id.clone(), member.instance_id.clone()))
             .collect();
         members.sort_by_key(|(member, _)| Some(member) != leader.as_ref());
-        for (member_id_of, instance_id) in members {
-            let assignments = Vec::from_iter(
-                owner
-                    .clone()
-                    .map(|member| (member, Bytes::from_static(INPUT))),
-            );
+        for (member_id, instance_id) in members {
+            let mut assignments = Vec::new();
+            if Some(&member_id) == leader.as_ref() {
+                assignments.extend(
+                    owner
+                        .clone()
+                        .map(|owner| (owner, Bytes::from_static(INPUT))),
+                );
+            }
             let sync = Event::SyncGroup(SyncGroup {
                 request: REQUEST,
                 group: GroupId::new(GROUP),
+                member_id,
                 instance_id,
                 generation,
-                assignments: if Some(&member_id_of) == leader.as_ref() {
-                    assignments
-                } else {
-                    Vec::new()
-                },
-                member_id: member_id_of,
+                assignments,
             });
             self.member_step(sync, 0)?;
         }
         Ok(())
     }
 
-    fn tick_after(&mut self, millis: i64) -> Result<(), Difference> {
-        self.member_step(Event::Tick, millis)
-    }
-
     /// Sends a member's request `later_ms` after the harness's usual time. Only the harness receives the response.
     fn member_step(&mut self, input: Event, later_ms: i64) -> Result<(), Difference> {
         let now: Timestamp = super::now().plus_millis(later_ms);
-        let mut effects = self.step_core(input, now);
+        let mut effects = self.core.handle(input, now);
         effects.extend(self.replicate_core());
         for effect in effects {
             match effect {
@@ -380,11 +326,19 @@ impl Offsets {
         Ok(())
     }
 
+    /// The model's group without its offsets. While the broker is down, this is the membership with which it stopped.
+    pub(super) fn membership(&self) -> Result<Group, Difference> {
+        match &self.stopped {
+            Some(stopped) => Ok(stopped.clone()),
+            None => self.running_membership(),
+        }
+    }
+
     /// The group's state, generation, input owner and members as the model represents them. If no member has joined, this is
     /// the model's initial membership.
-    pub(in crate::actors) fn membership(&self) -> Result<Membership, Difference> {
+    pub(super) fn running_membership(&self) -> Result<Group, Difference> {
         let Some(group) = self.group() else {
-            return Ok(Membership::of_nobody());
+            return Ok(Group::default());
         };
         let state = match group.phase() {
             GroupPhase::Stable => GroupState::Stable,
@@ -403,17 +357,18 @@ impl Offsets {
             let found = PRODUCERS.into_iter().filter(|producer| is(*producer));
             found.fold(none, MemberSet::with)
         };
-        Ok(Membership {
+        Ok(Group {
             state,
             generation,
             // The model keeps a departed member as the last owner.
-            owner: owner(group)?.unwrap_or(self.owner),
+            member: owner(group)?.unwrap_or(self.owner),
             members: all(&|producer| {
                 consumers
                     .iter()
                     .any(|consumer| consumer.producer == producer)
             }),
             replaced: all(&|producer| self.is_fenced(producer)),
+            ..Group::default()
         })
     }
 }

@@ -19,14 +19,13 @@ use fencepost::group::{
 use fencepost::partition::{Partition, PartitionConfig};
 use fencepost::protocol_fixes::ProtocolFixes;
 use fencepost::records::offset_commit::OffsetCommitKey;
-use fencepost::types::{
-    GroupId, LeaderEpoch, Offset as ImplOffset, Offset, RequestId, TopicPartition,
-};
-use fencepost_spec::actors::group::GroupState;
+use fencepost::types::{GroupId, LeaderEpoch, Offset, RequestId, Timestamp, TopicPartition};
+use fencepost_spec::actors::group::{Group, GroupState};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::*;
+use fencepost_spec::scenario::Scenario;
 use fencepost_spec::types::*;
-use membership::{INITIAL_REBALANCE_DELAY_MS, Instances, Membership, REQUEST};
+use membership::{INITIAL_REBALANCE_DELAY_MS, Instances, REQUEST};
 use timeline::Timeline;
 
 /// The offsets partition and its group.
@@ -46,7 +45,7 @@ pub struct Offsets {
     /// The member that was last assigned the input partition.
     pub(super) owner: ProducerIndex,
     /// The membership at the time the broker stopped, kept until it has reloaded its log.
-    stopped: Option<Membership>,
+    stopped: Option<Group>,
     /// A replica that fetches at its own pace.
     follower: Option<Box<Partition>>,
     /// Whether the follower has been elected, and the model's partition has yet to recover.
@@ -59,30 +58,26 @@ const LEADERSHIP: LeaderEpoch = LeaderEpoch::new(0);
 
 impl Offsets {
     /// Creates an empty offsets partition that is ready to serve.
-    pub fn new(index: PartitionIndex, verification: bool) -> Self {
+    pub(super) fn new(scenario: &Scenario) -> Self {
         let config = PartitionConfig {
-            verification,
+            verification: scenario.verification,
             // The tick that expires offsets must not expire producers too.
             producer_id_expiration_ms: i64::MAX,
         };
         Self {
-            index,
+            index: PartitionIndex(scenario.partitions),
             config,
             core: serving(Partition::new(config)),
-            lags: false,
+            lags: scenario.pace.replica_behind,
             held: Vec::new(),
             acknowledged: Vec::new(),
             instances: Instances::default(),
             owner: ProducerIndex(0),
             stopped: None,
-            follower: None,
+            follower: scenario.follower.then(|| Box::new(Partition::new(config))),
             is_promoted: false,
             timeline: None,
         }
-    }
-
-    pub(super) fn lagging(self, lags: bool) -> Self {
-        Self { lags, ..self }
     }
 
     pub(super) fn lacks(&self, fixes: ProtocolFixes) -> bool {
@@ -104,14 +99,14 @@ impl Offsets {
     }
 
     /// The time of a transaction's request. The members' requests keep the fixed time, which no session outlasts.
-    fn now(&self) -> fencepost::types::Timestamp {
+    fn now(&self) -> Timestamp {
         self.timeline
             .as_ref()
             .map_or(now(), |timeline| timeline.clock.now())
     }
 
     /// When the committed offset is due to expire.
-    fn offset_deadline(&self) -> fencepost::types::Timestamp {
+    fn offset_deadline(&self) -> Timestamp {
         let committed = self.core.offsets().committed(&key());
         let known = self.timeline.as_ref().zip(committed);
         let time = known.and_then(|(timeline, it)| timeline.commit_time(it));
@@ -130,13 +125,9 @@ impl Offsets {
         request: &TxnOffsetCommit,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
-        let token = PartitionToken::TxnOffsetCommit {
-            correlation: request.correlation,
-            copy: 0,
-        };
-        let copy = self.free_copy(token)?;
         let member = self.member_identity(request.member);
-        let commit = map::txn_offset_commit(request, member, copy)?;
+        let mut commit = map::txn_offset_commit(request, member)?;
+        commit.request = self.free_copy(commit.request)?;
         self.step(Event::TxnOffsetCommit(commit), out)
     }
 
@@ -158,7 +149,7 @@ impl Offsets {
         }
         // The model responds at once, and production once its log is replicated.
         let mut ahead = self.clone();
-        let mut effects = ahead.step_core(Event::OffsetFetch(fetch), now());
+        let mut effects = ahead.core.handle(Event::OffsetFetch(fetch), now());
         effects.extend(ahead.replicate_up_to(self.partition().log().end_offset()));
         effects
             .retain(|effect| matches!(effect, Output::Reply { request: to, .. } if *to == request));
@@ -171,9 +162,8 @@ impl Offsets {
         marker: &WriteTxnMarkers,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
-        let token = PartitionToken::unpack(map::write_txn_marker(marker, 0)?.request);
-        let copy = self.free_copy(token)?;
-        let marker = map::write_txn_marker(marker, copy)?;
+        let mut marker = map::write_txn_marker(marker)?;
+        marker.request = self.free_copy(marker.request)?;
         self.step(Event::WriteTxnMarker(marker), out)
     }
 
@@ -202,7 +192,7 @@ impl Offsets {
     pub(super) fn verified(
         &mut self,
         commit: (Identity, Sequence),
-        response: Result<(), ImplError>,
+        answer: Result<(), ImplError>,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
         let parked = self
@@ -212,19 +202,13 @@ impl Offsets {
         let Some(request) = parked_copy(parked, commit)? else {
             return Ok(());
         };
-        self.step(
-            Event::CoordinatorAnswered {
-                request,
-                answer: response,
-            },
-            out,
-        )
+        self.step(Event::CoordinatorAnswered { request, answer }, out)
     }
 
     /// Expires the committed offsets by advancing past their retention, while the members keep their sessions. Those
     /// of a rebalancing group never expire, and are deleted instead.
     pub(super) fn expire(&mut self, out: &mut Outbox) -> Result<(), Difference> {
-        if self.membership()?.state != GroupState::Stable {
+        if self.running_membership()?.state != GroupState::Stable {
             let delete = Event::DeleteOffsets {
                 request: REQUEST,
                 group: GroupId::new(GROUP),
@@ -261,15 +245,6 @@ impl Offsets {
         self.replicate(out)
     }
 
-    /// Steps the state machine and returns its effects.
-    pub(super) fn step_core(
-        &mut self,
-        input: Event,
-        now: fencepost::types::Timestamp,
-    ) -> Vec<Output> {
-        self.core.handle(input, now)
-    }
-
     /// Replicates the log, up to the first record that the model replicates in a step of its own.
     pub(super) fn replicate_core(&mut self) -> Vec<Output> {
         let log = self.partition().log();
@@ -281,7 +256,7 @@ impl Offsets {
     }
 
     fn replicate_up_to(&mut self, up_to: Offset) -> Vec<Output> {
-        self.step_core(Event::Replicated { up_to }, now())
+        self.core.handle(Event::Replicated { up_to }, now())
     }
 
     /// The group, if any member has joined it.
@@ -347,10 +322,7 @@ impl Offsets {
         response: &Answer,
     ) -> Result<Message, Difference> {
         let token = PartitionToken::unpack(request);
-        let generation = match self.stopped {
-            Some(stopped) => stopped.generation,
-            None => self.membership()?.generation,
-        };
+        let generation = self.membership()?.generation;
         Ok(group_response(
             self.index,
             &key(),
@@ -360,10 +332,10 @@ impl Offsets {
         )?)
     }
 
-    fn free_copy(&self, token: PartitionToken) -> Result<u8, Difference> {
+    fn free_copy(&self, request: RequestId) -> Result<RequestId, Difference> {
         let parked = self.core.parked().map(|(request, _)| request);
         let waiting = self.core.pending_responses().map(|(_, request, _)| request);
-        free_copy(token, parked.chain(waiting))
+        free_copy(request, parked.chain(waiting))
     }
 
     /// Whether production has applied a marker that the model has not applied yet.
@@ -372,7 +344,7 @@ impl Offsets {
     }
 
     /// The responses that await replication, each with its offset. The model has only the requests of classic groups.
-    fn pending_responses(&self) -> impl Iterator<Item = (ImplOffset, RequestId, &Answer)> {
+    fn pending_responses(&self) -> impl Iterator<Item = (Offset, RequestId, &Answer)> {
         self.core
             .pending_responses()
             .filter_map(|(reached, request, response)| match response {
@@ -412,7 +384,7 @@ fn key() -> OffsetCommitKey {
     }
 }
 
-pub(super) fn now() -> fencepost::types::Timestamp {
+pub(super) fn now() -> Timestamp {
     Clock::default().late()
 }
 
@@ -424,23 +396,5 @@ fn is_marker(request: RequestId) -> bool {
 }
 
 fn is_acknowledgement(response: &Message) -> bool {
-    match response {
-        Message::WriteTxnMarkersResponse(m) => m.error == ErrorCode::None,
-        Message::InitProducerId(_)
-        | Message::AddPartitionsToTxn(_)
-        | Message::AddOffsetsToTxn(_)
-        | Message::EndTxn(_)
-        | Message::Produce(_)
-        | Message::TxnOffsetCommit(_)
-        | Message::OffsetFetch(_)
-        | Message::VerifyPartition(_)
-        | Message::WriteTxnMarkers(_)
-        | Message::AppendTxnRecord(_)
-        | Message::CoordinatorResponse(_)
-        | Message::ProduceResponse { .. }
-        | Message::TxnOffsetCommitResponse { .. }
-        | Message::OffsetFetchResponse { .. }
-        | Message::VerifyResponse { .. }
-        | Message::AppendTxnRecordResponse(_) => false,
-    }
+    matches!(response, Message::WriteTxnMarkersResponse(m) if m.error == ErrorCode::None)
 }

@@ -16,14 +16,14 @@ impl Production {
         partition: PartitionIndex,
         forged: Option<&WriteTxnMarkers>,
     ) -> Result<Option<bool>, Difference> {
-        let Some(replica) = self.replicas().get(usize::from(partition.0)) else {
+        let Some(replica) = self.replicas.get(usize::from(partition.0)) else {
             return Ok(None);
         };
         let Ok(leader) = replica.core() else {
             return Ok(None);
         };
         let marker = match forged {
-            Some(forged) => map::write_txn_marker(forged, 0)?,
+            Some(forged) => map::write_txn_marker(forged)?,
             None => match replica.operator_marker()? {
                 Some(marker) => marker,
                 None => return Ok(None),
@@ -32,7 +32,7 @@ impl Production {
         let producer = leader.producers().get(marker.producer_id);
         let mut decision = decide(&marker, producer, None);
         if let Decision::AskCoordinator(asked_about) = decision {
-            let broker = &self.brokers()[usize::from(coordinator.0)];
+            let broker = &self.brokers[usize::from(coordinator.0)];
             let at = broker.topics.partition(partition);
             let status = broker
                 .core

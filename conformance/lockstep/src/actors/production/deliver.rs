@@ -1,11 +1,12 @@
 //! Delivers a message to the state machine that it is addressed to.
 
-use super::pre_state::{awaiting, is_current, stored};
+use super::pre_state::{awaiting, stored};
 use super::{Production, StepFrame, StepOutput};
 use crate::actors::{ClientInput, ClientOutput, Difference, Outbox};
-use crate::map::{Clock, impl_error};
+use crate::map::{Clock, impl_error, marker_outcome, response_to_marker};
 use fencepost::coordinator::MarkerOutcome;
 use fencepost::error_code::ErrorCode as ImplError;
+use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::*;
 use fencepost_spec::types::*;
 use std::sync::Arc;
@@ -16,8 +17,8 @@ impl Production {
         frame: &StepFrame<'_>,
         message: &Message,
         broker: Option<BrokerId>,
-        mut out: Outbox,
     ) -> Result<StepOutput, Difference> {
+        let mut out = Outbox::default();
         match message {
             Message::InitProducerId(m) => {
                 let stored = stored(frame.before, broker, m.transactional_id);
@@ -38,8 +39,9 @@ impl Production {
             Message::WriteTxnMarkersResponse(m) => {
                 let broker = self.broker(m.broker)?;
                 // The marker sender correlates responses with its requests.
-                if is_current(frame.before, m) {
-                    broker.marker_answered(m, &mut out)?;
+                if awaiting(frame.before, m).is_some() {
+                    let outcome = marker_outcome(m.error)?;
+                    broker.marker_outcome(m.transactional_id, m.partition, outcome, &mut out)?;
                 }
             }
             Message::AppendTxnRecordResponse(m) => {
@@ -49,15 +51,13 @@ impl Production {
             Message::Produce(m) => {
                 self.replica(m.partition)?.produce(frame, m, &mut out)?;
             }
-            Message::WriteTxnMarkers(m) => match self.offsets.as_mut() {
-                Some(offsets) if m.partition.0 == frame.scenario.partitions => {
-                    Arc::make_mut(offsets).write_txn_marker(m, &mut out)?;
-                }
-                Some(_) | None => {
-                    self.replica(m.partition)?
-                        .write_txn_marker(frame, m, &mut out)?;
-                }
-            },
+            Message::WriteTxnMarkers(m) if frame.is_offsets(m.partition) => {
+                self.offsets_mut()?.write_txn_marker(m, &mut out)?;
+            }
+            Message::WriteTxnMarkers(m) => {
+                self.replica(m.partition)?
+                    .write_txn_marker(frame, m, &mut out)?;
+            }
             Message::VerifyResponse { error, .. } => {
                 let response = match impl_error(*error)? {
                     ImplError::None => Ok(()),
@@ -127,59 +127,31 @@ impl Production {
         else {
             return Err(Difference::Missing("verdict".to_owned()));
         };
-        match self.offsets.as_mut() {
-            Some(offsets) if partition.0 == frame.scenario.partitions => {
-                Arc::make_mut(offsets).verified((identity, sequence), response, out)
-            }
-            Some(_) | None => {
-                self.replica(partition)?
-                    .verified(frame, (identity, sequence), response, out)
-            }
+        let batch = (identity, sequence);
+        match frame.is_offsets(partition) {
+            true => self.offsets_mut()?.verified(batch, response, out),
+            false => self
+                .replica(partition)?
+                .verified(frame, batch, response, out),
         }
     }
 
-    pub(super) fn no_leader(
+    /// Reports a marker that gets no response, if it belongs to the current completion. A lost one must also still be awaited.
+    pub(super) fn marker_failed(
         &mut self,
         frame: &StepFrame<'_>,
         marker: &WriteTxnMarkers,
+        outcome: MarkerOutcome,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
         let broker = self.broker(marker.broker)?;
-        if !is_current(frame.before, &response_to(marker)) {
+        let Some(awaited) = awaiting(frame.before, &response_to_marker(marker, ErrorCode::None))
+        else {
+            return Ok(());
+        };
+        if outcome == MarkerOutcome::Disconnected && !awaited.contains(marker.partition) {
             return Ok(());
         }
-        let id = marker.transactional_id;
-        let partition = marker.partition;
-        broker.marker_outcome(id, partition, MarkerOutcome::LeaderNotAvailable, out)
-    }
-
-    pub(super) fn marker_lost(
-        &mut self,
-        frame: &StepFrame<'_>,
-        marker: &WriteTxnMarkers,
-        out: &mut Outbox,
-    ) -> Result<(), Difference> {
-        let broker = self.broker(marker.broker)?;
-        let response = response_to(marker);
-        let awaited = awaiting(frame.before, &response)
-            .is_some_and(|partitions| partitions.contains(response.partition));
-        if !awaited {
-            return Ok(());
-        }
-        let lost = MarkerOutcome::Disconnected;
-        let id = marker.transactional_id;
-        let partition = marker.partition;
-        broker.marker_outcome(id, partition, lost, out)
-    }
-}
-
-fn response_to(marker: &WriteTxnMarkers) -> MarkerResponse {
-    MarkerResponse {
-        broker: marker.broker,
-        coordinator_epoch: marker.coordinator_epoch,
-        transactional_id: marker.transactional_id,
-        round: marker.round,
-        partition: marker.partition,
-        error: fencepost_spec::error_code::ErrorCode::None,
+        broker.marker_outcome(marker.transactional_id, marker.partition, outcome, out)
     }
 }

@@ -1,9 +1,10 @@
 //! Dispatches a model action to the state machine that it concerns.
 
-use super::pre_state::{is_offsets, partition, round};
+use super::pre_state::{partition, round};
 use super::{Production, StepFrame, StepOutput};
 use crate::actors::{ClientInput, Difference, Offsets, Outbox, limits};
 use crate::map;
+use fencepost::coordinator::MarkerOutcome::{Disconnected, LeaderNotAvailable};
 use fencepost::error_code::ErrorCode as ImplError;
 use fencepost_spec::system::Action;
 use fencepost_spec::types::*;
@@ -24,20 +25,22 @@ impl Production {
         }
         let mut out = Outbox::default();
         match *action {
-            Action::Deliver { message, broker } => {
-                return self.deliver(frame, &message, broker, out);
+            Action::Deliver { message, broker } | Action::ArbitraryRequest { message, broker } => {
+                return self.deliver(frame, &message, broker);
             }
             Action::FailVerification(message) => {
                 let lost = Err(ImplError::NetworkException);
                 self.verified(frame, &message, lost, &mut out)?;
             }
-            Action::LoseMarker(marker) => self.marker_lost(frame, &marker, &mut out)?,
+            Action::LoseMarker(marker) => {
+                self.marker_failed(frame, &marker, Disconnected, &mut out)?
+            }
             Action::LoseMarkerResponse(marker) => {
                 let replica = self.replica(marker.partition)?;
                 replica.write_txn_marker(frame, &marker, &mut out)?;
                 replica.disconnect(&marker)?;
                 out.messages.clear();
-                self.marker_lost(frame, &marker, &mut out)?;
+                self.marker_failed(frame, &marker, Disconnected, &mut out)?;
             }
             Action::SendMarker(b, id, p) => {
                 let round = round(frame.before, b, id);
@@ -61,7 +64,7 @@ impl Production {
                 let leads = frame.before.log.epoch;
                 let broker = self.broker(b)?;
                 broker.resign(leads, frame.blocking, &mut out)?;
-                broker.crash(frame.before.version, frame.rules.two_phase)?;
+                broker.crash(frame)?;
             }
             Action::StepClockBack(b) => self.broker(b)?.step_clock_back(),
             Action::Upgrade => {
@@ -73,17 +76,17 @@ impl Production {
                     Arc::make_mut(client).upgraded(workload, TransactionVersion::Tv2)?;
                 }
             }
-            Action::Replicate(p) if is_offsets(frame, p) => {
+            Action::Replicate(p) if frame.is_offsets(p) => {
                 self.offsets_mut()?.replicate_one(&mut out)?;
             }
             Action::Replicate(p) => self.replica(p)?.replicate(&mut out)?,
             Action::FailOver(p) => self.replica(p)?.fail_over(&mut out)?,
-            Action::Restart(p) if is_offsets(frame, p) => self.offsets_mut()?.stop(&mut out)?,
-            Action::Recover(p) if is_offsets(frame, p) => self.offsets_mut()?.recover()?,
+            Action::Restart(p) if frame.is_offsets(p) => self.offsets_mut()?.stop(&mut out)?,
+            Action::Recover(p) if frame.is_offsets(p) => self.offsets_mut()?.recover()?,
             Action::Restart(p) => self.replica(p)?.restart(&mut out)?,
             Action::Recover(p) => self.replica(p)?.recover()?,
             Action::TakeSnapshot(p) => self.replica(p)?.take_snapshot(&mut out)?,
-            Action::Evict(p, id) if is_offsets(frame, p) => self.offsets_mut()?.evict(id),
+            Action::Evict(p, id) if frame.is_offsets(p) => self.offsets_mut()?.evict(id),
             Action::Evict(p, id) => self.replica(p)?.expire(id, &mut out)?,
             Action::DeleteTopic(p) => self.replica(p)?.delete(&mut out)?,
             Action::Materialise => self.offsets_mut()?.materialise(&mut out)?,
@@ -93,15 +96,14 @@ impl Production {
                 let (closed, retain_from) = (map::offset(pass.end), map::offset(pass.retain_from));
                 self.replica(p)?.clean(Some(closed), retain_from)?;
             }
-            Action::FollowerFetch(p) if is_offsets(frame, p) => self.offsets_mut()?.follow()?,
-            Action::Promote(p) if is_offsets(frame, p) => self.offsets_mut()?.promote(&mut out)?,
+            Action::FollowerFetch(p) if frame.is_offsets(p) => self.offsets_mut()?.follow()?,
+            Action::Promote(p) if frame.is_offsets(p) => self.offsets_mut()?.promote(&mut out)?,
             Action::FollowerFetch(p) => self.replica(p)?.follow(partition(frame.before, p))?,
             Action::Promote(p) => self.replica(p)?.promote(&mut out)?,
             Action::OperatorMarker(p) => self.replica(p)?.abort_as_operator(frame, &mut out)?,
-            Action::ArbitraryRequest { message, broker } => {
-                return self.deliver(frame, &message, broker, out);
+            Action::FindNoLeader(marker) => {
+                self.marker_failed(frame, &marker, LeaderNotAvailable, &mut out)?
             }
-            Action::FindNoLeader(marker) => self.no_leader(frame, &marker, &mut out)?,
             Action::SkipTest(_) | Action::Varied(_) | Action::Resume(..) => {
                 return Err(Difference::Missing("such step".to_owned()));
             }

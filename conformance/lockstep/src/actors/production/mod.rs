@@ -10,7 +10,6 @@ mod recovery;
 
 pub(crate) use machines::Machine;
 
-use super::replica::seed_batch;
 use super::{Broker, Client, ClientOutput, Difference, Offsets, Outbox, Replica, StepFrame};
 pub use crate::deviations::Excluded;
 use crate::map::Topics;
@@ -40,10 +39,10 @@ pub enum StepOutput {
 /// All production state machines of a scenario. Cheap to clone: a step copies only those that it touches.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Production {
-    brokers: Vec<Arc<Broker>>,
-    replicas: Vec<Arc<Replica>>,
-    offsets: Option<Arc<Offsets>>,
-    clients: Vec<Arc<Client>>,
+    pub(crate) brokers: Vec<Arc<Broker>>,
+    pub(crate) replicas: Vec<Arc<Replica>>,
+    pub(crate) offsets: Option<Arc<Offsets>>,
+    pub(crate) clients: Vec<Arc<Client>>,
     fixes: ProtocolFixes,
 }
 
@@ -72,33 +71,19 @@ impl Production {
             }
             Ok(Arc::new(broker))
         });
-        let replicas = initial
+        let partitions = initial
             .partitions
             .iter()
             .take(usize::from(scenario.partitions));
-        let replicas = replicas.map(|partition| {
-            let batches = partition
-                .log
-                .iter()
-                .map(seed_batch)
-                .collect::<Result<Vec<_>, _>>()?;
-            let replica = Replica::seeded(partition.index, scenario.verification, batches)?;
-            Ok(Arc::new(replica.with_follower(scenario.follower)))
-        });
-        let offsets = if scenario.offsets {
-            let index = PartitionIndex(scenario.partitions);
-            let offsets = Offsets::new(index, scenario.verification)
-                .lagging(scenario.pace.replica_behind)
-                .with_follower(scenario.follower);
-            Some(Arc::new(if names_generations(scenario) {
-                let are_static = scenario.budgets.left(Fault::StaticReplacement) > 0;
-                offsets.with_members(are_static)?
-            } else {
-                offsets
-            }))
-        } else {
-            None
-        };
+        let replicas = partitions.map(|partition| Replica::new(scenario, partition).map(Arc::new));
+        let mut offsets = None;
+        if scenario.offsets {
+            let mut group = Offsets::new(scenario);
+            if names_generations(scenario) {
+                group.add_members(scenario.budgets.left(Fault::StaticReplacement) > 0)?;
+            }
+            offsets = Some(Arc::new(group));
+        }
         let mut clients = Vec::new();
         if has_own_clients(scenario, rules) {
             for producer in &initial.producers {
@@ -165,26 +150,6 @@ impl Production {
             before.offsets.as_slice(),
             Offsets::tick,
         );
-    }
-
-    /// The clients.
-    pub fn clients(&self) -> &[Arc<Client>] {
-        &self.clients
-    }
-
-    /// The brokers.
-    pub fn brokers(&self) -> &[Arc<Broker>] {
-        &self.brokers
-    }
-
-    /// The data partitions.
-    pub fn replicas(&self) -> &[Arc<Replica>] {
-        &self.replicas
-    }
-
-    /// The offsets partition.
-    pub fn offsets(&self) -> Option<&Arc<Offsets>> {
-        self.offsets.as_ref()
     }
 
     /// The fingerprint of each state machine. `known` has those of `parent`, or is empty; shared ones are not hashed again.

@@ -1,15 +1,10 @@
 //! Queries on the model's state before a step, limited to what a state machine's driver would know.
 
-use super::StepFrame;
 use fencepost_spec::actors::coordinator::{Stage, TransactionMetadata};
 use fencepost_spec::actors::partition::Partition;
 use fencepost_spec::message::*;
 use fencepost_spec::system::Actors;
 use fencepost_spec::types::*;
-
-pub(super) fn is_offsets(frame: &StepFrame<'_>, partition: PartitionIndex) -> bool {
-    frame.scenario.offsets && partition.0 == frame.scenario.partitions
-}
 
 /// A partition before the step.
 pub(super) fn partition(before: &Actors, index: PartitionIndex) -> &Partition {
@@ -29,11 +24,6 @@ pub(super) fn stored(
 /// The completion round that a marker sent now belongs to, which the marker sender tracks.
 pub(super) fn round(before: &Actors, broker: BrokerId, id: TransactionalId) -> u8 {
     before.coordinators[usize::from(broker.0)].slots[usize::from(id.0)].round
-}
-
-/// Whether a marker response belongs to the coordinator's current completion.
-pub(super) fn is_current(before: &Actors, response: &MarkerResponse) -> bool {
-    awaiting(before, response).is_some()
 }
 
 /// The partitions whose markers are outstanding, if the response belongs to the coordinator's current completion.

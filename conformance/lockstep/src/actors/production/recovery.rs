@@ -6,6 +6,7 @@ use crate::actors::{Difference, Moment, RecoveredPartition, StepFrame, Write};
 use fencepost::batch::RecordBatch;
 use fencepost::coordinator::LogRecord;
 use fencepost_spec::actors::coordinator::Coordinator;
+use fencepost_spec::actors::group::Group;
 use fencepost_spec::types::*;
 
 impl Production {
@@ -20,14 +21,12 @@ impl Production {
         epoch: CoordinatorEpoch,
         moment: Moment,
     ) -> Result<Vec<Coordinator>, Difference> {
-        let broker = &self.brokers()[usize::from(id.0)];
+        let broker = &self.brokers[usize::from(id.0)];
         let (image, written) = broker.disk(&frame.before.log, record)?;
         let cuts = moment.cuts(&written).into_iter();
         let recovered = cuts.map(|cut| {
             let log = [&image[..], &cut[..]].concat();
-            let version = frame.before.version;
-            let two_phase = frame.rules.two_phase;
-            let broker = broker.recovered(version, two_phase, epoch, log.into())?;
+            let broker = broker.recovered(frame, epoch, log.into())?;
             broker.abstract_state(frame.scenario.ids, frame.blocking)
         });
         recovered.collect()
@@ -53,19 +52,18 @@ impl Production {
             Moment::Before | Moment::Torn => self,
             Moment::After => after,
         };
-        let (Some(replica), Some(old)) = (after.replicas().get(at), known.replicas().get(at))
-        else {
+        let (Some(replica), Some(old)) = (after.replicas.get(at), known.replicas.get(at)) else {
             return offsets_after_crash((after, known), batch, moment);
         };
         let end = batch.map_or(replica.core()?.log().end_offset(), RecordBatch::base_offset);
         let mut disk = Disk::below(
             end,
-            (replica.evicted(), replica.core()?),
-            self.replicas()[at].snapshot(),
+            (&replica.evicted, replica.core()?),
+            self.replicas[at].snapshot.as_ref(),
         );
         disk.high_watermark = old.core()?.high_watermark();
-        disk.aborted = self.replicas()[at].core()?.aborted().to_bytes();
-        let written = match (batch, replica.snapshot()) {
+        disk.aborted = self.replicas[at].core()?.aborted().to_bytes();
+        let written = match (batch, &replica.snapshot) {
             (Some(batch), _) => batch.bytes().clone(),
             (None, Some(snapshot)) => snapshot.to_bytes(),
             (None, None) => return Err(Difference::Missing("snapshot".to_owned())),
@@ -93,9 +91,7 @@ fn offsets_after_crash(
     moment: Moment,
 ) -> Result<Vec<RecoveredPartition>, Difference> {
     let missing = || Difference::Missing("batch of the offsets partition".to_owned());
-    let offsets = after.offsets();
-    let known = known.offsets();
-    let (Some(offsets), Some(known), Some(batch)) = (offsets, known, batch) else {
+    let (Some(offsets), Some(known), Some(batch)) = (&after.offsets, &known.offsets, batch) else {
         return Err(missing());
     };
     let mut disk = Disk::below(batch.base_offset(), (&[], offsets.partition()), None);
@@ -107,7 +103,7 @@ fn offsets_after_crash(
         let offsets = offsets.recovered(&disk)?;
         Ok(RecoveredPartition {
             partition: offsets.abstract_partition()?,
-            offsets: Some(offsets.abstract_offsets()?),
+            offsets: Some(offsets.with_offsets(Group::default())?),
         })
     });
     recovered.collect()

@@ -1,7 +1,7 @@
 //! Abstracts a data partition to the model's partition.
 
-use super::batch::abstract_batch;
-use super::{Replica, State, Stopped};
+use super::batch::{abstract_batch, records};
+use super::{Replica, State};
 use crate::actors::Difference;
 use crate::map::{self, PartitionToken, Unmapped, partition_response};
 use fencepost::partition::{Parked as ImplParked, Partition, Snapshot, TransactionSupport};
@@ -23,12 +23,15 @@ impl Replica {
                 recovering: *is_restarting,
                 ..empty
             },
-            State::Stopped(stopped) => abstract_stopped(empty, stopped)?,
+            State::Stopped(stopped) => s::Partition {
+                log: records(&stopped.stored.batches)?,
+                log_end: map::spec_offset(stopped.log_end)?,
+                high_watermark: map::spec_offset(stopped.stored.high_watermark)?,
+                recovering: true,
+                ..empty
+            },
             State::Leading(core) => s::Partition {
-                log: self
-                    .batches()?
-                    .map(abstract_batch)
-                    .collect::<Result<_, _>>()?,
+                log: records(self.batches()?)?,
                 ..abstract_leading_without_log(empty, core, &self.disconnected)?
             },
         };
@@ -60,36 +63,6 @@ fn start_aborts_at_remaining_batches(partition: &mut s::Partition) {
             None => true,
         }
     });
-}
-
-fn abstract_stopped(empty: s::Partition, stopped: &Stopped) -> Result<s::Partition, Difference> {
-    let stored = &stopped.stored;
-    let log_end = stopped.log_end;
-    Ok(s::Partition {
-        log: stored
-            .batches
-            .iter()
-            .map(abstract_batch)
-            .collect::<Result<_, _>>()?,
-        log_end: map::spec_offset(log_end)?,
-        high_watermark: map::spec_offset(stored.high_watermark)?,
-        recovering: true,
-        ..empty
-    })
-}
-
-/// Abstracts a partition state machine, of either a data or an offsets partition.
-pub(in crate::actors) fn abstract_leading(
-    empty: s::Partition,
-    core: &Partition,
-) -> Result<s::Partition, Difference> {
-    let log = core.log();
-    let mut partition = abstract_leading_without_log(empty, core, &[])?;
-    partition.log = log
-        .batches_from(log.start_offset())
-        .map(abstract_batch)
-        .collect::<Result<_, _>>()?;
-    Ok(partition)
 }
 
 /// Abstracts a leading partition to the model's, without its records or the responses to `disconnected` requests.

@@ -57,6 +57,13 @@ pub fn abstract_batch(batch: &RecordBatch) -> Result<s::Record, Unmapped> {
     })
 }
 
+/// Batches as the model's records.
+pub(super) fn records<'a, Log: FromIterator<s::Record>>(
+    batches: impl IntoIterator<Item = &'a RecordBatch>,
+) -> Result<Log, Unmapped> {
+    batches.into_iter().map(abstract_batch).collect()
+}
+
 /// The payload of the batch's last record: a data record's single byte, or an offset commit's offset.
 fn payload(batch: &RecordBatch) -> Option<Payload> {
     let record = batch.records().ok()?.last()?.ok()?;
@@ -71,7 +78,7 @@ fn payload(batch: &RecordBatch) -> Option<Payload> {
 }
 
 /// The bytes of a seeded record.
-pub(in crate::actors) fn seed_batch(record: &s::Record) -> Result<RecordBatch, Difference> {
+pub(super) fn seed_batch(record: &s::Record) -> Result<RecordBatch, Difference> {
     use fencepost::batch::{BatchProducer, NewBatch, NewRecord};
     let batch = NewBatch {
         base_offset: map::offset(record.offset),

@@ -11,13 +11,6 @@ use fencepost_spec::actors::partition as s;
 use fencepost_spec::types::List;
 
 impl Replica {
-    pub(in crate::actors) fn with_follower(self, has_follower: bool) -> Self {
-        Self {
-            follower: has_follower.then(|| Box::new(Partition::new(self.config))),
-            ..self
-        }
-    }
-
     /// The follower's records.
     pub(crate) fn follower_log(&self) -> Result<Option<List<s::Record, 6>>, Difference> {
         let records = |partition: &Partition| batches(partition).map(abstract_batch).collect();
@@ -30,12 +23,8 @@ impl Replica {
         let mut records = model.log.iter();
         let next = records.find(|record| last.is_none_or(|last| record.offset > last.offset));
         let next = map::offset(next.ok_or_else(no_follower)?.offset);
-        let from = self
-            .follower
-            .as_ref()
-            .ok_or_else(no_follower)?
-            .log()
-            .end_offset();
+        let follower = self.follower.as_ref().ok_or_else(no_follower)?;
+        let from = follower.log().end_offset();
         let fetched = self
             .batches()?
             .filter(|batch| (from..=next).contains(&batch.base_offset()));

@@ -9,21 +9,23 @@ mod probes;
 mod replication;
 mod timeline;
 
-pub(super) use abstraction::abstract_leading;
 pub use abstraction::abstract_leading_without_log;
 pub use batch::abstract_batch;
-pub(super) use batch::seed_batch;
 
 use super::copies::{free_copy, parked_copy};
+use super::recovery::{Recovered, recover};
 use super::{Difference, Outbox, StepFrame, Write};
 use crate::map::{self, Clock, PartitionToken, partition_response};
-use fencepost::batch::RecordBatch;
+use bytes::Bytes;
+use fencepost::batch::{NewRecord, RecordBatch};
 use fencepost::error_code::ErrorCode as ImplError;
 use fencepost::partition::{Effect, Event, Partition, PartitionConfig, Role, Snapshot, Stored};
 use fencepost::protocol_fixes::ProtocolFixes;
 use fencepost::types::{LeaderEpoch, Offset as ImplOffset, RequestId, Timestamp};
+use fencepost_spec::actors::partition as s;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::*;
+use fencepost_spec::scenario::Scenario;
 use fencepost_spec::types::*;
 use timeline::Timeline;
 
@@ -42,15 +44,16 @@ pub struct Replica {
     index: PartitionIndex,
     config: PartitionConfig,
     state: State,
-    snapshot: Option<Snapshot>,
+    /// The last snapshot.
+    pub(super) snapshot: Option<Snapshot>,
     /// The leader's batches that only its segments hold, since compaction.
-    evicted: Vec<RecordBatch>,
+    pub(super) evicted: Vec<RecordBatch>,
     /// A replica that fetches at its own pace.
     follower: Option<Box<Partition>>,
     /// The markers that await replication and whose connection has closed.
     disconnected: Vec<RequestId>,
-    /// Whether all records have the same key, instead of none.
-    has_one_key: bool,
+    /// Whether all records have the same key, instead of none, so that compaction keeps only the last committed one.
+    pub(crate) has_one_key: bool,
     /// The expected deadlines, if the clock runs.
     timeline: Option<Timeline>,
 }
@@ -69,48 +72,35 @@ enum State {
 const LEADERSHIP: LeaderEpoch = LeaderEpoch::new(0);
 
 impl Replica {
-    /// Creates an empty partition as leader.
-    pub fn new(index: PartitionIndex, verification: bool) -> Self {
+    /// Creates a leader whose log holds the records of the model's partition, all replicated.
+    pub(super) fn new(scenario: &Scenario, model: &s::Partition) -> Result<Self, Difference> {
         let config = PartitionConfig {
-            verification,
+            verification: scenario.verification,
             producer_id_expiration_ms: Clock::PRODUCER_EXPIRATION_MS,
         };
-        Self {
-            index,
-            config,
-            state: State::Leading(Box::new(leading(Partition::new(config)))),
-            snapshot: None,
-            evicted: Vec::new(),
-            follower: None,
-            disconnected: Vec::new(),
-            has_one_key: false,
-            timeline: None,
-        }
-    }
-
-    /// Creates a leader whose log holds these batches, all replicated.
-    pub(super) fn seeded(
-        index: PartitionIndex,
-        verification: bool,
-        batches: Vec<RecordBatch>,
-    ) -> Result<Self, Difference> {
-        let mut replica = Self::new(index, verification);
-        let high_watermark = batches
+        let batches = model.log.iter().map(batch::seed_batch);
+        let batches = batches.collect::<Result<Vec<_>, _>>()?;
+        let log_end = batches
             .last()
             .map_or(ImplOffset::ZERO, RecordBatch::next_offset);
         let stored = Stored {
             batches,
             snapshot: None,
             aborted: Default::default(),
-            high_watermark,
+            high_watermark: log_end,
         };
-        replica.state = State::Stopped(Box::new(Stopped {
-            stored,
-            log_end: high_watermark,
-            successor: None,
-        }));
-        replica.recover()?;
-        Ok(replica)
+        let Recovered { core, evicted } = recover(config, stored, log_end)?;
+        Ok(Self {
+            index: model.index,
+            config,
+            state: State::Leading(Box::new(leading(core))),
+            snapshot: None,
+            evicted,
+            follower: scenario.follower.then(|| Box::new(Partition::new(config))),
+            disconnected: Vec::new(),
+            has_one_key: false,
+            timeline: None,
+        })
     }
 
     pub(super) fn lacks(&self, fixes: ProtocolFixes) -> bool {
@@ -169,11 +159,6 @@ impl Replica {
         matches!(self.state, State::Deleted { .. })
     }
 
-    /// The batches that the leader reads from its segments.
-    pub(super) fn evicted(&self) -> &[RecordBatch] {
-        &self.evicted
-    }
-
     /// The leader's whole log.
     fn batches(&self) -> Result<impl Iterator<Item = &RecordBatch>, Difference> {
         let log = self.core()?.log();
@@ -200,21 +185,16 @@ impl Replica {
             });
             return Ok(());
         }
-        let token = PartitionToken::Produce {
-            correlation: request.correlation,
-            identity: request.identity,
-            sequence: request.sequence,
-            copy: 0,
-        };
-        let copy = self.free_copy(token)?;
         let created = match &mut self.timeline {
             Some(timeline) => timeline.create_time(request),
             None => now(),
         };
-        let key = self.has_one_key.then_some(batch::KEY);
-        let produce = map::produce_at(request, copy, created, key, self.now())?;
-        let input = Event::Produce(produce);
-        self.step(frame, input, out)
+        let key = self.has_one_key.then_some(Bytes::from_static(batch::KEY));
+        let value = Bytes::copy_from_slice(&[request.payload.0]);
+        let record = NewRecord::new(created, key, Some(value));
+        let mut produce = map::produce(request, vec![record], self.now())?;
+        produce.request = self.free_copy(produce.request)?;
+        self.step(frame, Event::Produce(produce), out)
     }
 
     /// Handles a marker.
@@ -225,26 +205,18 @@ impl Replica {
         out: &mut Outbox,
     ) -> Result<(), Difference> {
         if self.is_deleted() {
-            out.push(Message::WriteTxnMarkersResponse(MarkerResponse {
-                broker: marker.broker,
-                coordinator_epoch: marker.coordinator_epoch,
-                transactional_id: marker.transactional_id,
-                round: marker.round,
-                partition: self.index,
-                error: ErrorCode::UnknownTopicOrPartition,
-            }));
+            let response = map::response_to_marker(marker, ErrorCode::UnknownTopicOrPartition);
+            out.push(Message::WriteTxnMarkersResponse(response));
             return Ok(());
         }
-        let first = map::write_txn_marker(marker, 0)?;
-        let token = PartitionToken::unpack(first.request);
-        let copy = self.free_copy(token)?;
-        let marker = map::write_txn_marker(marker, copy)?;
+        let mut marker = map::write_txn_marker(marker)?;
+        marker.request = self.free_copy(marker.request)?;
         self.step(frame, Event::WriteTxnMarker(marker), out)
     }
 
     /// Closes the connection of a marker, so that responses still held for its copies are never sent.
     pub(super) fn disconnect(&mut self, marker: &WriteTxnMarkers) -> Result<(), Difference> {
-        let token = PartitionToken::unpack(map::write_txn_marker(marker, 0)?.request);
+        let token = PartitionToken::unpack(map::write_txn_marker(marker)?.request);
         if let State::Leading(core) = &self.state {
             let held = core.waiting().map(|(_, request, _)| request);
             self.disconnected
@@ -260,7 +232,7 @@ impl Replica {
         &mut self,
         frame: &StepFrame<'_>,
         batch: (Identity, Sequence),
-        response: Result<(), ImplError>,
+        answer: Result<(), ImplError>,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
         if self.is_deleted() {
@@ -276,20 +248,13 @@ impl Replica {
         let Some(request) = parked_copy(parked, batch)? else {
             return Ok(());
         };
-        self.step(
-            frame,
-            Event::CoordinatorAnswered {
-                request,
-                answer: response,
-            },
-            out,
-        )
+        self.step(frame, Event::CoordinatorAnswered { request, answer }, out)
     }
 
-    fn free_copy(&self, token: PartitionToken) -> Result<u8, Difference> {
+    fn free_copy(&self, request: RequestId) -> Result<RequestId, Difference> {
         let parked = self.core()?.parked().map(|(request, _)| request);
         let waiting = self.core()?.waiting().map(|(_, request, _)| request);
-        free_copy(token, parked.chain(waiting))
+        free_copy(request, parked.chain(waiting))
     }
 
     /// Advances the high watermark by one record.
@@ -320,11 +285,6 @@ impl Replica {
             partition: self.index,
         });
         Ok(())
-    }
-
-    /// The last snapshot.
-    pub(super) fn snapshot(&self) -> Option<&Snapshot> {
-        self.snapshot.as_ref()
     }
 
     fn step(

@@ -8,11 +8,6 @@ use fencepost::partition::{Event, Partition};
 use fencepost::types::{LeaderEpoch, Offset};
 
 impl Replica {
-    /// Gives all records the same key, so that compaction keeps only the last committed one.
-    pub(crate) fn use_one_key(&mut self) {
-        self.has_one_key = true;
-    }
-
     /// An empty follower of this replica.
     pub(crate) fn new_follower(&self) -> Self {
         Self {

@@ -35,7 +35,7 @@ impl search::Production<Replicas> for Cluster {
         let (_, started) = lockstep.start(&mut tally.counters)?;
         let mut leaders = started.production;
         let leader = leaders.replica(PartitionIndex(0)).map_err(rejected)?;
-        leader.use_one_key();
+        leader.has_one_key = true;
         Ok(Self {
             lockstep,
             followers: Followers::new(leader, state),
@@ -118,7 +118,6 @@ impl Cluster {
 
     fn leader_step(
         &mut self,
-
         step: system::Action,
         (before, after): (&State, &State),
         counters: &mut Counters,
@@ -136,20 +135,19 @@ impl Cluster {
             }
         }
         let found = self.step(&before.world, step, &after.world, counters)?;
-        let leader = &self.leaders.replicas()[0];
+        let leader = &self.leaders.replicas[0];
         let fetched = self.followers.fetch(leader, (before, after));
         fetched.map(|()| found).map_err(rejected)
     }
 
     fn replica_step(
         &mut self,
-
         topic: Topic,
         step @ (_, event): (u8, Event),
         states @ (before, _): (&State, &State),
         counters: &mut Counters,
     ) -> Result<(), Mismatch> {
-        let mut leader = (*self.leaders.replicas()[0]).clone();
+        let mut leader = (*self.leaders.replicas[0]).clone();
         if matches!(event, Event::Elect | Event::ElectUnclean) {
             self.stop_leader(topic, &before.world, counters)?;
         }
@@ -169,7 +167,6 @@ impl Cluster {
     /// The model's election begins with the protocol's own fault, which fails the requests that wait at the old leader.
     fn stop_leader(
         &mut self,
-
         topic: Topic,
         before: &system::State,
         counters: &mut Counters,
@@ -191,7 +188,6 @@ impl Cluster {
 
     fn step(
         &mut self,
-
         before: &system::State,
         action: system::Action,
         after: &system::State,

@@ -65,7 +65,7 @@ impl Production {
             }
             Input::Marker(tag, marker) => self.handle(Event::WriteTxnMarker(WriteTxnMarker {
                 request: request_id(*tag),
-                ..map::write_txn_marker(marker, 0)?
+                ..map::write_txn_marker(marker)?
             }))?,
             Input::Fetch(fetch) => self.handle(translate::fetch(fetch))?,
             Input::Replicate(batches) => self.replicate(*batches)?,

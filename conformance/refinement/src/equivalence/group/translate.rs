@@ -57,7 +57,7 @@ pub(super) fn commit(commit: &Commit) -> Result<Event, Unmapped> {
         request,
         group,
         offsets,
-        ..map::txn_offset_commit(&commit.request(producer), member, 0)?
+        ..map::txn_offset_commit(&commit.request(producer), member)?
     }))
 }
 

@@ -57,7 +57,7 @@ impl Production {
                 effects = self.handle(Event::CoordinatorAnswered { request, answer });
             }
             Input::Marker(marker) => {
-                effects = self.handle(Event::WriteTxnMarker(map::write_txn_marker(&marker, 0)?));
+                effects = self.handle(Event::WriteTxnMarker(map::write_txn_marker(&marker)?));
             }
             Input::Replicate(up_to) => {
                 let up_to = offsets.in_production(up_to);
@@ -84,7 +84,7 @@ impl Production {
         let values =
             (1..producer(request.identity.producer_id).batch_size).chain([request.payload.0]);
         let records = values.map(record).collect();
-        map::produce(&units::request(request), 0, records, self.now()).map(Event::Produce)
+        map::produce(&units::request(request), records, self.now()).map(Event::Produce)
     }
 
     fn handle(&mut self, event: Event) -> Vec<Effect> {
