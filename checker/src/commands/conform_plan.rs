@@ -67,9 +67,7 @@ impl Comparison {
         let (rules, options) = (self.rules, Options::default());
         match &self.scenario.source {
             Source::Protocol(entry) => Outcome::Lockstep(lockstep::run_case(entry, rules, options)),
-            Source::Replicas(entry) => {
-                Outcome::Lockstep(lockstep::run_replicas_case(entry, rules, options))
-            }
+            Source::Replicas(entry) => Outcome::Lockstep(lockstep::run_replicas_case(entry, rules)),
             Source::Connections(entry) if self.max_paths != EXHAUSTIVE => {
                 Outcome::Replayed(replay_connections(entry, self.max_paths))
             }

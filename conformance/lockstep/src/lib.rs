@@ -51,9 +51,9 @@ pub use models::replicas::{
     reachable_replicas_states, replay_replicas, replicas_deviations, run_replicas_case,
 };
 pub use report::counters::Counters;
-pub use report::crash_points::{CrashPoints, WriteKind};
+pub use report::crash_points::WriteKind;
 pub use report::divergence::Divergence;
-pub use report::exclusion::{Exclusion, Exclusions};
+pub use report::exclusion::Exclusion;
 pub use report::mismatch::Mismatch;
 pub use report::properties::PropertyVerdicts;
 pub use report::run::{CrashRow, ExclusionRow, HiddenRow, Properties, Report, Run};
@@ -66,8 +66,8 @@ pub use search::reachable::reachable_states;
 pub use search::replay::{ReplayError, out_of_sight, replay};
 #[doc(hidden)]
 pub use search::replay::{deviation_at, disabled_fixes, unapplied_rules};
-pub use search::sample::{SAMPLED_STEPS, WALK_SEED, sample, sample_runs};
-pub use search::walk::{Walk, walk_large_scenarios};
+pub use search::sample::{SAMPLED_STEPS, WALK_SEED, sample, sample_runs, walk_large_scenarios};
+pub use search::walk::Walk;
 pub use step::Comparison;
 pub use step::edge::{After, Edge};
 pub use step::tamper::Tamper;

@@ -1,6 +1,7 @@
 //! What every state machine may read during a step.
 
 use crate::map::Topics;
+use fencepost_spec::actors::Context;
 use fencepost_spec::rules::ProtocolRules;
 use fencepost_spec::scenario::Scenario;
 use fencepost_spec::system::Actors;
@@ -20,6 +21,11 @@ pub(crate) struct StepFrame<'a> {
 }
 
 impl StepFrame<'_> {
+    /// The context in which the model's actors take a step from `state`.
+    pub(crate) fn context(&self, state: &Actors) -> Context<'_> {
+        Context::new(self.rules, state.version, self.blocking)
+    }
+
     pub(crate) fn is_offsets(&self, partition: PartitionIndex) -> bool {
         self.scenario.offsets && partition.0 == self.scenario.partitions
     }

@@ -33,6 +33,9 @@ pub(crate) const FINAL_ERRORS: Deviation = Deviation {
     reason: "like Kafka, Fencepost returns an append's error to the client, and gives up on a fenced marker",
 };
 
+/// The deviations that rule out steps of the model.
+const EXCLUDING: [Deviation; 2] = [ONE_THREAD, FINAL_ERRORS];
+
 /// A step that has no counterpart in production.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Excluded {
@@ -65,18 +68,13 @@ impl Deviation {
 
     /// The deviation behind the exclusion with this description.
     pub(crate) fn of_exclusion(what: &str) -> Option<Self> {
-        let all = [
-            (ONE_THREAD.excluded(), ONE_THREAD),
-            (FINAL_ERRORS.excluded(), FINAL_ERRORS),
-        ];
-        let found = all.into_iter().find(|(step, _)| step.what == what);
-        found.map(|(_, deviation)| deviation)
+        EXCLUDING.into_iter().find(|it| it.rule == what)
     }
 
     /// Whether it rules out steps of the model, so that a run with it does not reach every state.
     #[doc(hidden)]
     pub fn excludes_steps(&self) -> bool {
-        [ONE_THREAD, FINAL_ERRORS].contains(self)
+        EXCLUDING.contains(self)
     }
 
     pub(crate) const fn excluded(self) -> Excluded {

@@ -1,7 +1,7 @@
 //! The search that the models other than the protocol's share.
 
 use crate::report::run::{Properties, crash_rows, rows};
-use crate::{Counters, Divergence, Mismatch, PropertyVerdicts, Run};
+use crate::{Counters, Deviation, Divergence, Mismatch, PropertyVerdicts, ReplayError, Run};
 use fencepost_search::Fingerprint;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
@@ -60,7 +60,7 @@ pub(super) struct Tally {
     pub(super) refused: u64,
 }
 
-/// What a run is of, and how far it goes.
+/// What a run is of.
 #[derive(Clone, Copy)]
 pub(super) struct Plan<'a> {
     pub(super) scenario: &'a str,
@@ -69,7 +69,6 @@ pub(super) struct Plan<'a> {
     pub(super) known: &'a [(RuleSet, &'a [Id])],
     /// Whether one of Fencepost's rules may prevent a known violation.
     pub(super) may_repair: bool,
-    pub(super) max_pairs: Option<usize>,
 }
 
 impl<'a> Plan<'a> {
@@ -79,7 +78,6 @@ impl<'a> Plan<'a> {
             rules,
             known,
             may_repair: false,
-            max_pairs: None,
         }
     }
 }
@@ -92,8 +90,8 @@ where
 {
     let began = Instant::now();
     let mut search = Search::<M, P>::new(model);
-    let divergence = search.explore(plan.max_pairs).err().map(|it| *it);
-    let complete = divergence.is_none() && search.queue.is_empty();
+    let divergence = search.explore().err().map(|it| *it);
+    let complete = divergence.is_none();
     let known = plan.known.iter().find(|(rules, _)| *rules == plan.rules);
     let known = known.map_or(&[][..], |(_, known)| known);
     let productions: HashSet<_> = search.seen.values().flatten().collect();
@@ -109,10 +107,45 @@ where
         complete,
         properties: Properties::new(&search.verdicts, known, complete && !plan.may_repair),
         invariants: Vec::new(),
-        crash_points: crash_rows(&search.tally.counters.crash_points),
-        exclusions: rows(&search.tally.counters.exclusions),
+        crash_points: crash_rows(&search.tally.counters),
+        exclusions: rows(&search.tally.counters),
         seconds: began.elapsed().as_secs_f64(),
         divergence,
+    }
+}
+
+/// Replays a trace up to the step at which Fencepost deliberately differs. Each choice is the index of an enabled action of
+/// `kafka`. `fixed` has the same model with each of Fencepost's rules, and production is compared with `compared`.
+pub(super) fn replay<M, P>(
+    kafka: &M,
+    fixed: &[(M, Deviation)],
+    compared: &M,
+    choices: &[usize],
+) -> Result<usize, ReplayError>
+where
+    M: Model<State: Hash + PartialEq, Action: Copy + Display + PartialEq>,
+    P: Production<M>,
+{
+    let mut state = kafka.init_states().remove(0);
+    let mut path = Vec::new();
+    let mut outcome = Ok(choices.len());
+    for choice in choices {
+        let step = kafka.next_steps(&state).swap_remove(*choice);
+        let differs = |(fixed, _): &&(M, Deviation)| !fixed.next_steps(&state).contains(&step);
+        if let Some((_, deviation)) = fixed.iter().find(differs) {
+            outcome = Err(ReplayError::Excluded {
+                step: path.len() + 1,
+                what: deviation.rule,
+                reason: deviation.reason,
+            });
+            break;
+        }
+        path.push(step.0);
+        state = step.1;
+    }
+    match follow::<M, P>(compared, &path) {
+        Some(divergence) => Err(ReplayError::Differs(Box::new(divergence))),
+        None => outcome,
     }
 }
 
@@ -162,11 +195,9 @@ where
     }
 
     /// Breadth first, so that a divergence has a shortest trace.
-    fn explore(&mut self, max_pairs: Option<usize>) -> Result<(), Box<Divergence>> {
+    fn explore(&mut self) -> Result<(), Box<Divergence>> {
         self.start()?;
-        while max_pairs.is_none_or(|most| self.links.len() <= most)
-            && let Some(pair) = self.queue.pop_front()
-        {
+        while let Some(pair) = self.queue.pop_front() {
             let steps = self.model.next_steps(&pair.1);
             self.verdicts.terminal_states += u64::from(steps.is_empty());
             for (action, next) in steps {
@@ -241,5 +272,27 @@ where
         let links = Vec::from_iter(successors(last, |(parent, _)| self.links[*parent]));
         let steps = Vec::from_iter(links.iter().rev().map(|(_, action)| action));
         Box::new(Divergence::after(&steps, mismatch))
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use super::*;
+
+    /// The actions that a divergence lists.
+    pub(crate) fn path_of<M: Model<Action: ToString>>(
+        model: &M,
+        divergence: &Divergence,
+    ) -> Vec<M::Action> {
+        let mut state = model.init_states().remove(0);
+        let take = |line| {
+            let mut steps = model.next_steps(&state).into_iter();
+            let (action, next) = steps
+                .find(|(action, _)| action.to_string() == line)
+                .expect(line);
+            state = next;
+            action
+        };
+        divergence.trace.lines().map(take).collect()
     }
 }

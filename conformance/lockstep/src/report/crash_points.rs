@@ -1,7 +1,6 @@
-//! Counts the crash points that a run has tested.
+//! The kinds of write by which a report counts crash points.
 
-use crate::actors::{Moment, Write};
-use std::collections::BTreeMap;
+use crate::actors::Write;
 
 /// The kind of a durable write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -47,26 +46,5 @@ impl WriteKind {
             Write::Batch { partition, .. } if partition.0 == scenario_partitions => Self::Offsets,
             Write::Batch { .. } => Self::Data,
         }
-    }
-}
-
-/// The number of crash points tested, by kind of write and moment.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct CrashPoints(BTreeMap<(WriteKind, Moment), u64>);
-
-impl CrashPoints {
-    pub(crate) fn record(&mut self, kind: WriteKind, moment: Moment) {
-        *self.0.entry((kind, moment)).or_default() += 1;
-    }
-
-    pub(crate) fn add(&mut self, other: &Self, times: u64) {
-        for (point, count) in other.iter() {
-            *self.0.entry(point).or_default() += count * times;
-        }
-    }
-
-    /// Iterates over the crash points and their counts.
-    pub fn iter(&self) -> impl Iterator<Item = ((WriteKind, Moment), u64)> {
-        self.0.iter().map(|(point, count)| (*point, *count))
     }
 }

@@ -1,7 +1,6 @@
 //! Everything that a run excludes from the comparison. Each exclusion is named and reported.
 
 use crate::actors::{Excluded, Gap};
-use std::collections::BTreeMap;
 
 pub(crate) const STALE_MEMBER: Excluded = Excluded {
     what: "error code for a static member that expired during verification",
@@ -30,6 +29,8 @@ pub enum Exclusion {
     MarkerAhead,
     /// An action that production has no counterpart for.
     Action(Excluded),
+    /// A step that production takes in another form, or whose comparison is weaker. The search continues after it.
+    Adapted(Excluded),
 }
 
 impl Exclusion {
@@ -57,7 +58,7 @@ impl Exclusion {
             Self::DecidedPartitions => "partitions of a decided transaction in memory",
             Self::OffsetsSequences => "sequences on the offsets partition",
             Self::MarkerAhead => "OffsetFetch between a marker's append and its application",
-            Self::Action(excluded) => excluded.what,
+            Self::Action(excluded) | Self::Adapted(excluded) => excluded.what,
         }
     }
 
@@ -74,56 +75,12 @@ impl Exclusion {
                 "the model numbers pending offsets; records of the offsets partition have no sequences"
             }
             Self::MarkerAhead => "production applies a marker in the step that appends it",
-            Self::Action(excluded) => excluded.reason,
+            Self::Action(excluded) | Self::Adapted(excluded) => excluded.reason,
         }
     }
 
     /// Whether the two sides' states differ after it, so that the search cannot continue from there.
     pub fn cuts(self) -> bool {
         matches!(self, Self::Action(_))
-    }
-}
-
-/// How often each exclusion applied.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Exclusions {
-    counts: BTreeMap<Exclusion, u64>,
-    adaptations: BTreeMap<Excluded, u64>,
-}
-
-impl Exclusions {
-    /// Counts one occurrence.
-    pub(crate) fn record(&mut self, exclusion: Exclusion) {
-        *self.counts.entry(exclusion).or_default() += 1;
-    }
-
-    /// Counts a step that production takes in another form, or whose comparison is weaker. The search continues after it.
-    pub(crate) fn adapt(&mut self, step: Excluded) {
-        *self.adaptations.entry(step).or_default() += 1;
-    }
-
-    pub(crate) fn add(&mut self, other: &Self, times: u64) {
-        for (exclusion, count) in other.iter() {
-            *self.counts.entry(exclusion).or_default() += count * times;
-        }
-        for (step, count) in other.adaptations() {
-            *self.adaptations.entry(step).or_default() += count * times;
-        }
-    }
-
-    /// Whether one of them has ended a path.
-    pub(crate) fn have_cut(&self) -> bool {
-        self.counts.keys().any(|exclusion| exclusion.cuts())
-    }
-
-    pub(crate) fn adaptations(&self) -> impl Iterator<Item = (Excluded, u64)> {
-        self.adaptations.iter().map(|(step, count)| (*step, *count))
-    }
-
-    /// Iterates over the exclusions and their counts.
-    pub fn iter(&self) -> impl Iterator<Item = (Exclusion, u64)> {
-        self.counts
-            .iter()
-            .map(|(exclusion, count)| (*exclusion, *count))
     }
 }

@@ -36,7 +36,7 @@ pub(super) fn of_view(system: &System, model: &Actors, production: &Actors) -> V
 }
 
 /// The fields that differ between two values for which there is no view, by their paths in Rust after `what`.
-pub(crate) fn of_values(what: &str, model: &impl Debug, production: &impl Debug) -> Vec<Side> {
+pub(super) fn of_values(what: &str, model: &impl Debug, production: &impl Debug) -> Vec<Side> {
     let [model, production] = [format!("{model:#?}"), format!("{production:#?}")];
     let [model, production] =
         [&model, &production].map(|it| Node::parse(&mut it.lines().peekable()));

@@ -2,10 +2,11 @@
 
 use super::fields;
 use super::side::Side;
+use crate::actors::Difference;
 use fencepost_spec::message::Message;
 use fencepost_spec::system::{Action, Actors, System};
 use fencepost_spec::trace::Line;
-use std::fmt::Debug;
+use std::fmt::{Debug, Display};
 
 /// How the two sides differ after a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,12 +26,26 @@ pub enum Mismatch {
     Refused(String),
 }
 
-impl Mismatch {
-    /// The fields that differ between two values, which are `what`.
-    pub(crate) fn between<T: Debug>(what: &str, model: &T, production: &T) -> Self {
-        Self::Fields(fields::of_values(what, model, production))
+/// Requires the two sides to have the same value of `what`.
+pub(crate) fn same<T: PartialEq + Debug>(
+    what: impl Display,
+    model: T,
+    production: T,
+) -> Result<(), Mismatch> {
+    if model == production {
+        return Ok(());
     }
+    let sides = fields::of_values(&what.to_string(), &model, &production);
+    Err(Mismatch::Fields(sides))
+}
 
+impl From<Difference> for Mismatch {
+    fn from(difference: Difference) -> Self {
+        Self::Refused(difference.to_string())
+    }
+}
+
+impl Mismatch {
     /// One row for each field that differs. With the `system`, those of a state have the names of its typed view.
     pub(crate) fn fields(&self, system: Option<&System>) -> Vec<Side> {
         match self {

@@ -24,30 +24,15 @@ pub struct PropertyVerdicts {
     pub model: u32,
 }
 
-/// The two sides violate different properties.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Disagree {
-    pub(crate) model: u32,
-    pub(crate) production: u32,
-}
-
-impl From<Disagree> for Mismatch {
-    fn from(disagree: Disagree) -> Self {
-        let [model, production] =
-            [disagree.model, disagree.production].map(|it| names(it).join(", "));
-        let what = "violated properties".to_owned();
-        Self::Fields(vec![Side::new(what, model, production)])
-    }
-}
-
 impl PropertyVerdicts {
-    pub(crate) fn agree(&mut self, model: u32, production: u32) -> Result<(), Disagree> {
+    pub(crate) fn agree(&mut self, model: u32, production: u32) -> Result<(), Mismatch> {
         self.model |= model;
         self.production |= production;
         if model == production {
-            Ok(())
-        } else {
-            Err(Disagree { model, production })
+            return Ok(());
         }
+        let [model, production] = [model, production].map(|it| names(it).join(", "));
+        let what = "violated properties".to_owned();
+        Err(Mismatch::Fields(vec![Side::new(what, model, production)]))
     }
 }

@@ -3,7 +3,7 @@
 use super::divergence::names;
 use super::exclusion::counts_responses;
 use crate::catalogue::keeps_one_state;
-use crate::{CrashPoints, Deviation, Divergence, Exclusions, PropertyVerdicts};
+use crate::{Counters, Deviation, Divergence, PropertyVerdicts};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::Invariant;
 use serde::Serialize;
@@ -181,31 +181,27 @@ impl Run {
 }
 
 /// The rows of the exclusions.
-pub(crate) fn rows(exclusions: &Exclusions) -> Vec<ExclusionRow> {
-    exclusions
+pub(crate) fn rows(counters: &Counters) -> Vec<ExclusionRow> {
+    let rows = counters
+        .exclusions
         .iter()
-        .map(|(exclusion, count)| ExclusionRow {
+        .map(|(exclusion, &count)| ExclusionRow {
             what: exclusion.what().to_owned(),
             count,
             reason: exclusion.reason().to_owned(),
-        })
-        .chain(exclusions.adaptations().map(|(it, count)| ExclusionRow {
-            what: it.what.to_owned(),
-            count,
-            reason: it.reason.to_owned(),
-        }))
-        .collect()
+        });
+    rows.collect()
 }
 
 /// The rows of the crash points.
-pub(crate) fn crash_rows(points: &CrashPoints) -> Vec<CrashRow> {
-    let row =
-        |((write, moment), count): ((crate::WriteKind, crate::actors::Moment), u64)| CrashRow {
-            write: write.name(),
-            moment: moment.name(),
-            count,
-        };
-    points.iter().map(row).collect()
+pub(crate) fn crash_rows(counters: &Counters) -> Vec<CrashRow> {
+    let points = counters.crash_points.iter();
+    let rows = points.map(|((write, moment), &count)| CrashRow {
+        write: write.name(),
+        moment: moment.name(),
+        count,
+    });
+    rows.collect()
 }
 
 impl Deviation {

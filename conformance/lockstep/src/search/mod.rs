@@ -1,8 +1,7 @@
 //! The ways to choose the steps that are compared: every one, seeded walks, and saved traces.
 
+mod diverged;
 pub(crate) mod fingerprint_map;
-pub(crate) mod hidden;
-pub(crate) mod path_replay;
 pub(crate) mod product;
 pub(crate) mod reachable;
 pub(crate) mod replay;

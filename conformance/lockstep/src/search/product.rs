@@ -1,25 +1,24 @@
 //! Breadth-first search of the product of model and production.
 
 use super::fingerprint_map::{FingerprintMap, FingerprintSet};
-use super::hidden;
-use super::reachable::count;
+use super::reachable::reachable_states;
 use super::step_cache::{MachineIds, Origin, StepCache};
+use super::walk::Walk;
+use crate::actors::differing_parts;
 use crate::deviations::{implemented, implemented_model, may_repair};
-use crate::map::with_ghosts;
-use crate::report::divergence::Location;
+use crate::map::{applied_group, with_ghosts};
 use crate::report::run::{HiddenRow, Properties, crash_rows, rows};
 use crate::step::Comparison;
-use crate::step::compare::{abstracted, applied, rejected};
-use crate::{Case, Counters, Divergence, Mismatch, PropertyVerdicts, Report, Run, Tamper};
+use crate::step::compare::abstracted;
+use crate::{Case, Counters, Mismatch, PropertyVerdicts, Report, Run, Tamper};
 use fencepost_search::Fingerprint;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{Entry, RuleSet};
 use fencepost_spec::system::{Action, Actors, State};
-use fencepost_spec::trace::Line;
 use fencepost_spec_models::scenarios::built_in;
 use rayon::prelude::*;
 use stateright::Model;
-use std::collections::{VecDeque, hash_map};
+use std::collections::{BTreeMap, VecDeque, hash_map};
 use std::time::Instant;
 
 /// Bounds and faults of a run.
@@ -39,21 +38,14 @@ pub fn run(cases: &[Case], options: Options) -> Report {
         .iter()
         .filter_map(|case| Some((built_in(case.scenario)?, case.rules)))
         .collect();
-    run_all(&found, options, &|_| {})
+    run_all(&found, options)
 }
 
-/// Runs these catalogue entries in parallel, calling `done` as each run finishes.
-pub fn run_all(
-    found: &[(Entry, RuleSet)],
-    options: Options,
-    done: &(dyn Fn(&Run) + Sync),
-) -> Report {
+/// Runs these catalogue entries in parallel.
+pub fn run_all(found: &[(Entry, RuleSet)], options: Options) -> Report {
     // Runs differ widely in size, so each is a job of its own.
-    let runs = found.par_iter().with_max_len(1).map(|(entry, rules)| {
-        let run = run_case(entry, *rules, options);
-        done(&run);
-        run
-    });
+    let jobs = found.par_iter().with_max_len(1);
+    let runs = jobs.map(|(entry, rules)| run_case(entry, *rules, options));
     Report::of(runs.collect())
 }
 
@@ -66,9 +58,9 @@ pub fn run_case(entry: &Entry, rules: RuleSet, options: Options) -> Run {
 pub fn run_case_counted(entry: &Entry, rules: RuleSet, options: Options) -> (Run, u64) {
     let mut product = Product::default();
     let run = product.run(entry, rules, options);
-    let reachable = match run.complete && !product.counters.exclusions.have_cut() {
+    let reachable = match run.complete && !product.counters.have_cut() {
         true => run.model_states,
-        false => count(&implemented_model(entry, rules)),
+        false => reachable_states(entry, rules),
     };
     (run, reachable)
 }
@@ -160,20 +152,10 @@ impl Product {
         }
         let complete = outcome.as_ref().is_ok_and(|complete| *complete);
         // Kafka's violations may lie beyond a step that production lacks, or depend on a rule that it does not follow.
-        let reaches_all =
-            complete && !self.counters.exclusions.have_cut() && !may_repair(entry, rules);
-        let divergence = outcome.err().map(|found| {
-            let (lines, after) = self.trace(&lockstep, found.at, found.action);
-            let place = Location {
-                entry: implemented(entry, rules),
-                rules,
-                mutant: None,
-                lines,
-                waiting: found.waiting,
-                after: &after,
-                sides: found.sides,
-            };
-            Divergence::new(&lockstep.model, place, &found.mismatch)
+        let reaches_all = complete && !self.counters.have_cut() && !may_repair(entry, rules);
+        let divergence = outcome.err().and_then(|found| {
+            let walk = self.walk_to(&lockstep, *found);
+            lockstep.divergence(&walk, &implemented(entry, rules), rules)
         });
         Run {
             scenario: entry.name.to_owned(),
@@ -187,8 +169,8 @@ impl Product {
             complete,
             properties: Properties::new(&self.verdicts, &expected, reaches_all),
             invariants: entry.invariants().to_vec(),
-            crash_points: crash_rows(&self.counters.crash_points),
-            exclusions: rows(&self.counters.exclusions),
+            crash_points: crash_rows(&self.counters),
+            exclusions: rows(&self.counters),
             seconds: began.elapsed().as_secs_f64(),
             divergence,
         }
@@ -214,7 +196,7 @@ impl Product {
             outcome = expanded.map(|()| max_pairs.is_none_or(|most| self.links.len() <= most));
         }
         cache.add_counters_to(&mut self.counters);
-        self.hidden_reasons = hidden::reasons(&cache, &self.hidden);
+        self.hidden_reasons = hidden_reasons(&cache, &self.hidden);
         outcome
     }
 
@@ -357,43 +339,46 @@ impl Product {
         } else {
             [violated(&with_markers_applied(cache.lockstep, state)); 2]
         };
-        Ok(self.verdicts.agree(model, production)?)
+        self.verdicts.agree(model, production)
     }
 
-    /// The trace to a pair and through one more action, with the model's last state.
-    fn trace(&self, lockstep: &Comparison, at: u32, last: Option<Action>) -> (Vec<Line>, State) {
+    /// The walk that ends in a divergence.
+    fn walk_to(&self, lockstep: &Comparison, found: Found) -> Walk {
         let mut path = Vec::new();
-        let mut index = at as usize;
+        let mut index = found.at as usize;
         while index != 0 {
             let link = self.links[index];
             path.push(link.candidate);
             index = link.parent as usize;
         }
-        let mut lines = Vec::new();
-        let mut state = lockstep.model.initial();
-        let mut take = |state: &State, action: Action| {
-            lines.push(action.line());
-            lockstep
-                .model
-                .take(state, &action)
-                .expect("the search took it")
+        let mut walk = Walk {
+            mismatch: Some(found.mismatch),
+            waiting: found.waiting,
+            sides: found.sides.map(Box::new),
+            ..Walk::new(lockstep.model.initial())
+        };
+        let take = |walk: &mut Walk, action| {
+            let next = lockstep.model.take(&walk.last, &action);
+            walk.last = next.expect("the search took it");
+            walk.actions.push(action);
         };
         for candidate in path.into_iter().rev() {
             let mut candidates = Vec::new();
-            lockstep.model.actions(&state, &mut candidates);
-            state = take(&state, candidates[candidate as usize]);
+            lockstep.model.actions(&walk.last, &mut candidates);
+            take(&mut walk, candidates[candidate as usize]);
         }
-        if let Some(action) = last {
-            state = take(&state, action);
+        if let Some(action) = found.action {
+            take(&mut walk, action);
         }
-        (lines, state)
+        walk
     }
 }
 
 /// The model's state once every marker in its log is applied, as in production.
 fn with_markers_applied(lockstep: &Comparison, state: &State) -> State {
+    let group = applied_group(state, &lockstep.frame(state).context(state));
     let mut state = state.clone();
-    state.world = applied(&lockstep.frame(&state.world), &state.world);
+    state.world.group = group.map(Into::into);
     state
 }
 
@@ -404,9 +389,24 @@ fn both_sides(
     machines: &MachineIds,
 ) -> Result<[State; 2], Mismatch> {
     let frame = cache.lockstep.frame(&state.world);
-    let found = abstracted(&frame, &state.world, &cache.production(machines)).map_err(rejected)?;
+    let found = abstracted(&frame, &state.world, &cache.production(machines))?;
     let model = with_markers_applied(cache.lockstep, state);
     let mut production = state.clone();
     production.world = with_ghosts(&model.world, found);
     Ok([model, production])
+}
+
+/// How the production states of one model state differ, each reason with the number of sampled model states that have it.
+fn hidden_reasons(cache: &StepCache<'_>, pairs: &[[MachineIds; 2]]) -> Vec<HiddenRow> {
+    const SAMPLED: usize = 100;
+    let mut found: BTreeMap<String, u64> = BTreeMap::new();
+    // Sample evenly across the run, to include what only happens late.
+    let every = pairs.len().div_ceil(SAMPLED).max(1);
+    for [first, second] in pairs.iter().step_by(every) {
+        for part in differing_parts(&cache.production(first), &cache.production(second)) {
+            *found.entry(part.to_owned()).or_default() += 1;
+        }
+    }
+    let row = |(what, count)| HiddenRow { what, count };
+    found.into_iter().map(row).collect()
 }

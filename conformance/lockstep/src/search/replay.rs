@@ -48,7 +48,7 @@ pub fn replay(trace: &TraceFile) -> Result<usize, ReplayError> {
 
 /// The rule behind a [`ReplayError::Excluded`], unless the step is beyond a limit of the harness.
 pub fn deviation_at(trace: &TraceFile, step: usize, what: &str) -> Option<Deviation> {
-    match first_deviation(trace, &trace.replay().map(|run| run.actions).ok()?) {
+    match first_deviation(trace, &trace.replay().ok()?.actions) {
         Some((at, deviation)) if at == step => Some(deviation),
         Some(_) | None => Deviation::of_exclusion(what),
     }
@@ -187,6 +187,6 @@ fn diverges_in_the_next_fetch(trace: &TraceFile) -> bool {
 fn leaves_a_client_out(trace: &TraceFile) -> bool {
     let mut counters = Counters::default();
     let followed = follow(trace, Clocks::Running, &mut counters).is_ok();
-    let mut met = counters.exclusions.iter();
-    followed && met.any(|(it, _)| matches!(it, Exclusion::Client(gap) if gap.leaves_out()))
+    let mut met = counters.exclusions.keys();
+    followed && met.any(|it| matches!(it, Exclusion::Client(gap) if gap.leaves_out()))
 }

@@ -2,11 +2,11 @@
 
 use super::walk::{Walk, choices, without_arbitrary_clients};
 use crate::catalogue::DEFAULT;
-use crate::deviations::implemented;
+use crate::deviations::{implemented, walk_settings};
 use crate::step::Comparison;
 use crate::{Counters, Divergence};
 use fencepost_spec::actors::coordinator::Coordinator;
-use fencepost_spec::scenario::{Entry, RuleSet};
+use fencepost_spec::scenario::{self, Entry, RuleSet};
 use fencepost_spec::system::{Action, State, System};
 use fencepost_spec_models::scenarios::named;
 use rayon::prelude::*;
@@ -50,7 +50,7 @@ pub fn sample(
     steps: usize,
 ) -> Result<u64, Box<Divergence>> {
     let parse = |text| named(text).expect("a valid scenario");
-    let (searched, unsearched): (Vec<_>, Vec<_>) = fencepost_spec::scenario::CATALOGUE
+    let (searched, unsearched): (Vec<_>, Vec<_>) = scenario::CATALOGUE
         .iter()
         .chain(&EXTRA_WALKS.map(parse))
         .flat_map(&runs_of)
@@ -80,6 +80,36 @@ pub fn sample_runs(
     on_each(runs, |comparison| {
         comparison.random_walks(steps, Comparison::walk)
     })
+}
+
+/// Runs `walks` seeded walks of up to 6,000 steps through each crowd scenario under each rule set. Returns the total number of
+/// steps.
+///
+/// # Errors
+/// The first divergence, minimized if `shortened` is set, which is slow.
+pub fn walk_large_scenarios(
+    walks: u64,
+    seed: u64,
+    shortened: bool,
+) -> Result<u64, Box<Divergence>> {
+    let mut steps = 0;
+    for entry in scenario::CROWDS.into_iter().filter_map(scenario::find) {
+        for rules in entry.runs.iter().map(|(rules, _)| *rules) {
+            let entry = entry.with_settings(&walk_settings());
+            let lockstep = Comparison::new(System::of(&entry, rules));
+            for walk in 0..walks {
+                let mut walk = lockstep.walk(&choices(seed.wrapping_add(walk)));
+                steps += walk.actions.len() as u64;
+                if shortened && walk.mismatch.is_some() {
+                    walk = lockstep.shorten(walk);
+                }
+                if let Some(found) = lockstep.divergence(&walk, &entry, rules) {
+                    return Err(Box::new(found));
+                }
+            }
+        }
+    }
+    Ok(steps)
 }
 
 /// Adds up the steps that `sample` compares in each run.

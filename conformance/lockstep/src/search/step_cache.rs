@@ -206,8 +206,7 @@ impl<'a> StepCache<'a> {
     /// Adds what all steps have counted, including the cached ones.
     pub(crate) fn add_counters_to(&self, total: &mut Counters) {
         for (counters, times) in self.counters.values.iter().zip(&self.occurrences) {
-            total.exclusions.add(&counters.exclusions, *times);
-            total.crash_points.add(&counters.crash_points, *times);
+            total.add(counters, *times);
         }
     }
 

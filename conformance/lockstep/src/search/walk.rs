@@ -3,51 +3,18 @@
 //! A walk is a list of numbers, each of which selects one of the actions enabled at its step. A diverging walk is minimized
 //! action by action and reported as an ordinary trace. Unlike in a search, the clocks advance with every step.
 
-use crate::actors::Excluded;
-use crate::actors::Production;
-use crate::report::divergence::Location;
+use crate::actors::{Excluded, Production};
 use crate::step::Comparison;
-use crate::{Counters, Divergence, Edge, Exclusions, Mismatch};
+use crate::{Counters, Edge, Exclusion, Mismatch};
 use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_spec::message::Message;
-use fencepost_spec::scenario::{self, Entry, RuleSet};
 use fencepost_spec::system::{Action, Actors, Fault, State, System};
-use fencepost_spec_models::mutants::Mutant;
 use stateright::Model;
+use std::collections::BTreeMap;
 use std::mem::{Discriminant, discriminant};
 
 /// The number of consecutive choices without a usable action after which a walk ends.
 const MAX_MISSES: usize = 16;
-
-/// Runs `walks` seeded walks of up to 6,000 steps through each crowd scenario under each rule set. Returns the total number of
-/// steps.
-///
-/// # Errors
-/// The first divergence, minimized if `shortened` is set, which is slow.
-pub fn walk_large_scenarios(
-    walks: u64,
-    seed: u64,
-    shortened: bool,
-) -> Result<u64, Box<Divergence>> {
-    let mut steps = 0;
-    for entry in scenario::CROWDS.into_iter().filter_map(scenario::find) {
-        for rules in entry.runs.iter().map(|(rules, _)| *rules) {
-            let entry = entry.with_settings(&crate::deviations::walk_settings());
-            let lockstep = Comparison::new(System::of(&entry, rules));
-            for walk in 0..walks {
-                let mut walk = lockstep.walk(&choices(seed.wrapping_add(walk)));
-                steps += walk.actions.len() as u64;
-                if shortened && walk.mismatch.is_some() {
-                    walk = lockstep.shorten(walk);
-                }
-                if let Some(found) = lockstep.divergence(&walk, &entry, rules) {
-                    return Err(Box::new(found));
-                }
-            }
-        }
-    }
-    Ok(steps)
-}
 
 pub(crate) fn choices(seed: u64) -> Vec<u32> {
     let mut random = fencepost_search::Random::from_seed(seed);
@@ -66,12 +33,10 @@ pub struct Walk {
     pub actions: Vec<Action>,
     /// Requests that the model left waiting, and to which production responded as predicted.
     pub refused: u64,
-    /// Enabled actions that were skipped because they are excluded from the comparison.
-    pub excluded: u64,
     /// Crashes during a durable write, after each of which recovery matched the model's.
     pub crashes: u64,
     /// The exclusions that applied.
-    pub exclusions: Exclusions,
+    pub exclusions: BTreeMap<Exclusion, u64>,
     /// The model's state at the end.
     pub last: State,
     /// How the sides differ after the last step.
@@ -83,38 +48,17 @@ pub struct Walk {
 }
 
 impl Walk {
-    pub(super) fn to(actions: Vec<Action>, last: State) -> Self {
+    pub(super) fn new(last: State) -> Self {
         Self {
-            actions,
+            actions: Vec::new(),
             refused: 0,
-            excluded: 0,
             crashes: 0,
-            exclusions: Exclusions::default(),
+            exclusions: BTreeMap::new(),
             last,
             mismatch: None,
             waiting: None,
             sides: None,
         }
-    }
-
-    pub(super) fn divergence(
-        &self,
-        model: &System,
-        entry: &Entry,
-        rules: RuleSet,
-        mutant: Option<&'static Mutant>,
-    ) -> Option<Divergence> {
-        let mismatch = self.mismatch.as_ref()?;
-        let place = Location {
-            entry: entry.clone(),
-            rules,
-            mutant,
-            lines: self.actions.iter().map(Action::line).collect(),
-            waiting: self.waiting,
-            after: &self.last,
-            sides: self.sides.as_deref().cloned(),
-        };
-        Some(Divergence::new(model, place, mismatch))
     }
 }
 
@@ -199,14 +143,14 @@ impl Comparison {
                 break;
             }
         }
-        walk.crashes = counters.crash_points.iter().map(|(_, count)| count).sum();
+        walk.crashes = counters.crash_points.values().sum();
         walk.exclusions = counters.exclusions;
         (walk, Some(production))
     }
 
     /// A walk without steps, and production's initial state, unless the sides already differ.
     pub(super) fn begin(&self, counters: &mut Counters) -> (Walk, Option<Production>) {
-        let mut walk = Walk::to(Vec::new(), self.model.initial());
+        let mut walk = Walk::new(self.model.initial());
         let started = self.start(counters).map_err(|it| walk.mismatch = Some(it));
         let production = started.ok().map(|(_, after)| after.production);
         if let Some(production) = &production {
@@ -227,10 +171,7 @@ impl Comparison {
             return Stride::NotEnabled;
         };
         match self.step((&walk.last, action, &after), production, counters) {
-            Ok(Edge::Excluded(step)) => {
-                walk.excluded += 1;
-                return Stride::Excluded(step);
-            }
+            Ok(Edge::Excluded(step)) => return Stride::Excluded(step),
             Ok(Edge::Taken(next)) => {
                 self.count_excluded_fields(&after.world, counters);
                 *production = next.production;
@@ -281,11 +222,6 @@ impl Comparison {
             chunk = chunk.min(best.actions.len());
         }
         best
-    }
-
-    /// The divergence at a walk's end, if there is one, as a trace of this scenario.
-    pub fn divergence(&self, walk: &Walk, entry: &Entry, rules: RuleSet) -> Option<Divergence> {
-        walk.divergence(&self.model, entry, rules, None)
     }
 }
 

@@ -1,9 +1,9 @@
 //! Markers that no coordinator has sent: the node must admit exactly those that the model does.
 
 use super::Comparison;
-use super::compare::rejected;
 use crate::Mismatch;
 use crate::actors::Production;
+use crate::report::mismatch::same;
 use fencepost_spec::actors::coordinator::{Coordinator, Stage};
 use fencepost_spec::message::Message;
 use fencepost_spec::system::{Action, Actors, Fault, State, World};
@@ -44,13 +44,9 @@ impl Comparison {
             }
             let admits = production.admits_marker(leader.broker, partition, forged.as_ref());
             let expected = !self.model.rejects_operator_marker(&state.world, &action);
-            match admits.map_err(|difference| (action, rejected(difference)))? {
-                Some(admits) if admits != expected => {
-                    let what = "whether the leader admits the marker";
-                    let mismatch = Mismatch::between(what, &expected, &admits);
-                    return Err((action, mismatch));
-                }
-                Some(_) | None => {}
+            if let Some(admits) = admits.map_err(|difference| (action, difference.into()))? {
+                same("whether the leader admits the marker", expected, admits)
+                    .map_err(|mismatch| (action, mismatch))?;
             }
         }
         Ok(())

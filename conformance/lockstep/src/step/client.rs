@@ -2,8 +2,7 @@
 
 use super::Comparison;
 use super::messages::{consume, same_messages};
-use crate::actors::has_own_clients;
-use crate::actors::{ClientOutput, Excluded};
+use crate::actors::{ClientOutput, Excluded, has_own_clients};
 use crate::{Counters, Exclusion, Mismatch};
 use fencepost_spec::actors::{Out, Step};
 use fencepost_spec::system::{Action, State};
@@ -21,7 +20,7 @@ impl Comparison {
         before: &State,
         action: &Action,
         (index, output): (ProducerIndex, ClientOutput),
-        tally: &mut Counters,
+        counters: &mut Counters,
     ) -> Result<State, Mismatch> {
         let mut then = before.clone();
         consume(&mut then, action);
@@ -34,12 +33,12 @@ impl Comparison {
             ));
         }
         for gap in &output.gaps {
-            tally.exclusions.record(Exclusion::Client(*gap));
+            counters.record(Exclusion::Client(*gap));
         }
         let expected = out.messages.to_vec();
         let is_left_out = output.gaps.iter().any(|gap| gap.leaves_out());
         if !has_own_clients(&self.model.scenario, &self.model.rules) {
-            tally.exclusions.adapt(OTHER_CLIENT);
+            counters.record(Exclusion::Adapted(OTHER_CLIENT));
         } else if self.compares && !is_left_out {
             same_messages(expected, output.messages)?;
         }

@@ -2,8 +2,8 @@
 
 use crate::actors::{Difference, Production, StepFrame};
 use crate::map::{applied_group, normal_coordinator, normal_group, normal_partition};
-use crate::{Counters, Exclusion, Exclusions, Mismatch};
-use fencepost_spec::actors::Context;
+use crate::report::mismatch::same;
+use crate::{Counters, Exclusion, Mismatch};
 use fencepost_spec::actors::partition::{Partition, Record};
 use fencepost_spec::system::{Actors, World};
 use fencepost_spec::types::{Ghost, List};
@@ -12,8 +12,7 @@ use std::sync::Arc;
 
 /// The model's state with every actor in normal form.
 pub(crate) fn normal(frame: &StepFrame<'_>, state: &Actors) -> Actors {
-    let ctx = Context::new(frame.rules, state.version, frame.blocking);
-    let group = applied_group(state, &ctx);
+    let group = applied_group(state, &frame.context(state));
     let mut state = state.clone();
     for coordinator in &mut state.coordinators {
         **coordinator = normal_coordinator(coordinator);
@@ -24,15 +23,6 @@ pub(crate) fn normal(frame: &StepFrame<'_>, state: &Actors) -> Actors {
     }
     state.group = group.map(|group| normal_group(group).into());
     state
-}
-
-/// The model's state once the group has applied every marker that is in its log, as production has.
-pub(crate) fn applied(frame: &StepFrame<'_>, state: &Actors) -> Actors {
-    let ctx = Context::new(frame.rules, state.version, frame.blocking);
-    Actors {
-        group: applied_group(state, &ctx).map(Into::into),
-        ..state.clone()
-    }
 }
 
 /// A step whose starting states were equal. An actor that it changed on neither side needs no second comparison.
@@ -134,7 +124,7 @@ pub(crate) fn compare(
     since: Option<Since<'_>>,
     counters: &mut Counters,
 ) -> Result<Actors, Mismatch> {
-    count(after, &mut counters.exclusions);
+    count(after, counters);
     compare_actors(frame, after, production, since)
 }
 
@@ -146,29 +136,20 @@ pub(crate) fn compare_actors(
     since: Option<Since<'_>>,
 ) -> Result<Actors, Mismatch> {
     let mut found = normal(frame, after);
-    if abstract_into(&mut found, frame, production, since).map_err(rejected)? {
+    if abstract_into(&mut found, frame, production, since)? {
         return Err(Mismatch::States(Box::new((normal(frame, after), found))));
     }
     for partition in &after.partitions {
-        let stable = production
-            .last_stable_offset(partition.index)
-            .map_err(rejected)?;
-        let expected = partition.last_stable_offset();
-        if let Some(stable) = stable
-            && stable != expected
-        {
-            return Err(Mismatch::between(
-                &format!("last stable offset of p{}", partition.index.0),
-                &expected,
-                &stable,
-            ));
+        if let Some(stable) = production.last_stable_offset(partition.index)? {
+            let what = format_args!("last stable offset of p{}", partition.index.0);
+            same(what, partition.last_stable_offset(), stable)?;
         }
     }
     for (partition, replica) in after.partitions.iter().zip(&production.replicas) {
-        compare_follower(partition, replica.follower_log().map_err(rejected)?)?;
+        compare_follower(partition, replica.follower_log()?)?;
     }
     if let Some((partition, offsets)) = after.offsets_partition().zip(production.offsets.as_ref()) {
-        compare_follower(partition, offsets.follower_log().map_err(rejected)?)?;
+        compare_follower(partition, offsets.follower_log()?)?;
     }
     Ok(found)
 }
@@ -180,23 +161,13 @@ fn compare_follower(model: &Partition, found: Option<List<Record, 6>>) -> Result
             .map(|record| Record { ghost, ..*record })
             .collect()
     });
-    if found == expected {
-        return Ok(());
-    }
-    Err(Mismatch::between(
-        &format!("log of p{}'s follower", model.index.0),
-        &expected,
-        &found,
-    ))
-}
-
-pub(crate) fn rejected(difference: Difference) -> Mismatch {
-    Mismatch::Refused(difference.to_string())
+    let what = format_args!("log of p{}'s follower", model.index.0);
+    same(what, expected, found)
 }
 
 /// Counts the exclusions that apply to this comparison.
-pub(crate) fn count(after: &Actors, exclusions: &mut Exclusions) {
-    exclusions.record(Exclusion::Ghost);
+pub(crate) fn count(after: &Actors, counters: &mut Counters) {
+    counters.record(Exclusion::Ghost);
     let decided = after
         .coordinators
         .iter()
@@ -207,7 +178,7 @@ pub(crate) fn count(after: &Actors, exclusions: &mut Exclusions) {
             })
         });
     if decided {
-        exclusions.record(Exclusion::DecidedPartitions);
+        counters.record(Exclusion::DecidedPartitions);
     }
     if let Some(offsets) = after.offsets_partition()
         && offsets
@@ -215,6 +186,6 @@ pub(crate) fn count(after: &Actors, exclusions: &mut Exclusions) {
             .iter()
             .any(|entry| !entry.batches.is_empty())
     {
-        exclusions.record(Exclusion::OffsetsSequences);
+        counters.record(Exclusion::OffsetsSequences);
     }
 }

@@ -20,7 +20,8 @@ pub struct Comparison {
     pub tamper: Option<Tamper>,
     /// If false, production takes the model's steps and is checked only against the properties.
     pub(crate) compares: bool,
-    pub(super) passed: Passed,
+    /// The writes whose crash points have passed, by their fingerprints. Interleavings repeat each of them many times.
+    passed: Arc<Mutex<HashSet<u128>>>,
 }
 
 impl Comparison {
@@ -37,8 +38,12 @@ impl Comparison {
             answering,
             tamper: None,
             compares: true,
-            passed: Passed::default(),
+            passed: Arc::default(),
         }
+    }
+
+    pub(super) fn passed(&self) -> MutexGuard<'_, HashSet<u128>> {
+        self.passed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn frame<'a>(&'a self, before: &'a Actors) -> StepFrame<'a> {
@@ -48,15 +53,5 @@ impl Comparison {
             before,
             blocking: self.model.scenario.blocking,
         }
-    }
-}
-
-/// The writes whose crash points have passed, by their fingerprints. Interleavings repeat each of them many times.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Passed(Arc<Mutex<HashSet<u128>>>);
-
-impl Passed {
-    pub(super) fn lock(&self) -> MutexGuard<'_, HashSet<u128>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

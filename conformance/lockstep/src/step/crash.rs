@@ -2,17 +2,16 @@
 //! recovered from the bytes alone must equal the result of the model's load or recovery at that point.
 
 use super::Comparison;
-use super::compare::rejected;
 use crate::actors::{Difference, Moment, Production, RecoveredPartition, StepFrame, Write};
 use crate::map::{normal_coordinator, normal_group, normal_partition, spec_transactional_id};
-use crate::report::fields;
-use crate::{CrashPoints, Mismatch, Side, WriteKind};
+use crate::report::mismatch::same;
+use crate::{Counters, Mismatch, WriteKind};
 use fencepost::coordinator::LogRecord;
 use fencepost::records::transaction_log::TransactionLogKey;
 use fencepost_search::Fingerprint;
 use fencepost_spec::actors::coordinator::Coordinator;
 use fencepost_spec::actors::group::Group;
-use fencepost_spec::actors::{Context, Out, Step};
+use fencepost_spec::actors::{Out, Step};
 use fencepost_spec::message::{AppendTxnRecord, Message};
 use fencepost_spec::system::Actors;
 use fencepost_spec::types::*;
@@ -37,12 +36,17 @@ impl Taken<'_> {
         broker: BrokerId,
         record: &LogRecord,
     ) -> Result<Option<AppendTxnRecord>, Difference> {
-        let id = record_id(record)?;
-        let sent = self
-            .sent
-            .iter()
-            .find_map(|message| appended(message, (broker, id)));
-        Ok(sent.filter(|append| is_from_leader(append, self.model.0)))
+        // One step may write records for several transactional IDs.
+        let key = TransactionLogKey::decode(&record.key);
+        let key = key.map_err(|error| Difference::Record(error.to_string()))?;
+        let id = spec_transactional_id(&key.transactional_id)?;
+        let sent = self.sent.iter().find_map(|message| match message {
+            Message::AppendTxnRecord(m) if (m.broker, m.transactional_id) == (broker, id) => {
+                Some(*m)
+            }
+            _ => None,
+        });
+        Ok(sent.filter(|append| append.coordinator_epoch == self.model.0.log.epoch))
     }
 
     /// Covers everything that recovery from this write depends on, on both sides.
@@ -69,13 +73,13 @@ impl Taken<'_> {
 
 impl Comparison {
     /// Crashes at each write of the step.
-    pub(crate) fn crash(&self, taken: Taken<'_>, points: &mut CrashPoints) -> Result<(), Mismatch> {
+    pub(crate) fn crash(&self, taken: Taken<'_>, counters: &mut Counters) -> Result<(), Mismatch> {
         let frame = self.frame(taken.model.0);
         for write in taken.writes {
             let sent = match write {
                 Write::TransactionState { broker, record } => {
                     // A deposed coordinator's record never reaches the disk.
-                    let Some(append) = taken.accepted(*broker, record).map_err(rejected)? else {
+                    let Some(append) = taken.accepted(*broker, record)? else {
                         continue;
                     };
                     Some(append)
@@ -84,45 +88,43 @@ impl Comparison {
             };
             let kind = WriteKind::of(write, frame.scenario.partitions);
             let fingerprint = taken.fingerprint(write, sent);
-            let has_passed = self.passed.lock().contains(&fingerprint);
+            let has_passed = self.passed().contains(&fingerprint);
             for moment in Moment::ALL {
-                points.record(kind, moment);
-                if !has_passed
-                    && let Some(mut sides) =
-                        crash_at(&frame, taken, (write, sent), moment).map_err(rejected)?
-                {
-                    let when = format!("after a crash, {} {}", moment.name(), kind.name());
-                    for side in &mut sides {
-                        side.what = format!("{when}: {}", side.what);
-                    }
-                    return Err(Mismatch::Fields(sides));
+                *counters.crash_points.entry((kind, moment)).or_default() += 1;
+                if !has_passed {
+                    crash_at(&frame, taken, (write, sent), (kind, moment))?;
                 }
             }
-            self.passed.lock().insert(fingerprint);
+            self.passed().insert(fingerprint);
         }
         Ok(())
     }
 }
 
-/// Recovers both sides from a crash at one moment of a write.
+/// Recovers both sides from a crash at one moment of a write, and compares them.
 fn crash_at(
     frame: &StepFrame<'_>,
     taken: Taken<'_>,
     (write, sent): (&Write, Option<AppendTxnRecord>),
-    moment: Moment,
-) -> Result<Differing, Difference> {
+    (kind, moment): (WriteKind, Moment),
+) -> Result<(), Mismatch> {
+    let when = format_args!("after a crash, {} {}", moment.name(), kind.name());
     let (before, after) = taken.production;
     match write {
         Write::TransactionState { broker, record } => {
             let epoch = CoordinatorEpoch(frame.before.log.epoch.0 + 1);
-            let found = before.recovered_brokers(frame, (*broker, record), epoch, moment)?;
             // Recovery truncates a torn record.
             let written = match moment {
                 Moment::Before | Moment::Torn => None,
                 Moment::After => sent.as_ref(),
             };
-            let expected = recovered_coordinator(frame, *broker, epoch, written);
-            Ok(differing_coordinator(&expected, &found))
+            let mut expected = recovered_coordinator(frame, *broker, epoch, written);
+            for found in before.recovered_brokers(frame, (*broker, record), epoch, moment)? {
+                // Producer ID blocks, which the controller owns, and the clock are not in the log.
+                expected.next_producer_id = found.next_producer_id;
+                expected.clock_back = found.clock_back;
+                same(format_args!("{when}: coordinator"), &expected, &found)?;
+            }
         }
         Write::Batch { partition, .. } | Write::Snapshot { partition } => {
             let state = match moment {
@@ -130,32 +132,12 @@ fn crash_at(
                 Moment::After => taken.model.1,
             };
             let expected = recovered_partition(frame, state, *partition);
-            let found = before.partitions_after_crash(after, write, moment)?;
-            Ok(differing_partition(&expected, found))
+            for found in before.partitions_after_crash(after, write, moment)? {
+                same(format_args!("{when}: partition"), &expected, &found)?;
+            }
         }
     }
-}
-
-/// The model's and production's state as text, if they differ.
-type Differing = Option<Vec<Side>>;
-
-/// The transactional ID of a record. One step may write records for several.
-fn record_id(record: &LogRecord) -> Result<TransactionalId, Difference> {
-    let key = TransactionLogKey::decode(&record.key);
-    let key = key.map_err(|error| Difference::Record(error.to_string()))?;
-    Ok(spec_transactional_id(&key.transactional_id)?)
-}
-
-fn appended(message: &Message, by: (BrokerId, TransactionalId)) -> Option<AppendTxnRecord> {
-    match message {
-        Message::AppendTxnRecord(m) if (m.broker, m.transactional_id) == by => Some(*m),
-        _ => None,
-    }
-}
-
-/// Whether the log accepts the record. A deposed coordinator's append is rejected before it is written.
-fn is_from_leader(record: &AppendTxnRecord, before: &Actors) -> bool {
-    record.coordinator_epoch == before.log.epoch
+    Ok(())
 }
 
 /// The model's coordinator on a broker that is elected after the whole log, followed by this record, has been replicated.
@@ -165,7 +147,7 @@ fn recovered_coordinator(
     epoch: CoordinatorEpoch,
     written: Option<&AppendTxnRecord>,
 ) -> Coordinator {
-    let ctx = Context::new(frame.rules, frame.before.version, frame.blocking);
+    let ctx = frame.context(frame.before);
     let mut out = Out::default();
     let mut log = frame.before.log.clone();
     if let Some(record) = written {
@@ -179,21 +161,6 @@ fn recovered_coordinator(
     normal_coordinator(&coordinator)
 }
 
-/// Finds the first coordinator that differs. Producer ID blocks, which the controller owns, and the clock are not in the log.
-fn differing_coordinator(expected: &Coordinator, recovered: &[Coordinator]) -> Differing {
-    for found in recovered {
-        let expected = Coordinator {
-            next_producer_id: found.next_producer_id,
-            clock_back: found.clock_back,
-            ..expected.clone()
-        };
-        if *found != expected {
-            return Some(fields::of_values("coordinator", &expected, found));
-        }
-    }
-    None
-}
-
 /// The model's partition after a restart, with the group offsets recovered from its log.
 fn recovered_partition(
     frame: &StepFrame<'_>,
@@ -205,10 +172,9 @@ fn recovered_partition(
     recovered.restart(&mut out);
     recovered.recover_state(frame.rules);
     let is_offsets = frame.is_offsets(partition);
-    let ctx = Context::new(frame.rules, state.version, frame.blocking);
     let mut group = None;
     if is_offsets {
-        group = crate::map::applied_group(state, &ctx);
+        group = crate::map::applied_group(state, &frame.context(state));
     }
     RecoveredPartition {
         partition: normal_partition(&recovered, is_offsets),
@@ -234,13 +200,4 @@ fn without_members(group: Group) -> Group {
         replaced,
         ..group
     }
-}
-
-/// Finds the first recovered partition that differs from the model's.
-fn differing_partition(
-    expected: &RecoveredPartition,
-    recovered: Vec<RecoveredPartition>,
-) -> Differing {
-    let found = recovered.into_iter().find(|found| found != expected)?;
-    Some(fields::of_values("partition", expected, &found))
 }

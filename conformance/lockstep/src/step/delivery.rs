@@ -1,12 +1,12 @@
 //! One delivery or timer on both sides. A step of the model with eager responses consists of several.
 
 use super::Comparison;
-use super::compare::rejected;
 use super::crash::Taken;
-use super::known_differences::{known_difference, stale_member};
+use super::known_differences::known_difference;
 use super::messages::{consume, new_messages, same_messages};
-use crate::actors::Excluded;
-use crate::actors::{ClientOutput, Difference, Outbox, Production, StepOutput, THIRD_COPY};
+use crate::actors::{
+    ClientOutput, Difference, Excluded, Outbox, Production, StepOutput, THIRD_COPY,
+};
 use crate::{Counters, Mismatch};
 use fencepost_spec::actors::coordinator::Stage;
 use fencepost_spec::message::Message;
@@ -49,7 +49,7 @@ impl Comparison {
             }
             Ok(StepOutput::Excluded(excluded)) => return Ok(Delivery::Excluded(excluded)),
             Err(Difference::ThirdCopy) => return Ok(Delivery::Excluded(THIRD_COPY)),
-            Err(difference) => return Err(rejected(difference)),
+            Err(difference) => return Err(difference.into()),
             Ok(StepOutput::Core(out)) => out,
         };
         // `single` cannot lose an unsent marker without a budget, but the scenario's own model can. No delivery follows the loss,
@@ -58,22 +58,14 @@ impl Comparison {
             Action::LoseMarker(_) if before.budgets.loses_only_unsent_markers() => &self.model,
             _ => &self.single,
         };
-        let Some(next) = model.take(before, action) else {
-            return Err(Mismatch::Refused(
-                "the model's single step is not enabled".to_owned(),
-            ));
-        };
+        let disabled = || Mismatch::Refused("the model's single step is not enabled".to_owned());
+        let next = model.take(before, action).ok_or_else(disabled)?;
         let expected = new_messages(before, action, &next);
-        let known = known_difference(before, action, &expected, &sent);
-        let stale = stale_member(&self.frame(before), action, &expected, &sent);
+        let known = known_difference(&self.frame(before), action, &expected, &sent);
         if self.compares
             && let Err(mismatch) = same_messages(expected.clone(), sent)
         {
-            match (known, stale) {
-                (Some(exclusion), _) => counters.exclusions.record(exclusion),
-                (None, Some(step)) => counters.exclusions.adapt(step),
-                (None, None) => return Err(mismatch),
-            }
+            counters.record(known.ok_or(mismatch)?);
         }
         if self.compares && crash_result.is_ok() && !writes.is_empty() {
             let taken = Taken {
@@ -82,7 +74,7 @@ impl Comparison {
                 production: (&previous, production),
                 writes: &writes,
             };
-            *crash_result = self.crash(taken, &mut counters.crash_points);
+            *crash_result = self.crash(taken, counters);
         }
         Ok(Delivery::Broker(Box::new(next)))
     }
@@ -98,27 +90,16 @@ impl Comparison {
         let Some(tamper) = self.tamper else {
             return production.step(&frame, action);
         };
-        let took = match (tamper.takes)(*action) {
-            None => return Ok(StepOutput::Core(Outbox::default())),
+        let mut took = match (tamper.takes)(*action) {
+            None => StepOutput::Core(Outbox::default()),
             Some(action) => production.step(&frame, &action)?,
         };
-        Ok(match took {
-            StepOutput::Core(out) => StepOutput::Core(Outbox {
-                messages: out.messages.into_iter().filter_map(tamper.sends).collect(),
-                ..out
-            }),
-            StepOutput::Client(producer, output) => {
-                let messages = output.messages.into_iter().filter_map(tamper.sends);
-                StepOutput::Client(
-                    producer,
-                    ClientOutput {
-                        messages: messages.collect(),
-                        ..output
-                    },
-                )
-            }
-            StepOutput::Own | StepOutput::Excluded(_) => took,
-        })
+        if let StepOutput::Core(Outbox { messages, .. })
+        | StepOutput::Client(_, ClientOutput { messages, .. }) = &mut took
+        {
+            *messages = messages.drain(..).filter_map(tamper.sends).collect();
+        }
+        Ok(took)
     }
 
     /// Takes the steps that follow immediately when responses are eager: sends queued markers, and delivers responses to

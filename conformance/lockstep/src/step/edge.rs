@@ -1,6 +1,6 @@
 //! The verdict on one step: both sides took it and agree, it is excluded, or they differ.
 
-use super::compare::{Since, abstracted, compare, compare_actors, count, normal, rejected};
+use super::compare::{Since, abstracted, compare, compare_actors, count, normal};
 use super::counterpart::Counterpart;
 use super::crash::Taken;
 use super::delivery::Delivery;
@@ -38,8 +38,7 @@ impl Comparison {
     /// [`Mismatch`] if they differ.
     pub fn start(&self, counters: &mut Counters) -> Result<(State, After), Mismatch> {
         let initial = self.model.initial();
-        let production = Production::start(&self.model.scenario, &self.model.rules, &initial)
-            .map_err(rejected)?;
+        let production = Production::start(&self.model.scenario, &self.model.rules, &initial)?;
         let found = compare(&self.frame(&initial), &initial, &production, None, counters)?;
         Ok((initial, After { production, found }))
     }
@@ -64,17 +63,17 @@ impl Comparison {
                 return self.compare_step((before, &ordinary, after), previous, counters);
             }
             Counterpart::Excluded(step) => return exclude(step, counters),
-            Counterpart::Environment => counters.exclusions.record(Exclusion::Environment),
+            Counterpart::Environment => counters.record(Exclusion::Environment),
             Counterpart::Coordinator(broker, input) => {
-                let broker = production.broker(broker).map_err(rejected)?;
-                broker.receive(&frame, input, &mut out).map_err(rejected)?;
+                let broker = production.broker(broker)?;
+                broker.receive(&frame, input, &mut out)?;
             }
             Counterpart::OffsetsFailOver => {
-                let offsets = production.offsets_mut().map_err(rejected)?;
+                let offsets = production.offsets_mut()?;
                 if offsets.has_unreplicated_group_record() {
                     return exclude(LOST_MEMBERSHIP, counters);
                 }
-                offsets.fail_over(&mut out).map_err(rejected)?;
+                offsets.fail_over(&mut out)?;
             }
         }
         let disabled = || Mismatch::Refused("the model's single step is not enabled".to_owned());
@@ -90,7 +89,7 @@ impl Comparison {
                 production: (previous, &production),
                 writes: &out.writes,
             };
-            crash_result = self.crash(taken, &mut counters.crash_points);
+            crash_result = self.crash(taken, counters);
         }
         self.settle(next, &mut production, &mut crash_result, counters)?;
         self.conclude(
@@ -103,7 +102,7 @@ impl Comparison {
     /// Counts the parts of a state that are not compared. Unlike the rest of a step, that depends on all its actors.
     pub(crate) fn count_excluded_fields(&self, state: &Actors, counters: &mut Counters) {
         if self.compares {
-            count(state, &mut counters.exclusions);
+            count(state, counters);
         }
     }
 
@@ -118,7 +117,7 @@ impl Comparison {
             return Ok(());
         }
         let read = compare_read(&self.model, production, &self.frame(before), action);
-        let Some([model, production]) = read.map_err(rejected)? else {
+        let Some([model, production]) = read? else {
             return Ok(());
         };
         let what = "records returned to the consumer".to_owned();
@@ -142,7 +141,7 @@ impl Comparison {
         let mut production = previous.clone();
         let mut crash_result = Ok(());
         match self.deliver(before, action, &mut production, &mut crash_result, counters)? {
-            Delivery::Environment => counters.exclusions.record(Exclusion::Environment),
+            Delivery::Environment => counters.record(Exclusion::Environment),
             Delivery::Client(_) => {}
             Delivery::Excluded(step) => return exclude(step, counters),
             Delivery::Broker(next) => {
@@ -150,7 +149,7 @@ impl Comparison {
             }
         }
         if let Some(step) = adaptation(&frame, action) {
-            counters.exclusions.adapt(step);
+            counters.record(Exclusion::Adapted(step));
         }
         let edge = self.conclude((before, after), (previous, production), crash_result)?;
         if self.compares
@@ -170,7 +169,7 @@ impl Comparison {
     ) -> Result<Edge, Mismatch> {
         let frame = self.frame(before);
         if !self.compares {
-            let found = abstracted(&frame, after, &production).map_err(rejected)?;
+            let found = abstracted(&frame, after, &production)?;
             return Ok(Edge::Taken(Box::new(After { production, found })));
         }
         let since = Since {
@@ -179,9 +178,7 @@ impl Comparison {
         };
         let found = compare_actors(&frame, after, &production, Some(since))?;
         crash_result?;
-        production
-            .probe(previous, &frame, after)
-            .map_err(rejected)?;
+        production.probe(previous, &frame, after)?;
         production.tick(previous);
         Ok(Edge::Taken(Box::new(After { production, found })))
     }
@@ -211,6 +208,6 @@ impl Comparison {
 }
 
 fn exclude(step: Excluded, counters: &mut Counters) -> Result<Edge, Mismatch> {
-    counters.exclusions.record(Exclusion::Action(step));
+    counters.record(Exclusion::Action(step));
     Ok(Edge::Excluded(step))
 }

@@ -3,10 +3,10 @@
 //! The model's new leader rebuilds its state from the log, and so does the replica that the run continues with. A running
 //! replica rolls its state back instead, which must give the same result.
 
-use super::compare::rejected;
 use crate::Mismatch;
 use crate::actors::{Production, StepFrame};
 use crate::map::normal_partition;
+use crate::report::mismatch::same;
 use fencepost_spec::actors::partition::Partition;
 use fencepost_spec::system::{Actors, Fault};
 use fencepost_spec::types::PartitionIndex;
@@ -31,19 +31,9 @@ pub(crate) fn compare_truncated(
     let mut recovered = model.partitions[index].clone();
     recovered.recover_state(frame.rules);
     let expected = comparable(frame, normal_partition(&recovered, false));
-    for leader in production.replicas[index]
-        .truncated_leaders()
-        .map_err(rejected)?
-    {
-        let found = leader.abstract_state().map_err(rejected)?;
-        let found = comparable(frame, found);
-        if found != expected {
-            return Err(Mismatch::between(
-                &format!("p{index} after truncation"),
-                &expected,
-                &found,
-            ));
-        }
+    for leader in production.replicas[index].truncated_leaders()? {
+        let found = comparable(frame, leader.abstract_state()?);
+        same(format_args!("p{index} after truncation"), &expected, &found)?;
     }
     Ok(())
 }

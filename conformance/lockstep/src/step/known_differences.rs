@@ -3,49 +3,20 @@
 //! Each is recognised by the step, the state of the model's actor and both responses. Any other difference is a divergence.
 
 use crate::Exclusion;
-use crate::actors::{Excluded, StepFrame};
+use crate::actors::StepFrame;
 use crate::report::exclusion::STALE_MEMBER;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
-use fencepost_spec::system::{Action, Actors, Fault};
+use fencepost_spec::system::{Action, Fault};
 
 /// The known difference, if any, between the two sides' responses to this step.
 pub(crate) fn known_difference(
-    before: &Actors,
-    action: &Action,
-    model: &[Message],
-    production: &[Message],
-) -> Option<Exclusion> {
-    let (Action::Deliver { message, .. } | Action::ArbitraryRequest { message, .. }) = action
-    else {
-        return None;
-    };
-    // The model's group has yet to apply a marker that production applied when it appended it.
-    let is_marker_ahead = matches!(message, Message::OffsetFetch(_))
-        && !before.group.as_ref()?.unapplied.is_empty()
-        && error(model) == Some(ErrorCode::UnstableOffsetCommit)
-        && error(production) == Some(ErrorCode::None);
-    if is_marker_ahead {
-        return Some(Exclusion::MarkerAhead);
-    }
-    None
-}
-
-/// Whether both sides reject a verified offset commit of a static member whose instance ID was released and reassigned meanwhile.
-pub(crate) fn stale_member(
     frame: &StepFrame<'_>,
     action: &Action,
     model: &[Message],
     production: &[Message],
-) -> Option<Excluded> {
+) -> Option<Exclusion> {
     let has = |fault| frame.scenario.budgets.left(fault) > 0;
-    let is_verified = matches!(
-        action,
-        Action::Deliver {
-            message: Message::VerifyResponse { .. },
-            ..
-        }
-    );
     let rejects_member = |sent| {
         matches!(
             error(sent),
@@ -56,11 +27,34 @@ pub(crate) fn stale_member(
             )
         )
     };
-    let applies = has(Fault::StaticReplacement) && has(Fault::MemberExpiry) && is_verified;
-    if applies && rejects_member(model) && rejects_member(production) {
-        return Some(STALE_MEMBER);
+    match action {
+        // The model's group has yet to apply a marker that production applied when it appended it.
+        Action::Deliver {
+            message: Message::OffsetFetch(_),
+            ..
+        }
+        | Action::ArbitraryRequest {
+            message: Message::OffsetFetch(_),
+            ..
+        } if !frame.before.group.as_ref()?.unapplied.is_empty()
+            && error(model) == Some(ErrorCode::UnstableOffsetCommit)
+            && error(production) == Some(ErrorCode::None) =>
+        {
+            Some(Exclusion::MarkerAhead)
+        }
+        // Both reject a verified offset commit of a static member whose instance ID was released and reassigned meanwhile.
+        Action::Deliver {
+            message: Message::VerifyResponse { .. },
+            ..
+        } if has(Fault::StaticReplacement)
+            && has(Fault::MemberExpiry)
+            && rejects_member(model)
+            && rejects_member(production) =>
+        {
+            Some(Exclusion::Adapted(STALE_MEMBER))
+        }
+        _ => None,
     }
-    None
 }
 
 /// The error code, if exactly one response was sent.

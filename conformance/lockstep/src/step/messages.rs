@@ -23,16 +23,21 @@ pub(crate) fn new_messages(before: &Actors, action: &Action, after: &Actors) -> 
     {
         old.swap_remove(at);
     }
-    let mut sent = Vec::new();
-    for message in &after.network {
-        match old.iter().position(|known| known == message) {
+    surplus(&after.network, old)
+}
+
+/// The messages that remain when each of `known` cancels one equal message.
+fn surplus(messages: &[Message], mut known: Vec<Message>) -> Vec<Message> {
+    let mut surplus = Vec::new();
+    for message in messages {
+        match known.iter().position(|other| other == message) {
             Some(at) => {
-                old.swap_remove(at);
+                known.swap_remove(at);
             }
-            None => sent.push(*message),
+            None => surplus.push(*message),
         }
     }
-    sent
+    surplus
 }
 
 /// Compares the two sides' messages, ignoring order and ghost variables.
@@ -58,17 +63,8 @@ pub(crate) fn same_messages(model: Vec<Message>, production: Vec<Message>) -> Re
     if model == production {
         return Ok(());
     }
-    let (mut only_model, mut only_production) = (Vec::new(), production);
-    for message in model {
-        match only_production.iter().position(|it| *it == message) {
-            Some(at) => {
-                only_production.remove(at);
-            }
-            None => only_model.push(message),
-        }
-    }
     Err(Mismatch::Sent {
-        model: only_model,
-        production: only_production,
+        model: surplus(&model, production.clone()),
+        production: surplus(&production, model),
     })
 }

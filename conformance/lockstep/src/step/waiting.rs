@@ -1,7 +1,6 @@
 //! Requests that the model leaves waiting: production must return the response that the model would.
 
 use super::Comparison;
-use super::compare::rejected;
 use super::known_differences::known_difference;
 use super::messages::{new_messages, same_messages};
 use crate::actors::{Production, StepFrame, StepOutput};
@@ -78,8 +77,8 @@ impl Comparison {
             return Ok(false);
         }
         // The model's OffsetFetch waits for a marker that production has applied already.
-        if production.is_ahead() && is_offset_fetch(action) {
-            counters.exclusions.record(Exclusion::MarkerAhead);
+        if production.is_ahead() && matches!(action.carried(), Some(Message::OffsetFetch(_))) {
+            counters.record(Exclusion::MarkerAhead);
             return Ok(false);
         }
         let frame = StepFrame {
@@ -87,18 +86,15 @@ impl Comparison {
             ..self.frame(state)
         };
         let mut probed = production.clone();
-        let sent = match probed.step(&frame, action).map_err(rejected)? {
+        let sent = match probed.step(&frame, action)? {
             StepOutput::Core(out) => out.messages,
             StepOutput::Client(..) | StepOutput::Own | StepOutput::Excluded(_) => return Ok(false),
         };
         let mut expected = new_messages(state, action, &rejection);
         expected.iter_mut().for_each(clear_offset_of_error);
-        let known = known_difference(state, action, &expected, &sent);
+        let known = known_difference(&frame, action, &expected, &sent);
         if let Err(mismatch) = same_messages(expected, sent) {
-            let Some(exclusion) = known else {
-                return Err(mismatch);
-            };
-            counters.exclusions.record(exclusion);
+            counters.record(known.ok_or(mismatch)?);
             return Ok(false);
         }
         if probed == *production {
@@ -143,14 +139,4 @@ pub(crate) fn requests(
             .map(move |to| (message, Some(to.broker)));
         deliveries.chain(group)
     })
-}
-
-fn is_offset_fetch(action: &Action) -> bool {
-    matches!(
-        action,
-        Action::Deliver {
-            message: Message::OffsetFetch(_),
-            ..
-        }
-    )
 }

@@ -152,7 +152,7 @@ fn every_exclusion_applies_in_some_scenario() {
                 .map(move |(rules, _)| (entry.clone(), rules))
         })
         .collect();
-    let found = run_all(&runs, bounded, &|_| {});
+    let found = run_all(&runs, bounded);
     let mutation = run(MUTATION, bounded);
     let rows = found
         .runs
@@ -171,7 +171,7 @@ fn every_exclusion_applies_in_some_scenario() {
         .collect();
     for choices in choices.chunks(3_000) {
         let exclusions = crowd.walk(choices).exclusions;
-        met.extend(exclusions.iter().map(|(exclusion, _)| exclusion.what()));
+        met.extend(exclusions.keys().map(|exclusion| exclusion.what()));
     }
     let all = Exclusion::ALL.iter();
     let never: Vec<_> = all.filter(|it| !met.contains(it.what())).collect();
@@ -612,7 +612,7 @@ fn the_protocol_fixes_agree_with_tv2_fixed() {
         "P: id 0, commit offset;Q: id 0, commit offset;faults: resent-marker 1;answers: at once",
     ];
     let runs = names.map(|name| (named(name).expect("a scenario").fixed(), RuleSet::Tv2));
-    let found = run_all(&runs, Options::default(), &|_| {});
+    let found = run_all(&runs, Options::default());
     assert!(found.ok, "{}", report(&found));
     for run in &found.runs {
         assert_eq!(run.properties.violated, [""; 0], "{}", run.scenario);
@@ -640,7 +640,7 @@ fn the_fixes_remove_kafkas_violations_from_production() {
         ("like: timer-once", RuleSet::Tv2),
     ];
     let runs = runs.map(|(text, rules)| (named(text).expect("a scenario"), rules));
-    let found = run_all(&runs, Options::default(), &|_| {});
+    let found = run_all(&runs, Options::default());
     assert!(found.ok, "{}", report(&found));
     for run in &found.runs {
         assert_eq!(run.properties.violated, [""; 0], "{}", run.scenario);
@@ -652,6 +652,6 @@ fn production_follows_the_repairs_for_delayed_copies_around_a_bump() {
     let text =
         "P: send p0, 2 transactions;faults: given-up-produce 1, resent-request 1;answers: at once";
     let runs = [(named(text).expect("a scenario"), RuleSet::Tv1)];
-    let found = run_all(&runs, Options::default(), &|_| {});
+    let found = run_all(&runs, Options::default());
     assert!(found.runs[0].divergence.is_none(), "{}", report(&found));
 }

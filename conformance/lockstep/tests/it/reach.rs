@@ -41,7 +41,7 @@ fn walk(entry: &Entry, steps: usize) {
             if let Some(divergence) = lockstep.divergence(&walk, entry, *rules) {
                 panic!("seed {seed}\n{divergence}");
             }
-            let met = walk.exclusions.iter().map(|(it, _)| it);
+            let met = walk.exclusions.keys().copied();
             let cuts = Vec::from_iter(met.filter(|it| it.cuts()).map(Exclusion::what));
             assert!(
                 cuts.is_empty(),

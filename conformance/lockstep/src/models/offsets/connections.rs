@@ -1,8 +1,8 @@
 //! Translates the actions of the connections model to calls of the connection fence and of the rule for first batches.
 
-use super::driver::same;
 use crate::Mismatch;
 use crate::models::search::{Production, Tally};
+use crate::report::mismatch::same;
 use fencepost::batch::BatchProducer;
 use fencepost::connection_fence::{self, ConnectionFence, RequestKind, Verdict};
 use fencepost::first_batch::{self, FirstBatches, Start};

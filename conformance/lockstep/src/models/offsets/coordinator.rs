@@ -1,18 +1,17 @@
 //! Translates the actions of the offsets model to events of the group coordinator.
 
-use super::driver::{REQUEST, load, same, send, txn_offset_commit};
+use super::driver::{REQUEST, load, marker, send, txn_offset_commit};
 use crate::Mismatch;
 use crate::map::{self, GROUP};
 use crate::models::search::{Production, Tally};
+use crate::report::mismatch::same;
 use fencepost::error_code::ErrorCode;
 use fencepost::group::{
     Answer, CommittedOffset, Event, GroupConfig, GroupCoordinator, MemberIdentity, OffsetCommit,
     OffsetFetch, OffsetToCommit, Response, Topic, TopicIds, Topics, TxnOffsetCommit,
 };
-use fencepost::partition::{PartitionConfig, WriteTxnMarker};
-use fencepost::types::{
-    CoordinatorEpoch, Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, TopicPartition,
-};
+use fencepost::partition::PartitionConfig;
+use fencepost::types::{Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, TopicPartition};
 use fencepost_search::Fingerprint;
 use fencepost_spec::types::TransactionVersion;
 use fencepost_spec_models::offsets::{Action, Commit, Group, State, TOPICS, violated};
@@ -57,19 +56,8 @@ impl Production<Group> for Coordinator {
             // An empty transaction has no marker.
             Action::End(_) if before.member.processed.is_empty() => return Ok(()),
             Action::End(result) => {
-                let producer = producer(model, after);
-                let marker = WriteTxnMarker {
-                    request: REQUEST,
-                    producer_id: producer.producer_id,
-                    producer_epoch: producer.producer_epoch,
-                    result: map::result(result),
-                    coordinator_epoch: CoordinatorEpoch::new(0),
-                    transaction_version: map::cluster_version(model.version),
-                };
-                (
-                    Event::WriteTxnMarker(marker),
-                    Some(Answer::WriteTxnMarker(Ok(()))),
-                )
+                let marker = marker(producer(model, after), result, model.version);
+                (marker, Some(Answer::WriteTxnMarker(Ok(()))))
             }
             Action::CommitPlainly(topic, offset) => {
                 let commit = OffsetCommit {

@@ -1,11 +1,15 @@
 //! Runs a group coordinator whose appends and verifications succeed at once.
 
 use crate::Mismatch;
-use crate::map::Clock;
+use crate::map::{self, Clock};
 use fencepost::group::{
     Answer, Event, GroupCoordinator, Output, Response, TopicIds, TxnOffsetCommit,
 };
-use fencepost::types::{LeaderEpoch, RequestId, TopicPartition};
+use fencepost::partition::WriteTxnMarker;
+use fencepost::types::{
+    CoordinatorEpoch, LeaderEpoch, ProducerIdAndEpoch, RequestId, TopicPartition,
+};
+use fencepost_spec::types::{TransactionResult, TransactionVersion};
 use std::collections::VecDeque;
 use std::fmt::Debug;
 
@@ -68,19 +72,26 @@ pub(super) fn txn_offset_commit(
             .iter()
             .map(|(at, result)| (at.clone(), result.err().map_or(0, |error| error.code())))
             .collect()),
-        (other, _) => Err(Mismatch::Refused(format!(
-            "response to TxnOffsetCommit: {other:?}"
-        ))),
+        (other, _) => Err(unexpected("TxnOffsetCommit", other)),
     }
 }
 
-pub(super) fn same<T: PartialEq + Debug>(
-    what: &str,
-    model: T,
-    production: T,
-) -> Result<(), Mismatch> {
-    if model == production {
-        return Ok(());
-    }
-    Err(Mismatch::between(what, &model, &production))
+/// The marker that ends a producer's transaction.
+pub(super) fn marker(
+    producer: ProducerIdAndEpoch,
+    result: TransactionResult,
+    version: TransactionVersion,
+) -> Event {
+    Event::WriteTxnMarker(WriteTxnMarker {
+        request: REQUEST,
+        producer_id: producer.producer_id,
+        producer_epoch: producer.producer_epoch,
+        result: map::result(result),
+        coordinator_epoch: CoordinatorEpoch::new(0),
+        transaction_version: map::cluster_version(version),
+    })
+}
+
+pub(super) fn unexpected(request: &str, response: &[impl Debug]) -> Mismatch {
+    Mismatch::Refused(format!("response to {request}: {response:?}"))
 }

@@ -3,23 +3,23 @@
 //! Every response and a stable OffsetFetch of each member are compared. For each membership, so is TxnOffsetCommit of every
 //! member, epoch and partition, on the running coordinator and on one loaded from its log.
 
-use super::driver::{REQUEST, load, same, send, txn_offset_commit};
+use super::driver::{REQUEST, load, marker, send, txn_offset_commit, unexpected};
 use crate::Mismatch;
-use crate::map::{self, GROUP};
+use crate::map::GROUP;
 use crate::models::search::{Production, Tally};
+use crate::report::mismatch::same;
 use fencepost::error_code::ErrorCode;
 use fencepost::group::consumer::{Assignor, ConsumerGroupConfig, ConsumerHeartbeat};
 use fencepost::group::{
     Answer, Event, GroupConfig, GroupCoordinator, LeaveGroup, MemberIdentity, OffsetFetch,
     OffsetToCommit, Response, Topic, Topics, TxnOffsetCommit,
 };
-use fencepost::partition::{PartitionConfig, WriteTxnMarker};
+use fencepost::partition::PartitionConfig;
 use fencepost::types::{
-    CoordinatorEpoch, GenerationId, MemberId, Offset, ProducerEpoch, ProducerId,
-    ProducerIdAndEpoch, TopicPartition,
+    GenerationId, MemberId, Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, TopicPartition,
 };
 use fencepost_search::Fingerprint;
-use fencepost_spec::types::{TransactionResult, TransactionVersion};
+use fencepost_spec::types::TransactionVersion;
 use fencepost_spec_models::consumer_group::{
     self as spec, Action, ConsumerGroup, GroupError, MEMBERS, PARTITIONS, Partitions, State,
 };
@@ -91,7 +91,11 @@ impl Production<ConsumerGroup> for Members {
                     self.commit(model, member, open.epoch, (open.partition, open.offset))?;
                 same("TxnOffsetCommit", open.response.map(code), Some(found))
             }
-            (spec::Event::End(result), _) => self.end(model, member, result),
+            (spec::Event::End(result), _) => {
+                self.producer_epochs[member] += i16::from(model.version == TransactionVersion::Tv2);
+                let marker = marker(self.producer(member), result, model.version);
+                self.expect(marker, Answer::WriteTxnMarker(Ok(())))
+            }
             // The remaining steps are the client's, and `compare` fetches in every state.
             _ => Ok(()),
         }
@@ -219,28 +223,6 @@ impl Members {
         }
     }
 
-    fn end(
-        &mut self,
-        model: &ConsumerGroup,
-        member: usize,
-        result: TransactionResult,
-    ) -> Result<(), Mismatch> {
-        self.producer_epochs[member] += i16::from(model.version == TransactionVersion::Tv2);
-        let producer = self.producer(member);
-        let marker = WriteTxnMarker {
-            request: REQUEST,
-            producer_id: producer.producer_id,
-            producer_epoch: producer.producer_epoch,
-            result: map::result(result),
-            coordinator_epoch: CoordinatorEpoch::new(0),
-            transaction_version: map::cluster_version(model.version),
-        };
-        self.expect(
-            Event::WriteTxnMarker(marker),
-            Answer::WriteTxnMarker(Ok(())),
-        )
-    }
-
     /// The committed offset, 0 if there is none; `None` for UNSTABLE_OFFSET_COMMIT.
     fn fetch(&mut self, partition: usize) -> Result<Option<i64>, Mismatch> {
         let fetch = OffsetFetch {
@@ -283,8 +265,4 @@ fn member_id(member: usize) -> MemberId {
 
 fn code(response: Result<(), GroupError>) -> i16 {
     response.err().map_or(0, |error| error as i16)
-}
-
-fn unexpected(request: &str, response: &[impl std::fmt::Debug]) -> Mismatch {
-    Mismatch::Refused(format!("response to {request}: {response:?}"))
 }

@@ -8,7 +8,6 @@ mod members;
 
 use super::search::{self, Plan};
 use crate::deviations::{Deviation, LAGGING_MEMBER};
-use crate::search::path_replay::replay_path;
 use crate::search::reachable::count;
 use crate::{ReplayError, Run};
 use connections::Fences;
@@ -89,22 +88,16 @@ impl GroupCase {
         match self.source {
             Source::Offsets(entry) => {
                 let model = entry.group(rules, None);
-                replay_path(&model, &[], choices, |path| {
-                    search::follow::<_, Coordinator>(&model, path)
-                })
+                search::replay::<_, Coordinator>(&model, &[], &model, choices)
             }
             Source::Connections(entry) => {
                 let model = Connections::new(entry, None);
-                replay_path(&model, &[], choices, |path| {
-                    search::follow::<_, Fences>(&model, path)
-                })
+                search::replay::<_, Fences>(&model, &[], &model, choices)
             }
             Source::ConsumerGroup(entry) => {
                 let kafka = || ConsumerGroup::new(entry, rules, None);
-                let fixed = || kafka().fixed();
-                replay_path(&kafka(), &[(fixed(), LAGGING_MEMBER)], choices, |path| {
-                    search::follow::<_, Members>(&fixed(), path)
-                })
+                let fixed = [(kafka().fixed(), LAGGING_MEMBER)];
+                search::replay::<_, Members>(&kafka(), &fixed, &fixed[0].0, choices)
             }
         }
     }
@@ -149,7 +142,7 @@ mod tests {
             let found = search::run::<_, Members>(&model, Plan::new(entry.name, RuleSet::Tv2, &[]))
                 .divergence;
             found.is_some_and(|found| {
-                let path = crate::search::path_replay::tests::path_of(&model, &found);
+                let path = search::tests::path_of(&model, &found);
                 search::follow::<_, Members>(&model, &path) == Some(found)
             })
         });

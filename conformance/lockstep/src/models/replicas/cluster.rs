@@ -6,7 +6,7 @@ use crate::actors::Production;
 use crate::map::{Topics, with_ghosts};
 use crate::models::search::{self, Tally};
 use crate::step::Comparison;
-use crate::step::compare::{compare, rejected};
+use crate::step::compare::compare;
 use crate::{Counters, Edge, Mismatch};
 use fencepost_search::Fingerprint;
 use fencepost_spec::system;
@@ -34,7 +34,7 @@ impl search::Production<Replicas> for Cluster {
         let lockstep = Rc::new(Comparison::new(model.system.clone()));
         let (_, started) = lockstep.start(&mut tally.counters)?;
         let mut leaders = started.production;
-        let leader = leaders.replica(PartitionIndex(0)).map_err(rejected)?;
+        let leader = leaders.replica(PartitionIndex(0))?;
         leader.has_one_key = true;
         Ok(Self {
             lockstep,
@@ -125,19 +125,19 @@ impl Cluster {
         let topics = self.topics();
         if let Some(logs) = &mut self.txn_logs {
             if step == system::Action::CommitRecord {
-                logs.commit(topics, before).map_err(rejected)?;
+                logs.commit(topics, before)?;
                 logs.fetch((before, after));
             } else if let system::Action::Load(broker) = step {
-                let records = logs.records().map_err(rejected)?;
-                let broker = self.leaders.broker(broker).map_err(rejected)?;
+                let records = logs.records()?;
+                let broker = self.leaders.broker(broker)?;
                 broker.load_next(records);
                 self.txn_logs.take_if(|_| after.txn_logs().1.is_empty());
             }
         }
         let found = self.step(&before.world, step, &after.world, counters)?;
         let leader = &self.leaders.replicas[0];
-        let fetched = self.followers.fetch(leader, (before, after));
-        fetched.map(|()| found).map_err(rejected)
+        self.followers.fetch(leader, (before, after))?;
+        Ok(found)
     }
 
     fn replica_step(
@@ -151,17 +151,12 @@ impl Cluster {
         if matches!(event, Event::Elect | Event::ElectUnclean) {
             self.stop_leader(topic, &before.world, counters)?;
         }
-        let taken = match &mut self.txn_logs {
-            Some(logs) => logs.take(step, states),
-            None => self
-                .followers
-                .take(&mut leader, step, states)
-                .and_then(|()| {
-                    *self.leaders.replica(PartitionIndex(0))? = leader;
-                    Ok(())
-                }),
-        };
-        taken.map_err(rejected)
+        if let Some(logs) = &mut self.txn_logs {
+            return Ok(logs.take(step, states)?);
+        }
+        self.followers.take(&mut leader, step, states)?;
+        *self.leaders.replica(PartitionIndex(0))? = leader;
+        Ok(())
     }
 
     /// The model's election begins with the protocol's own fault, which fails the requests that wait at the old leader.

@@ -3,7 +3,7 @@
 use crate::Mismatch;
 use crate::actors::{Difference, Replica};
 use crate::map::{self, normal_partition};
-use crate::step::compare::rejected;
+use crate::report::mismatch::same;
 use fencepost::types::LeaderEpoch;
 use fencepost_spec_models::replicas::{Event, State};
 use std::collections::BTreeMap;
@@ -84,14 +84,8 @@ impl Followers {
     pub(super) fn compare(&self, model: &State) -> Result<(), Mismatch> {
         for (model, follower) in model.data_followers().iter().zip(self.0.values()) {
             let expected = normal_partition(&model.log, false);
-            let found = follower.abstract_state().map_err(rejected)?;
-            if found != expected {
-                return Err(Mismatch::between(
-                    &format!("p0-replica/{}", model.number),
-                    &expected,
-                    &found,
-                ));
-            }
+            let what = format_args!("p0-replica/{}", model.number);
+            same(what, expected, follower.abstract_state()?)?;
         }
         Ok(())
     }

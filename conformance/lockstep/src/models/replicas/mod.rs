@@ -10,19 +10,17 @@ mod txn_log;
 
 use super::search::{self, Plan};
 use crate::deviations::{CLEANER, COMPACTION, Deviation, UNCLEAN_ELECTION};
-use crate::search::path_replay::replay_path;
 use crate::search::reachable::count;
-use crate::{Options, ReplayError, Run};
+use crate::{ReplayError, Run};
 use cluster::Cluster;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec_models::replicas::{Entry, Replicas};
 use fencepost_spec_models::scenarios::fencepost;
 
 /// Runs a scenario of the replicas model under one rule set. The trace of a divergence lists the model's actions.
-pub fn run_replicas_case(entry: &Entry, rules: RuleSet, options: Options) -> Run {
+pub fn run_replicas_case(entry: &Entry, rules: RuleSet) -> Run {
     let plan = Plan {
         may_repair: outruns_followers(entry, rules),
-        max_pairs: options.max_pairs,
         ..Plan::new(entry.name, rules, entry.runs)
     };
     search::run::<_, Cluster>(&implemented(entry, rules), plan)
@@ -37,16 +35,14 @@ pub fn replay_replicas(
     rules: RuleSet,
     choices: &[usize],
 ) -> Result<usize, ReplayError> {
-    let kafka = || Replicas::new(entry, rules, None);
+    let kafka = Replicas::new(entry, rules, None);
     // Each model also has the rules before its own: a cleaner that waits for a replica sets no delete horizon.
-    let mut model = kafka();
+    let mut model = kafka.clone();
     let fixed = [COMPACTION, CLEANER].map(|deviation| {
         model.edit_rules(|rules| rules.set(&deviation.setting()));
         (model.clone(), deviation)
     });
-    replay_path(&kafka(), &fixed, choices, |path| {
-        search::follow::<_, Cluster>(&kafka(), path)
-    })
+    search::replay::<_, Cluster>(&kafka, &fixed, &kafka, choices)
 }
 
 /// The number of reachable states under Fencepost's rules, counted without production.
@@ -100,7 +96,7 @@ mod tests {
             let run =
                 search::run::<_, Cluster>(&model, Plan::new(entry.name, RuleSet::Tv2, entry.runs));
             let divergence = run.divergence.expect(mutant.id);
-            let path = crate::search::path_replay::tests::path_of(&model, &divergence);
+            let path = search::tests::path_of(&model, &divergence);
             assert_eq!(
                 search::follow::<_, Cluster>(&model, &path).as_ref(),
                 Some(&divergence)

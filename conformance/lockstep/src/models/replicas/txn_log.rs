@@ -3,7 +3,7 @@
 use crate::Mismatch;
 use crate::actors::{Difference, clean, log_batch, records_of};
 use crate::map::{self, Clock, RecordForm, Topics, log_record, read_log_record};
-use crate::step::compare::rejected;
+use crate::report::mismatch::same;
 use fencepost::batch::RecordBatch;
 use fencepost::coordinator::LogRecord;
 use fencepost::partition::{self, Partition, PartitionConfig};
@@ -123,25 +123,15 @@ fn same_records(
     model: &TxnLog,
     log: &[RecordBatch],
 ) -> Result<(), Mismatch> {
-    let ghost = Ghost::NONE;
-    let expected = model.records();
-    let expected = expected.map(|(at, id, it)| {
-        (
-            at,
-            id,
-            it.map(|metadata| TransactionMetadata { ghost, ..metadata }),
-        )
-    });
-    let expected = Vec::from_iter(expected);
-    let found = decode(topics, log).map_err(rejected)?;
-    if expected == found {
-        return Ok(());
+    let mut expected = Vec::from_iter(model.records());
+    for metadata in expected.iter_mut().filter_map(|(.., value)| value.as_mut()) {
+        metadata.ghost = Ghost::NONE;
     }
-    Err(Mismatch::between(
-        &format!("records of {what}"),
-        &expected,
-        &found,
-    ))
+    same(
+        format_args!("records of {what}"),
+        expected,
+        decode(topics, log)?,
+    )
 }
 
 fn decode(topics: Topics, log: &[RecordBatch]) -> Result<Vec<Record>, Difference> {
