@@ -15,7 +15,6 @@ use fencepost_model::output::{print_text, print_verbatim};
 use fencepost_model::{input, interrupt, progress, traces};
 use std::env;
 use std::fmt::Write;
-use std::path::Path;
 use std::time::Duration;
 
 /// The default number of concurrent random walks.
@@ -164,14 +163,9 @@ fn options(args: &Conform, broker: Option<ManagedBroker>) -> Result<Options, Fai
             "--rules applies only to in-process runs; with a broker, use --transaction-version";
         return Err(Failure::Usage(message.to_owned()));
     }
-    let known_failures = match &args.known_failures {
-        Some(path) => known(path)?,
-        None => KnownFailures::default(),
-    };
     let mut options = Options {
         globs: args.names.clone(),
         level: args.level,
-        known_failures,
         judge: broker,
         restart: args.restart.clone().map(RestartCommand),
         walks: Walks {
@@ -181,6 +175,10 @@ fn options(args: &Conform, broker: Option<ManagedBroker>) -> Result<Options, Fai
         },
         ..Options::default()
     };
+    if let Some(path) = &args.known_failures {
+        options.known_failures = KnownFailures::parse(&input::text(path)?)
+            .map_err(|error| Failure::Usage(format!("{}: {error}", path.display())))?;
+    }
     if options.restart.is_some() {
         options.total_limit += TIME_FOR_RESTARTS;
     }
@@ -241,12 +239,6 @@ fn print_suite_report(
         print_text(&(assessment.text(!args.names.is_empty()) + &notes.collect::<String>()))?;
     }
     Ok(Exit::from(&assessment.outcome()))
-}
-
-fn known(path: &Path) -> Result<KnownFailures, Failure> {
-    let text = input::text(path)?;
-    KnownFailures::parse(&text)
-        .map_err(|error| Failure::Usage(format!("{}: {error}", path.display())))
 }
 
 /// Completes the commands that rerun the cases.

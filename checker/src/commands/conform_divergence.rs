@@ -33,6 +33,12 @@ pub(super) fn text(run: &Run, divergence: &Divergence, saved: Option<&Path>) -> 
     text
 }
 
+/// Why the case of a divergence fails.
+pub(super) fn reason(divergence: &Divergence) -> String {
+    let step = divergence.steps;
+    format!("the model and the implementation diverge in step {step}")
+}
+
 /// The model's steps up to the divergence, and what differs in the last one.
 pub(super) fn steps(run: Option<&Run>, divergence: &Divergence) -> String {
     let Some(trace) = trace(run, divergence) else {

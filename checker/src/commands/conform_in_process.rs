@@ -4,7 +4,7 @@
 
 use super::conform_any_input::AnyInput;
 use super::conform_lockstep::{self, Compared};
-use super::conform_plan::{Comparison, Outcome as Finished, of_one_producer, selected};
+use super::conform_plan::{Comparison, Outcome as Finished, is_searched_pair, selected};
 use super::{
     conform_divergence, conform_journal, conform_scenarios, conform_scope, conform_summary,
 };
@@ -22,11 +22,10 @@ use fencepost_model::reports::{self, Destination};
 use fencepost_model::{interrupt, select, warnings};
 use fencepost_spec::scenario::{Entry, overflow};
 use fencepost_spec_models::scenarios::pairs;
-use fencepost_spec_models::scenarios::pairs::FaultCombination;
 use serde::Serialize;
 
-/// The number of walks per crowd scenario, and the seed of the first walk.
-const WALKS: (u64, u64) = (2, lockstep::WALK_SEED);
+/// The number of walks per crowd scenario.
+const CROWD_WALKS: u64 = 2;
 
 /// What each part of the command has found.
 #[derive(Serialize)]
@@ -76,7 +75,7 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
     };
     for run in finished {
         match run {
-            Finished::Lockstep(compared) => results.runs.push(compared),
+            Finished::Lockstep(compared) => results.runs.push(*compared),
             Finished::Replayed(replay) => results.journal.push(replay),
         }
     }
@@ -166,10 +165,7 @@ impl Walks {
         let Some(divergence) = &self.divergence else {
             return Case::held(NAME);
         };
-        let reason = format!(
-            "the model and the implementation diverge in step {}",
-            divergence.steps
-        );
+        let reason = conform_divergence::reason(divergence);
         let steps = conform_divergence::steps(None, divergence);
         Case::new(NAME, Verdict::Differs, &reason).with_details(&steps)
     }
@@ -190,9 +186,9 @@ fn compare_all(
     args: &Conform,
     comparisons: &[Comparison],
     json: bool,
-) -> Result<Vec<Finished<Compared>>, Failure> {
+) -> Result<Vec<Finished>, Failure> {
     let work = |at: usize| {
-        let finished = compare(&comparisons[at]);
+        let finished = comparisons[at].run();
         let case = match &finished {
             Finished::Lockstep(compared) => compared.case(must_be_whole(args)),
             Finished::Replayed(replay) => conform_journal::case(replay),
@@ -201,7 +197,7 @@ fn compare_all(
         interrupt::finished([case]);
         Ok((finished, verdict))
     };
-    let print = |(finished, verdict): &(Finished<Compared>, Verdict)| {
+    let print = |(finished, verdict): &(Finished, Verdict)| {
         let text = match finished {
             Finished::Lockstep(compared) => {
                 let saved = conform_divergence::save(args.traces.as_deref(), &compared.run)?;
@@ -225,20 +221,11 @@ fn compare_all(
     Ok(all.into_iter().map(|(finished, _)| finished).collect())
 }
 
-fn compare(comparison: &Comparison) -> Finished<Compared> {
-    match comparison.run_counted() {
-        Finished::Replayed(replay) => Finished::Replayed(replay),
-        Finished::Lockstep((run, reachable_states, deviations)) => {
-            Finished::Lockstep(Compared::new(run, reachable_states, deviations))
-        }
-    }
-}
-
 /// The table of the runs, and what they establish if all have passed.
 fn summaries(
     args: &Conform,
     comparisons: &[Comparison],
-    finished: &[Finished<Compared>],
+    finished: &[Finished],
     any_input: Option<&AnyInput>,
 ) -> (String, String) {
     let rows = finished
@@ -283,18 +270,16 @@ fn walks(args: &Conform) -> Option<Walks> {
     if !args.names.is_empty() || !args.shard.is_none_or(Shard::is_first) {
         return None;
     }
-    let (times, seed) = WALKS;
+    let seed = lockstep::WALK_SEED;
     // Without the node's repairs, the walks also bring late requests to the state machines, as with the fence turned off.
     let rules = args.rules.unwrap_or(RulesArg::All);
     let runs = |entry: &Entry| select::runs_of(entry, rules);
     let result = match args.profile {
         ConformProfile::Default => lockstep::sample(runs, lockstep::SAMPLED_STEPS),
         ConformProfile::Nightly => lockstep::sample(runs, 4 * lockstep::SAMPLED_STEPS),
-        ConformProfile::Mutation => lockstep::walk_large_scenarios(times, seed, true),
+        ConformProfile::Mutation => lockstep::walk_large_scenarios(CROWD_WALKS, seed, true),
         ConformProfile::Pairs => {
-            let unsearched = pairs::scenarios().filter(|it| {
-                it.has_internal_faults() || !FaultCombination::of(it).is_some_and(of_one_producer)
-            });
+            let unsearched = pairs::scenarios().filter(|it| !is_searched_pair(it));
             lockstep::sample_runs(unsearched.flat_map(|it| runs(&it)), lockstep::SAMPLED_STEPS)
         }
     };

@@ -61,10 +61,7 @@ impl Compared {
     fn verdict(&self, must_be_whole: bool) -> (Verdict, String) {
         let run = &self.run;
         if let Some(divergence) = &run.divergence {
-            let step = format!(
-                "the model and the implementation diverge in step {}",
-                divergence.steps
-            );
+            let step = conform_divergence::reason(divergence);
             return match divergence.broken.is_empty() {
                 true => (Verdict::Differs, step),
                 false => (

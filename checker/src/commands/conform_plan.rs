@@ -1,11 +1,12 @@
 //! Which runs of the catalogue `fencepost conform` compares with production, and how.
 
+use super::conform_lockstep::Compared;
 use crate::args::{Conform, ConformProfile};
 use fencepost_conformance::journal_replay::{
     CONNECTIONS_PATHS, Replay, replay, replay_cluster, replay_connections, replay_shards,
 };
 use fencepost_conformance::suite as cases;
-use fencepost_lockstep::{self as lockstep, Deviation, GroupCase, Options, Run};
+use fencepost_lockstep::{self as lockstep, GroupCase, Options};
 use fencepost_model::args::RulesArg;
 use fencepost_model::exit::Failure;
 use fencepost_model::model::{self, Kind, SCENARIOS, Scenario, Source};
@@ -44,7 +45,7 @@ const SMALL_SHARDS: [&str; 4] = [
 
 /// A scenario under one rule set.
 #[derive(Clone, Debug)]
-pub(crate) struct Comparison {
+pub(super) struct Comparison {
     /// The scenario.
     pub scenario: Scenario,
     /// The rule set.
@@ -53,57 +54,46 @@ pub(crate) struct Comparison {
 }
 
 /// The result of a comparison.
-#[derive(Debug)]
-pub(crate) enum Outcome<L = Run> {
+pub(super) enum Outcome {
     /// The state machines took each step together with the model.
-    Lockstep(L),
+    Lockstep(Box<Compared>),
     /// A node cannot be copied, so new ones replayed the model's paths.
     Replayed(Replay),
 }
 
 impl Comparison {
     /// Compares the model with production.
-    pub(crate) fn run(&self) -> Outcome {
-        let (rules, options) = (self.rules, Options::default());
-        match &self.scenario.source {
-            Source::Protocol(entry) => Outcome::Lockstep(lockstep::run_case(entry, rules, options)),
-            Source::Replicas(entry) => Outcome::Lockstep(lockstep::run_replicas_case(entry, rules)),
-            Source::Connections(entry) if self.max_paths != EXHAUSTIVE => {
-                Outcome::Replayed(replay_connections(entry, self.max_paths))
-            }
-            Source::Offsets(_) | Source::ConsumerGroup(_) | Source::Connections(_) => {
-                Outcome::Lockstep(self.group_case().run(rules))
-            }
-            Source::Journal(entry) => Outcome::Replayed(replay(entry, rules, self.max_paths)),
+    pub(super) fn run(&self) -> Outcome {
+        let (rules, paths) = (self.rules, self.max_paths);
+        let (run, reachable, deviations) = match &self.scenario.source {
+            Source::Journal(entry) => return Outcome::Replayed(replay(entry, rules, paths)),
             Source::Cluster(entry) => {
-                Outcome::Replayed(replay_cluster(entry, rules, self.max_paths))
+                return Outcome::Replayed(replay_cluster(entry, rules, paths));
             }
-            Source::Shards(entry) => Outcome::Replayed(replay_shards(entry, rules, self.max_paths)),
-        }
-    }
-
-    /// The same. A run in lockstep comes with the number of reachable states under Fencepost's rules, and those rules.
-    pub(super) fn run_counted(&self) -> Outcome<(Run, u64, Vec<Deviation>)> {
-        let rules = self.rules;
-        if let Some(entry) = self.scenario.entry() {
-            let (run, reachable) = lockstep::run_case_counted(entry, rules, Options::default());
-            return Outcome::Lockstep((run, reachable, lockstep::deviations(entry, rules)));
-        }
-        let run = match self.run() {
-            Outcome::Lockstep(run) => run,
-            Outcome::Replayed(replay) => return Outcome::Replayed(replay),
-        };
-        let (reachable, deviations) = match self.scenario.source {
+            Source::Shards(entry) => return Outcome::Replayed(replay_shards(entry, rules, paths)),
+            Source::Connections(entry) if paths != EXHAUSTIVE => {
+                return Outcome::Replayed(replay_connections(entry, paths));
+            }
+            Source::Protocol(entry) => {
+                let (run, reachable) = lockstep::run_case_counted(entry, rules, Options::default());
+                (run, reachable, lockstep::deviations(entry, rules))
+            }
             Source::Replicas(entry) => (
+                lockstep::run_replicas_case(entry, rules),
                 lockstep::reachable_replicas_states(entry, rules),
                 lockstep::replicas_deviations(entry, rules),
             ),
-            _ => {
-                let case = self.group_case();
-                (case.reachable_states(rules), case.deviations())
+            Source::Offsets(_) | Source::ConsumerGroup(_) | Source::Connections(_) => {
+                let case = GroupCase::find(&self.scenario.name)
+                    .expect("lockstep has every scenario of these models");
+                (
+                    case.run(rules),
+                    case.reachable_states(rules),
+                    case.deviations(),
+                )
             }
         };
-        Outcome::Lockstep((run, reachable, deviations))
+        Outcome::Lockstep(Box::new(Compared::new(run, reachable, deviations)))
     }
 
     /// Lockstep gives every step of the connections model to the fence alone. This sends a sample of its paths as real requests.
@@ -112,10 +102,6 @@ impl Comparison {
             max_paths,
             ..self.clone()
         })
-    }
-
-    fn group_case(&self) -> GroupCase {
-        GroupCase::find(&self.scenario.name).expect("lockstep has every scenario of these models")
     }
 
     fn of_protocol((entry, rules): select::Run) -> Self {
@@ -184,20 +170,18 @@ pub(super) fn require_replay(scenario: &Scenario) -> Result<(), Failure> {
 }
 
 fn of_profile(profile: ConformProfile, rules: RulesArg) -> Result<Vec<Comparison>, Failure> {
-    let named = |cases: &[lockstep::Case]| {
-        let cases = cases.iter().filter(|it| rules.sets().contains(&it.rules));
-        cases
-            .map(|case| {
-                Ok((
-                    rules.applied_to(&select::scenario(case.scenario)?),
-                    case.rules,
-                ))
-            })
-            .collect::<Result<Vec<_>, Failure>>()
-    };
     let runs_of = |entry: &Entry| select::runs_of(entry, rules);
     let of_protocol = match profile {
-        ConformProfile::Mutation => named(lockstep::MUTATION)?,
+        ConformProfile::Mutation => {
+            let mut runs = Vec::new();
+            for case in lockstep::MUTATION {
+                if rules.sets().contains(&case.rules) {
+                    let entry = select::scenario(case.scenario)?;
+                    runs.push((rules.applied_to(&entry), case.rules));
+                }
+            }
+            runs
+        }
         ConformProfile::Default | ConformProfile::Nightly => {
             let defaults = SCENARIOS.iter().filter(|it| it.profile == Profile::Default);
             let entries = defaults.filter_map(|scenario| scenario.entry());
@@ -209,9 +193,7 @@ fn of_profile(profile: ConformProfile, rules: RulesArg) -> Result<Vec<Comparison
                 .collect()
         }
         ConformProfile::Pairs => {
-            let pairs = pairs::scenarios().filter(|it| !it.has_internal_faults());
-            let entries =
-                pairs.filter(|entry| FaultCombination::of(entry).is_some_and(of_one_producer));
+            let entries = pairs::scenarios().filter(is_searched_pair);
             entries.flat_map(|it| runs_of(&it)).collect()
         }
     };
@@ -276,10 +258,15 @@ fn names_cases(name: &str) -> bool {
 }
 
 /// Whether a fault pair is compared exhaustively. The others are sampled: most have too many states.
-pub(super) fn of_one_producer(combination: FaultCombination) -> bool {
+pub(super) fn is_searched_pair(entry: &Entry) -> bool {
+    let Some(combination) = FaultCombination::of(entry) else {
+        return false;
+    };
     let alone = matches!(combination.cast, ClientSet::Alone | ClientSet::Gone);
     let left_out = [Fault::ArbitraryClient, Fault::TopicDeletion];
-    alone && !left_out.iter().any(|fault| combination.faults.has(*fault))
+    alone
+        && !entry.has_internal_faults()
+        && !left_out.iter().any(|fault| combination.faults.has(*fault))
 }
 
 #[cfg(test)]

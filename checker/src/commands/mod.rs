@@ -13,7 +13,7 @@ mod conform_divergence;
 mod conform_in_process;
 mod conform_journal;
 mod conform_lockstep;
-pub(crate) mod conform_plan;
+mod conform_plan;
 mod conform_scenarios;
 mod conform_scope;
 mod conform_summary;

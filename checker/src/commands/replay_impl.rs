@@ -13,19 +13,60 @@ use fencepost_spec_models::trace_file::TraceFile;
 use serde::Serialize;
 use std::path::Path;
 
+/// The fields of `--json` for a trace of any model.
 #[derive(Serialize)]
-struct Report {
+pub(super) struct Report<'a> {
     trace: String,
     on: &'static str,
-    story: String,
-    scenario: String,
-    rules: &'static str,
+    story: &'a str,
+    scenario: &'a str,
+    pub rules: &'static str,
     mutant: Option<&'static str>,
     steps: usize,
     /// The number of steps on which both sides agreed.
     agreed: usize,
     happened: String,
-    divergence: Option<Divergence>,
+}
+
+impl<'a> Report<'a> {
+    pub(super) fn new(path: &Path, trace: &'a Trace, agreed: usize, happened: String) -> Self {
+        Self {
+            trace: path.display().to_string(),
+            on: "impl",
+            story: &trace.description,
+            scenario: &trace.target.scenario.name,
+            rules: trace.target.rules.name(),
+            mutant: trace.target.mutant_id(),
+            steps: trace.lines.len(),
+            agreed,
+            happened,
+        }
+    }
+
+    /// The outcome, given whether the replay ended as the trace's rules predict.
+    pub(super) fn outcome(&self, is_expected: bool) -> Outcome {
+        let verdict = if is_expected {
+            Verdict::Held
+        } else {
+            Verdict::Differs
+        };
+        let case = Case::new(&self.trace, verdict, &self.happened);
+        Outcome::new("fencepost replay", vec![case])
+    }
+
+    /// The line that says how far the two sides agreed.
+    pub(super) fn summary(&self) -> String {
+        let (agreed, steps) = (self.agreed, self.steps);
+        format!("  {agreed} of {steps} steps agree. {}\n", self.happened)
+    }
+}
+
+/// The fields of `--json` for a replay in lockstep.
+#[derive(Serialize)]
+struct Json<'a> {
+    #[serde(flatten)]
+    report: &'a Report<'a>,
+    divergence: Option<&'a Divergence>,
     /// The deliberate difference at which the replay stopped.
     deviation: Option<Difference>,
 }
@@ -75,28 +116,34 @@ pub(super) fn run(path: &Path, trace: &Trace, json: bool) -> Result<Exit, Failur
         Some(file) => ending(lockstep::replay(&file), Some(&file)),
         None => of_another_model(trace)?,
     };
-    let report = report(path, trace, &happened);
-    let outcome = outcome(
-        &report.trace,
-        is_expected(trace, &happened),
-        &report.happened,
+    let report = Report::new(
+        path,
+        trace,
+        agreed(trace, &happened),
+        sentence(trace, &happened),
     );
-    reports::publish(&outcome, Destination::stdout(json), &report, || {
-        Ok(text(trace, &happened, outcome.is_ok()))
+    let outcome = report.outcome(is_expected(trace, &happened));
+    let (divergence, deviation) = match &happened {
+        Ending::Diverged(divergence) => (Some(&**divergence), None),
+        Ending::LeftOut(difference) => (None, Some(*difference)),
+        Ending::Agreed(_) | Ending::NotEnabled { .. } => (None, None),
+    };
+    let fields = Json {
+        report: &report,
+        divergence,
+        deviation,
+    };
+    reports::publish(&outcome, Destination::stdout(json), &fields, || {
+        Ok(text(trace, &happened, &report) + conclusion(&outcome))
     })
 }
 
-/// The outcome of a replay on the implementation, given whether it ended as the trace's rules predict, and how.
-pub(super) fn outcome(trace: &str, is_expected: bool, happened: &str) -> Outcome {
-    let verdict = if is_expected {
-        Verdict::Held
-    } else {
-        Verdict::Differs
-    };
-    Outcome::new(
-        "fencepost replay",
-        vec![Case::new(trace, verdict, happened)],
-    )
+/// The last line of a replay's report.
+pub(super) fn conclusion(outcome: &Outcome) -> &'static str {
+    match outcome.is_ok() {
+        true => "  As expected.\n",
+        false => "  NOT AS EXPECTED.\n",
+    }
 }
 
 /// The ending for the replicas model or a group's model.
@@ -195,29 +242,7 @@ fn sentence(file: &Trace, happened: &Ending) -> String {
     }
 }
 
-fn report(trace: &Path, file: &Trace, happened: &Ending) -> Report {
-    Report {
-        trace: trace.display().to_string(),
-        on: "impl",
-        story: file.description.clone(),
-        scenario: file.target.scenario.name.clone(),
-        rules: file.target.rules.name(),
-        mutant: file.target.mutant.map(|mutant| mutant.id),
-        steps: file.lines.len(),
-        agreed: agreed(file, happened),
-        happened: sentence(file, happened),
-        deviation: match happened {
-            Ending::LeftOut(difference) => Some(*difference),
-            Ending::Agreed(_) | Ending::Diverged(_) | Ending::NotEnabled { .. } => None,
-        },
-        divergence: match happened {
-            Ending::Diverged(divergence) => Some(Divergence::clone(divergence)),
-            Ending::Agreed(_) | Ending::LeftOut(_) | Ending::NotEnabled { .. } => None,
-        },
-    }
-}
-
-fn text(file: &Trace, happened: &Ending, ok: bool) -> String {
+fn text(file: &Trace, happened: &Ending, report: &Report<'_>) -> String {
     let mutant = file
         .target
         .mutant
@@ -228,7 +253,7 @@ fn text(file: &Trace, happened: &Ending, ok: bool) -> String {
         file.target.scenario.name,
         file.target.rules_name(),
     );
-    let agreed = agreed(file, happened);
+    let agreed = report.agreed;
     let mut next_step = None;
     if let Ending::Diverged(divergence) = happened {
         text += &conform_divergence::steps(None, divergence);
@@ -240,11 +265,7 @@ fn text(file: &Trace, happened: &Ending, ok: bool) -> String {
             .next();
         text += &traces::text::all_steps(&execution, None);
     }
-    text.push_str(&format!(
-        "  {agreed} of {} steps agree. {}\n",
-        file.lines.len(),
-        sentence(file, happened)
-    ));
+    text += &report.summary();
     if let (Ending::Agreed(None), Ok(run)) = (happened, traces::replay(file)) {
         for property in run.execution.violated {
             text += &format!(
@@ -271,10 +292,5 @@ fn text(file: &Trace, happened: &Ending, ok: bool) -> String {
         let step = step.event.headline;
         text.push_str(&format!("  That is step {}: {step}\n", agreed + 1));
     }
-    text.push_str(if ok {
-        "  As expected.\n"
-    } else {
-        "  NOT AS EXPECTED.\n"
-    });
     text
 }
