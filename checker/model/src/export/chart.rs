@@ -46,6 +46,17 @@ pub enum Style {
     Violation,
 }
 
+impl Item {
+    fn note(lane: usize, text: String, style: Style) -> Self {
+        Self {
+            sender: None,
+            lane,
+            text,
+            style,
+        }
+    }
+}
+
 impl Chart {
     /// Every step of a run.
     pub fn of(run: &Execution) -> Self {
@@ -58,12 +69,8 @@ impl Chart {
             return self;
         };
         if let Some(last) = self.steps.last_mut() {
-            last.items.push(Item {
-                sender: None,
-                lane: last.items[0].lane,
-                text: text::cycle(start, count),
-                style: Style::Violation,
-            });
+            let (lane, text) = (last.items[0].lane, text::cycle(start, count));
+            last.items.push(Item::note(lane, text, Style::Violation));
         }
         // A run that stays in its last state repeats no step.
         if start < count {
@@ -103,22 +110,13 @@ fn items(run: &Execution, step: &traces::Step, lane: &dyn Fn(&Actor) -> usize) -
         items[0].style = Style::Fault;
     }
     let lane = items[0].lane;
-    let note = |text, style| Item {
-        sender: None,
-        lane,
-        text,
-        style,
-    };
-    items.extend(
-        step.remarks()
-            .into_iter()
-            .map(|text| note(text, Style::Fault)),
-    );
-    items.extend(
-        step.violates
-            .iter()
-            .map(|id| note(violation_title(&run.invariants, *id), Style::Violation)),
-    );
+    for remark in step.remarks() {
+        items.push(Item::note(lane, remark, Style::Fault));
+    }
+    for id in &step.violates {
+        let title = violation_title(&run.invariants, *id);
+        items.push(Item::note(lane, title, Style::Violation));
+    }
     items
 }
 

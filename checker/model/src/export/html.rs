@@ -4,9 +4,11 @@ use super::drawing;
 pub use super::drawing::legend;
 use super::timeline::timeline;
 use super::variables::variables;
+use crate::exit::Failure;
 use crate::model::Model;
-use crate::traces::{Difference, Execution, Replay, Trace, producer_ids};
+use crate::traces::{Difference, Execution, Replay, Trace, producer_ids, replay, write};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
+use std::path::Path;
 
 /// The style and the script that [`view`] needs.
 pub const STYLE: &str = include_str!("page.css");
@@ -163,4 +165,22 @@ pub fn page(trace: &Trace, replay: &Replay) -> String {
         }
     };
     page.into_string() + "\n"
+}
+
+impl Trace {
+    /// Saves it and its page if a directory is given, and returns the trace file's path.
+    pub fn save(&self, directory: Option<&Path>) -> Result<Option<String>, Failure> {
+        let Some(directory) = directory else {
+            return Ok(None);
+        };
+        let path = directory.join(self.file_stem() + ".trace");
+        write(&path, &self.to_string())?;
+        self.save_page(&path)?;
+        Ok(Some(path.display().to_string()))
+    }
+
+    /// Writes its page beside the trace file at `path`.
+    pub fn save_page(&self, path: &Path) -> Result<(), Failure> {
+        write(&path.with_extension("html"), &page(self, &replay(self)?))
+    }
 }

@@ -7,26 +7,19 @@ use serde_json::{Value, json};
 
 /// The trace.
 pub fn json(trace: &Trace, run: &Execution) -> Value {
-    let steps: Vec<_> = run
-        .steps
-        .iter()
-        .zip(&run.states[1..])
-        .enumerate()
-        .map(|(i, (step, after))| {
-            let line = &step.line;
-            let changes: Vec<_> = step.changes.iter().map(ToString::to_string).collect();
-            json!({
-                "step": i + 1,
-                "action": line.to_string(),
-                "actor": line.actor,
-                "verb": line.verb,
-                "sentence": step.sentence,
-                "responses": responses(step),
-                "changes": changes,
-                "state": state(after),
-            })
-        })
-        .collect();
+    let mut steps = Vec::new();
+    for (number, step) in (1..).zip(&run.steps) {
+        steps.push(json!({
+            "step": number,
+            "action": step.line.to_string(),
+            "actor": step.line.actor,
+            "verb": step.line.verb,
+            "sentence": step.sentence,
+            "responses": responses(step),
+            "changes": Vec::from_iter(step.changes.iter().map(ToString::to_string)),
+            "state": state(&run.states[number]),
+        }));
+    }
     json!({
         "schema_version": crate::output::SCHEMA_VERSION,
         "ok": true,

@@ -101,13 +101,9 @@ impl Row {
             let lines = wrap(&item.text);
             // Text beside the lane goes to its left if all of it fits there, which keeps the chart narrow.
             let is_left = lines.iter().all(|line| x > LEFT + GAP + text_width(line));
+            let x = if is_left { x - GAP } else { x + GAP };
             for line in lines {
-                row.add_label(
-                    line,
-                    item.style,
-                    if is_left { x - GAP } else { x + GAP },
-                    is_left,
-                );
+                row.add_label(line, item.style, x, is_left);
             }
         }
         row.bottom += PADDING;

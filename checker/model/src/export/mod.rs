@@ -10,7 +10,6 @@ mod layout;
 mod mermaid;
 mod palette;
 mod responses;
-mod save;
 mod spans;
 mod svg;
 mod timeline;

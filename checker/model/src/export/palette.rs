@@ -30,10 +30,8 @@ impl Label {
         {
             return None;
         }
-        let (all, own) = (
-            world.scenario.named(Kind::Transaction)?,
-            Object::Transaction(producer, number),
-        );
+        let all = world.scenario.named(Kind::Transaction)?;
+        let own = Object::Transaction(producer, number);
         all.iter().position(|it| *it == own).map(Self)
     }
 

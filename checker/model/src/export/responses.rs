@@ -1,6 +1,6 @@
 //! The responses of a step, for the JSON and ITF exports.
 
-use crate::notation::{Meaning, Row};
+use crate::notation::{Meaning, Row, request_name};
 use crate::traces::Step;
 use fencepost_spec::message::Message;
 use serde_json::{Map, Value, json};
@@ -15,9 +15,7 @@ fn response(row: &Row) -> Option<Map<String, Value>> {
     let mut set = |name: &str, value| fields.insert(name.to_owned(), value);
     match &row.meaning {
         Meaning::Response(response) => {
-            let request = response.request;
-            let request = request.map_or("Produce".to_owned(), |kind| format!("{kind:?}"));
-            set("request", json!(request));
+            set("request", json!(request_name(response.request)));
             set("ErrorCode", json!(response.error.number()));
             set("error", json!(response.error.name()));
             if let Message::CoordinatorResponse(sent) = response.message

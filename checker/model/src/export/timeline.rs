@@ -89,14 +89,12 @@ fn is_routine(row: &Row) -> bool {
 
 /// If step `at` receives a delayed request, the step that sent it.
 fn delayed_since(world: Option<&System>, run: &Execution, at: usize) -> Option<usize> {
-    let Row {
-        sender, meaning, ..
-    } = &run.steps[at].event.headline;
-    let Meaning::Request(request) = *meaning else {
+    let headline = &run.steps[at].event.headline;
+    let Meaning::Request(request) = headline.meaning else {
         return None;
     };
     let has_moved_on = notation::delay(world?, &run.actors[at], request).is_some();
-    let is_delayed = sender.is_some() && (has_moved_on || run.is_late(at));
+    let is_delayed = headline.sender.is_some() && (has_moved_on || run.is_late(at));
     run.sending_step(at).filter(|_| is_delayed)
 }
 
@@ -112,13 +110,8 @@ fn class(row: &Row) -> &'static str {
 /// The label and the name of the transaction that a row is about.
 fn label(world: &System, state: &Actors, row: &Row) -> Option<(Label, String)> {
     let (ghost, decision) = match row.meaning {
-        Meaning::Request(Message::Produce(request)) => (request.ghost, None),
-        Meaning::Request(Message::EndTxn(request)) => (request.ghost, None),
-        Meaning::Request(Message::TxnOffsetCommit(request)) => (request.ghost, None),
         Meaning::Request(Message::WriteTxnMarkers(marker)) => (marker.ghost, Some(marker.result)),
-        Meaning::Request(
-            Message::AddPartitionsToTxn(request) | Message::AddOffsetsToTxn(request),
-        ) => (request.ghost, None),
+        Meaning::Request(request) => (notation::origin(&request)?.1, None),
         Meaning::Appended(_, record) => match record.kind {
             RecordKind::Marker(result) => (record.ghost, Some(result)),
             RecordKind::Data | RecordKind::Emptied => (record.ghost, None),

@@ -3,6 +3,7 @@
 use super::spans::spans;
 use crate::grouping::grouped;
 use crate::traces::Execution;
+use fencepost_spec::trace::Fact;
 use itertools::Itertools;
 use maud::{Markup, html};
 
@@ -11,18 +12,11 @@ const NETWORK: &str = "network";
 
 pub(super) fn variables(run: &Execution) -> Markup {
     let facts = run.states.iter().flatten();
-    let actors = grouped(
-        facts
-            .map(|it| (it.actor.as_str(), it.field.as_str()))
-            .unique(),
-    );
+    let actors = grouped(facts.map(|it| (&*it.actor, &*it.field)).unique());
     let values = |actor: &str, field: &str| {
-        Vec::from_iter(run.states.iter().map(|state| {
-            let fact = state
-                .iter()
-                .find(|it| it.actor == actor && it.field == field);
-            fact.map(|fact| fact.value.as_str())
-        }))
+        let is_wanted = |fact: &&Fact| fact.actor == actor && fact.field == field;
+        let facts = run.states.iter().map(|state| state.iter().find(is_wanted));
+        Vec::from_iter(facts.map(|fact| Some(fact?.value.as_str())))
     };
     html! {
         div.actors {

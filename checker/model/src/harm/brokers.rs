@@ -2,13 +2,14 @@
 
 use super::history::{Evidence, Harm};
 use crate::notation::{Actor, Meaning, Names};
-use fencepost_spec::actors::coordinator::{TransactionMetadata, TransactionState};
+use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_spec::actors::partition::Partition;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::system::World;
 use fencepost_spec::types::{IsolationLevel, TransactionalId};
 use fencepost_spec::view::Object;
 use std::collections::BTreeSet;
+use std::iter::{chain, zip};
 
 /// S9.
 pub(super) fn memory_differs(run: &Evidence<'_>) -> Option<Harm> {
@@ -18,16 +19,10 @@ pub(super) fn memory_differs(run: &Evidence<'_>) -> Option<Harm> {
             && !new.recovering
             && let Some(difference) = producer_state_difference(new, &replayed)
         {
-            return Some(
-                Harm::new(format!(
-                    "After its recovery, {} {difference}",
-                    run.world.partition(new.index)
-                ))
-                .mark(
-                    new.index,
-                    "≠ its recovered producer state differs from its log",
-                ),
-            );
+            let name = run.world.partition(new.index);
+            let text = format!("After its recovery, {name} {difference}");
+            let mark = "≠ its recovered producer state differs from its log";
+            return Some(Harm::new(text).mark(new.index, mark));
         }
     }
     let leader = run.last.leader()?;
@@ -35,42 +30,37 @@ pub(super) fn memory_differs(run: &Evidence<'_>) -> Option<Harm> {
     let (slot, logged) =
         entries.find(|(slot, logged)| slot.pending.is_none() && slot.metadata != **logged)?;
     let look_equal = run.world.entry(slot.metadata.as_ref()) == run.world.entry(logged.as_ref());
-    let describe = |entry: Option<TransactionMetadata>| match entry {
-        None => "nothing".to_owned(),
-        Some(entry) if look_equal => {
-            let last_epoch = entry.last_producer_epoch.map_or(-1, |epoch| epoch.0);
-            format!(
-                "{} ({}, previous epoch {last_epoch})",
-                run.world.entry(Some(&entry)),
-                entry.client_version
-            )
+    let [cached, logged] = [slot.metadata, *logged].map(|entry| {
+        let name = run.world.entry(entry.as_ref());
+        match entry {
+            None => "nothing".to_owned(),
+            Some(entry) if look_equal => {
+                let last_epoch = entry.last_producer_epoch.map_or(-1, |epoch| epoch.0);
+                format!(
+                    "{name} ({}, previous epoch {last_epoch})",
+                    entry.client_version
+                )
+            }
+            Some(_) => name,
         }
-        Some(entry) => run.world.entry(Some(&entry)),
-    };
-    Some(Harm::new(format!(
-        "The coordinator has {} in memory, but {} in its log. It acts on the first, and a successor would act on the second. A producer can therefore get different responses before and after a failover.",
-        describe(slot.metadata),
-        describe(*logged)
-    )).mark(leader.broker, format!("≠ the log has {}", describe(*logged))))
+    });
+    let text = format!(
+        "The coordinator has {cached} in memory, but {logged} in its log. It acts on the first, and a successor would act on the second. A producer can therefore get different responses before and after a failover."
+    );
+    Some(Harm::new(text).mark(leader.broker, format!("≠ the log has {logged}")))
 }
 
 /// What a recovered partition has wrong, compared with a replay of its whole log.
 fn producer_state_difference(recovered: &Partition, replayed: &Partition) -> Option<String> {
-    let open = |partition: &Partition| {
-        BTreeSet::from_iter(
-            partition
-                .producers
-                .iter()
-                .filter_map(|producer| producer.open),
-        )
-    };
-    if let Some(first) = open(replayed).difference(&open(recovered)).next() {
+    let [remembered, logged] = [recovered, replayed]
+        .map(|partition| BTreeSet::from_iter(partition.producers.iter().filter_map(|it| it.open)));
+    if let Some(first) = logged.difference(&remembered).next() {
         return Some(format!(
             "has forgotten that a transaction is open from offset {}. Its last stable offset will pass that record, so read_committed consumers receive it even if it is aborted.",
             first.0
         ));
     }
-    if let Some(first) = open(recovered).difference(&open(replayed)).next() {
+    if let Some(first) = remembered.difference(&logged).next() {
         return Some(format!(
             "wrongly remembers an open transaction from offset {}. Every read_committed consumer stops there.",
             first.0
@@ -89,18 +79,15 @@ pub(super) fn retracted_records(run: &Evidence<'_>) -> Option<Harm> {
         let name = run.world.partition(new.index);
         let mut recovered = Partition::clone(new);
         recovered.recover_state(rules);
-        for consumer in run
-            .after
-            .consumers
-            .iter()
-            .filter(|consumer| consumer.partition == new.index)
-        {
+        for consumer in &run.after.consumers {
             let bound = recovered.upper_bound(&rules.fetch, consumer.isolation);
-            if bound.is_some_and(|bound| bound.upper < consumer.position) {
+            if consumer.partition == new.index
+                && bound.is_some_and(|bound| bound.upper < consumer.position)
+            {
+                let offset = consumer.position.0 - 1;
                 return Some(Harm::new(format!(
-                    "A consumer has read {name} up to offset {}, but the partition has now lost that record or its outcome. What the consumer delivered or dropped may now be wrong, and it can miss new records at those offsets.",
-                    consumer.position.0 - 1
-                )).mark(new.index, format!("↩ a consumer has already read offset {}", consumer.position.0 - 1)));
+                    "A consumer has read {name} up to offset {offset}, but the partition has now lost that record or its outcome. What the consumer delivered or dropped may now be wrong, and it can miss new records at those offsets."
+                )).mark(new.index, format!("↩ a consumer has already read offset {offset}")));
             }
         }
         let ends = |partition: &Partition| {
@@ -110,10 +97,7 @@ pub(super) fn retracted_records(run: &Evidence<'_>) -> Option<Harm> {
                 bound.map(|bound| bound.upper),
             ]
         };
-        let mut pairs = ends(old)
-            .into_iter()
-            .zip(ends(&recovered))
-            .chain(ends(old).into_iter().zip(ends(new)));
+        let mut pairs = chain(zip(ends(old), ends(&recovered)), zip(ends(old), ends(new)));
         if let Some((Some(was), Some(is))) = pairs.find(|(was, is)| is.is_some() && is < was) {
             return Some(Harm::new(format!(
                 "The last stable offset of {name} goes back from {} to {}. What read_committed consumers could already read is now missing or undecided, so two consumers can see different histories.",
@@ -138,24 +122,20 @@ pub(super) fn premature_stable_offset(run: &Evidence<'_>) -> Option<Harm> {
             }
             _ => continue,
         };
-        return Some(Harm::to(
-            &[write.record.ghost],
-            format!(
-                "The last stable offset has passed the {}, {reason}. A read_committed consumer no longer waits for its outcome, and may deliver or drop it wrongly.",
-                write.name()
-            ),
-        ).mark(&write, "below the last stable offset without a replicated outcome"));
+        let text = format!(
+            "The last stable offset has passed the {}, {reason}. A read_committed consumer no longer waits for its outcome, and may deliver or drop it wrongly.",
+            write.name()
+        );
+        return Some(write.harm(
+            text,
+            "below the last stable offset without a replicated outcome",
+        ));
     }
     let partition = run.after.partitions.iter().find(|partition| {
-        let consumers = run
-            .after
-            .consumers
-            .iter()
-            .filter(|consumer| consumer.partition == partition.index);
-        let mut ends = consumers
-            .map(|consumer| consumer.position)
-            .chain([partition.last_stable_offset()]);
-        ends.any(|end| end > partition.high_watermark)
+        let (index, watermark) = (partition.index, partition.high_watermark);
+        let mut consumers = run.after.consumers.iter();
+        partition.last_stable_offset() > watermark
+            || consumers.any(|it| it.partition == index && it.position > watermark)
     })?;
     Some(Harm::new(format!(
         "A consumer can read offset {} of {}, which is not yet replicated. A new leader may not have it.",
@@ -166,20 +146,15 @@ pub(super) fn premature_stable_offset(run: &Evidence<'_>) -> Option<Harm> {
 
 /// S12.
 pub(super) fn changed_decision(run: &Evidence<'_>) -> Option<Harm> {
-    let entries = run
-        .before
-        .log
-        .committed
-        .iter()
-        .zip(&run.after.log.committed);
+    let entries = zip(&run.before.log.committed, &run.after.log.committed);
     let (id, (old, new)) = (0..)
         .map(TransactionalId)
         .zip(entries)
         .find(|(_, (old, new))| old != new)?;
+    let [from, to] = [old, new].map(|entry| run.world.entry(entry.as_ref()));
     let Some(previous) = old else {
         return Some(Harm::new(format!(
-            "A transactional ID that had expired comes back as {}. The coordinator will end that old transaction again, and its markers can decide records that do not belong to it.",
-            run.world.entry(new.as_ref())
+            "A transactional ID that had expired comes back as {to}. The coordinator will end that old transaction again, and its markers can decide records that do not belong to it."
         )).mark(id, "↩ the expired transactional ID has come back"));
     };
     let result = match (previous.state, new) {
@@ -196,21 +171,8 @@ pub(super) fn changed_decision(run: &Evidence<'_>) -> Option<Harm> {
             "A transaction that was already decided is decided again. Its new markers can end the producer's next transaction, or give this one another outcome."
         }
     };
-    Some(
-        Harm::new(format!(
-            "The transaction log goes from {} to {}. {result}",
-            run.world.entry(old.as_ref()),
-            run.world.entry(new.as_ref())
-        ))
-        .mark(
-            id,
-            format!(
-                "✗ {} must not follow {}",
-                run.world.entry(new.as_ref()),
-                run.world.entry(old.as_ref())
-            ),
-        ),
-    )
+    let text = format!("The transaction log goes from {from} to {to}. {result}");
+    Some(Harm::new(text).mark(id, format!("✗ {to} must not follow {from}")))
 }
 
 /// S13.
@@ -224,7 +186,7 @@ pub(super) fn two_phase_timeout(run: &Evidence<'_>) -> Harm {
 /// S15.
 pub(super) fn exception(run: &Evidence<'_>) -> Option<Harm> {
     let step = run.events.len();
-    let has_responded = run.events.last()?.meanings().any(|meaning| {
+    let has_responded = run.violation().any(|meaning| {
         matches!(meaning, Meaning::Response(response) if response.error == ErrorCode::UnknownServerError)
     });
     let result = if has_responded {
@@ -237,10 +199,6 @@ pub(super) fn exception(run: &Evidence<'_>) -> Option<Harm> {
         Actor::Coordinator(Some(broker)) => broker,
         _ => run.after.log.leader,
     };
-    Some(
-        Harm::new(format!(
-            "The coordinator throws an exception in step {step}. {result}"
-        ))
-        .mark(broker, format!("✗ has thrown an exception in step {step}")),
-    )
+    let text = format!("The coordinator throws an exception in step {step}. {result}");
+    Some(Harm::new(text).mark(broker, format!("✗ has thrown an exception in step {step}")))
 }

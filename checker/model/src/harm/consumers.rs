@@ -76,11 +76,7 @@ pub(super) fn readable_end(run: &Evidence<'_>, partition: &Partition) -> Offset 
 
 pub(super) fn is_visible(run: &Evidence<'_>, write: &Write<'_>) -> bool {
     let end = readable_end(run, write.partition);
-    let fetched = write
-        .partition
-        .log
-        .iter()
-        .filter(|record| record.offset < end);
+    let fetched = write.partition.log.iter().filter(|it| it.offset < end);
     read_committed_view(fetched, &write.partition.aborted).contains(write.record)
 }
 
@@ -120,21 +116,17 @@ pub(super) fn aborted_read(run: &Evidence<'_>) -> Option<Harm> {
                 && other.record.ghost != ghost
                 && other.record.payload == write.record.payload
         };
-        let text = if write.is_consumer_offset() && run.writes().any(commits_same_offset) {
-            format!(
-                "The group commits {name}, {reason}. Here another transaction happens to commit \
-                 the same offset. Otherwise the next owner of the input would skip a record."
-            )
-        } else if write.is_consumer_offset() && !skips_input(run, &write) {
-            format!(
-                "The group commits {name}, {reason}. Here that happens to lose nothing. \
-                 Otherwise the next owner of the input would skip a record."
-            )
-        } else if write.is_consumer_offset() {
-            format!(
-                "The group commits {name}, {reason}. The next owner of the input will skip an \
-                 input record."
-            )
+        let text = if write.is_consumer_offset() {
+            let result = if run.writes().any(commits_same_offset) {
+                "Here another transaction happens to commit the same offset. Otherwise the next \
+                 owner of the input would skip a record."
+            } else if !skips_input(run, &write) {
+                "Here that happens to lose nothing. Otherwise the next owner of the input would \
+                 skip a record."
+            } else {
+                "The next owner of the input will skip an input record."
+            };
+            format!("The group commits {name}, {reason}. {result}")
         } else if was_received {
             format!("A read_committed consumer has received the {name}, {reason}.")
         } else if !is_visible(run, &write) {
@@ -150,50 +142,41 @@ pub(super) fn aborted_read(run: &Evidence<'_>) -> Option<Harm> {
         } else {
             "reaches a consumer, although it is not committed"
         };
-        Some(Harm::to(&[ghost], text).mark(&write, mark))
+        Some(write.harm(text, mark))
     })
 }
 
 /// S3.
 pub(super) fn split_transaction(run: &Evidence<'_>) -> Option<Harm> {
-    run.writes()
-        .filter(Write::is_committed)
-        .find_map(|committed| {
-            let ghost = committed.record.ghost;
-            let aborted = run
-                .writes()
-                .find(|write| write.record.ghost == ghost && is_aborted(run, write))?;
-            let resume = resume_offset(run);
-            let result = if aborted.is_consumer_offset() && resume < aborted.record.payload.0 {
-                "The input will be processed again, and its output duplicated."
-            } else if aborted.is_consumer_offset() {
-                "Here another request happens to commit that offset. Otherwise the input would be \
-                 processed again, and its output duplicated."
-            } else if has_committed_copy(run, &aborted) {
-                "Here a consumer happens to receive a copy of the aborted record. Otherwise it \
-                 would receive only part of the transaction."
-            } else if !committed.is_consumer_offset() {
-                "A read_committed consumer receives only part of the transaction."
-            } else if resume >= committed.record.payload.0 {
-                "The input counts as processed, but no consumer receives its output."
-            } else {
-                "Here the group happens not to keep that offset. Otherwise the input would count \
-                 as processed, although no consumer receives its output."
-            };
-            Some(
-                Harm::to(
-                    &[ghost],
-                    format!(
-                        "{} is split: its {} is committed, and its {} is aborted. {result}",
-                        run.world.transaction(ghost),
-                        committed.name(),
-                        aborted.name()
-                    ),
-                )
-                .mark(&committed, "only this part of the transaction is committed")
-                .mark(&aborted, "this part is aborted"),
-            )
-        })
+    let (committed, aborted) = run.writes().filter(Write::is_committed).find_map(|write| {
+        let mut own = run.writes_of(write.record.ghost);
+        Some((write, own.find(|other| is_aborted(run, other))?))
+    })?;
+    let resume = resume_offset(run);
+    let result = if aborted.is_consumer_offset() && resume < aborted.record.payload.0 {
+        "The input will be processed again, and its output duplicated."
+    } else if aborted.is_consumer_offset() {
+        "Here another request happens to commit that offset. Otherwise the input would be \
+         processed again, and its output duplicated."
+    } else if has_committed_copy(run, &aborted) {
+        "Here a consumer happens to receive a copy of the aborted record. Otherwise it \
+         would receive only part of the transaction."
+    } else if !committed.is_consumer_offset() {
+        "A read_committed consumer receives only part of the transaction."
+    } else if resume >= committed.record.payload.0 {
+        "The input counts as processed, but no consumer receives its output."
+    } else {
+        "Here the group happens not to keep that offset. Otherwise the input would count \
+         as processed, although no consumer receives its output."
+    };
+    let text = format!(
+        "{} is split: its {} is committed, and its {} is aborted. {result}",
+        run.world.transaction(committed.record.ghost),
+        committed.name(),
+        aborted.name()
+    );
+    let harm = committed.harm(text, "only this part of the transaction is committed");
+    Some(harm.mark(&aborted, "this part is aborted"))
 }
 
 /// S4.
@@ -214,47 +197,33 @@ pub(super) fn foreign_marker(run: &Evidence<'_>) -> Option<Harm> {
                 (marker.ghost, Commit)
             }
         };
-        let meant = format!(
-            "ended by a marker meant for {}",
-            run.world.transaction(other)
-        );
+        let [owner, meant] = [own, other].map(|ghost| run.world.transaction(ghost));
         let consequence = match result {
             Commit => "Consumers get it even if its own transaction aborts.",
             Abort => "Consumers miss it even if its own transaction commits.",
         };
-        Some(
-            Harm::to(
-                &[own, other],
-                format!(
-                    "The {} belongs to {}, but a marker meant for {} {result}s it. {consequence}",
-                    write.name(),
-                    run.world.transaction(own),
-                    run.world.transaction(other)
-                ),
-            )
-            .mark(&write, meant),
-        )
+        let text = format!(
+            "The {} belongs to {owner}, but a marker meant for {meant} {result}s it. {consequence}",
+            write.name()
+        );
+        let mark = format!("ended by a marker meant for {meant}");
+        Some(Harm::to(&[own, other], text).mark(&write, mark))
     })
 }
 
 /// Whether a record's value stands for the input record from which it was made.
 pub(super) fn is_output(run: &Evidence<'_>, record: &Record) -> bool {
     run.owner(record.ghost)
-        .is_some_and(|(producer, _)| run.workload(producer).processes_input())
+        .is_some_and(|(producer, _)| run.world.workload(producer).processes_input())
 }
 
 /// S6, for records that are repeated or out of order.
 pub(super) fn duplicate(run: &Evidence<'_>) -> Option<Harm> {
-    let committed = Vec::from_iter(
-        run.writes()
-            .filter(|write| write.is_committed() && !write.is_consumer_offset()),
-    );
+    let committed = run.writes().filter(Write::is_committed);
+    let committed = Vec::from_iter(committed.filter(|write| !write.is_consumer_offset()));
     // Latest first, because one transaction may write several equal records for its input.
     for (at, later) in committed.iter().enumerate().rev() {
-        for earlier in committed[..at]
-            .iter()
-            .filter(|earlier| earlier.actor == later.actor)
-        {
+        for earlier in committed[..at].iter().filter(|it| it.actor == later.actor) {
             let (first, second) = (earlier.record, later.record);
             let is_one_sender = first.ghost == second.ghost
                 && (first.ghost != Ghost::NONE

@@ -42,10 +42,7 @@ pub(super) fn skipped_record(run: &Evidence<'_>) -> Option<Harm> {
         "The {} is committed, but the consumer has passed it without delivering it.",
         write.name()
     );
-    Some(
-        Harm::to(&[write.record.ghost], text)
-            .mark(&write, "committed, but a consumer has dropped it"),
-    )
+    Some(write.harm(text, "committed, but a consumer has dropped it"))
 }
 
 /// S6.
@@ -59,10 +56,8 @@ pub(super) fn unwanted_record(run: &Evidence<'_>) -> Option<Harm> {
         run.world.partition(fetched.partition),
         fetched.passed.start.0
     );
-    Some(Harm::to(&[record.ghost], text).mark(
-        Object::Record(fetched.partition, record.offset),
-        "delivered again",
-    ))
+    let object = Object::Record(fetched.partition, record.offset);
+    Some(Harm::to(&[record.ghost], text).mark(object, "delivered again"))
 }
 
 /// L5.

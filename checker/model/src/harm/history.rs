@@ -3,7 +3,7 @@
 use crate::notation::{Actor, Event, Meaning, Names};
 use fencepost_spec::actors::coordinator::TransactionMetadata;
 use fencepost_spec::actors::partition::{Partition, Record, RecordKind, decided};
-use fencepost_spec::actors::producer::{Outcome, Workload};
+use fencepost_spec::actors::producer::Outcome;
 use fencepost_spec::properties::known_outcome;
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::{Ghost, ProducerIndex, TransactionResult, TransactionalId};
@@ -119,10 +119,13 @@ impl Write<'_> {
         if self.is_consumer_offset() {
             return format!("consumer offset {}", self.record.payload.0);
         }
-        format!(
-            "record at offset {} of {}",
-            self.record.offset.0, self.actor
-        )
+        let offset = self.record.offset.0;
+        format!("record at offset {offset} of {}", self.actor)
+    }
+
+    /// A harm to its transaction, with `mark` beside it in the drawing.
+    pub(super) fn harm(&self, text: String, mark: &str) -> Harm {
+        Harm::to(&[self.record.ghost], text).mark(self, mark)
     }
 
     /// The marker that decides it.
@@ -143,7 +146,7 @@ impl<'a> Evidence<'a> {
             let data = partition
                 .log
                 .iter()
-                .filter(|record| record.kind == RecordKind::Data);
+                .filter(|it| it.kind == RecordKind::Data);
             data.map(move |record| Write {
                 partition,
                 record,
@@ -153,16 +156,17 @@ impl<'a> Evidence<'a> {
         })
     }
 
+    pub(crate) fn writes_of(&self, transaction: Ghost) -> impl Iterator<Item = Write<'a>> {
+        self.writes()
+            .filter(move |write| write.record.ghost == transaction)
+    }
+
     /// What the violating step does.
     pub(super) fn violation(&self) -> impl Iterator<Item = &Meaning> {
         self.events
             .last()
             .into_iter()
             .flat_map(|event| event.meanings())
-    }
-
-    pub(super) fn workload(&self, producer: ProducerIndex) -> &Workload {
-        &self.world.scenario.workloads[usize::from(producer.0)]
     }
 
     pub(super) fn ghost(&self, producer: ProducerIndex, number: u8) -> Ghost {

@@ -4,16 +4,15 @@ use super::history::{Evidence, Harm, Write};
 use crate::notation::Names;
 use fencepost_spec::properties::{input_of, lost_input};
 use fencepost_spec::system::{World, stable_offset};
+use fencepost_spec::types::Payload;
 use fencepost_spec::view::Object;
 use itertools::Itertools;
 
 /// S6, for an input whose results are in different partitions.
 pub(super) fn processed_twice(run: &Evidence<'_>) -> Option<Harm> {
     let input = |write: &Write<'_>| input_of(run.world, write.partition.index, write.record);
-    let results = run
-        .writes()
-        .filter(|it| it.is_committed() && input(it).is_some());
-    let results = Vec::from_iter(results);
+    let committed = run.writes().filter(Write::is_committed);
+    let results = Vec::from_iter(committed.filter(|write| input(write).is_some()));
     let [first, second] = results.iter().array_combinations().find(|[one, other]| {
         input(one) == input(other) && one.record.ghost != other.record.ghost
     })?;
@@ -25,10 +24,8 @@ pub(super) fn processed_twice(run: &Evidence<'_>) -> Option<Harm> {
         first.name(),
         second.name()
     );
-    Some(
-        Harm::to(&[first.record.ghost, second.record.ghost], text)
-            .mark(second, format!("the same input as the {}", first.name())),
-    )
+    let mark = format!("the same input as the {}", first.name());
+    Some(Harm::to(&[first.record.ghost, second.record.ghost], text).mark(second, mark))
 }
 
 /// S6, for input that is never processed.
@@ -43,29 +40,20 @@ pub(super) fn skipped(run: &Evidence<'_>) -> Option<Harm> {
 
 /// S17.
 pub(super) fn unstable_offset(run: &Evidence<'_>) -> Option<Harm> {
-    let Some(stable) = stable_offset(run.before.offsets_partition()?) else {
-        let pending = run
-            .writes()
-            .find(|write| write.is_consumer_offset() && write.result.is_none())?;
+    let mut offsets = run.writes().filter(Write::is_consumer_offset);
+    let Some(Payload(stable)) = stable_offset(run.before.offsets_partition()?) else {
+        let pending = offsets.find(|write| write.result.is_none())?;
         let text = format!(
             "OffsetFetch succeeds although {} is pending. If that is committed, the member will have started too early, and will process input again.",
             pending.name()
         );
-        return Some(
-            Harm::to(&[pending.record.ghost], text)
-                .mark(&pending, "OffsetFetch has not waited for it"),
-        );
+        return Some(pending.harm(text, "OffsetFetch has not waited for it"));
     };
-    let latest = run
-        .writes()
-        .filter(|it| it.is_consumer_offset() && it.is_committed());
+    let mark = format!("OffsetFetch returns another offset than {stable}");
     let text = format!(
-        "OffsetFetch returns another offset than {}, the last committed one in the log. The member starts at the wrong record, so it repeats or skips input.",
-        stable.0
+        "{mark}, the last committed one in the log. The member starts at the wrong record, so it repeats or skips input."
     );
-    let transactions = Vec::from_iter(latest.last().map(|write| write.record.ghost));
-    Some(Harm::to(&transactions, text).mark(
-        Object::Group,
-        format!("OffsetFetch returns another offset than {}", stable.0),
-    ))
+    let latest = offsets.filter(Write::is_committed).last();
+    let transaction = latest.map(|write| write.record.ghost);
+    Some(Harm::to(transaction.as_slice(), text).mark(Object::Group, mark))
 }

@@ -13,7 +13,7 @@ use fencepost_spec::view::Object;
 /// S1.
 pub(super) fn lost_commit(run: &Evidence<'_>) -> Option<Harm> {
     for producer in &run.last.producers {
-        let workload = run.workload(producer.index);
+        let workload = run.world.workload(producer.index);
         if workload.transactional_id.is_none() {
             if let Some(harm) = lost_send(run, producer) {
                 return Some(harm);
@@ -35,18 +35,13 @@ pub(super) fn lost_commit(run: &Evidence<'_>) -> Option<Harm> {
 
 fn acknowledged(run: &Evidence<'_>, ghost: Ghost, loss: &str) -> Harm {
     let transaction = run.world.transaction(ghost);
-    Harm::to(
-        &[ghost],
-        format!("The commit of {transaction} was acknowledged, but {loss}"),
-    )
+    let text = format!("The commit of {transaction} was acknowledged, but {loss}");
+    Harm::to(&[ghost], text)
 }
 
 /// What an acknowledged transaction has lost for good.
 fn loss(run: &Evidence<'_>, ghost: Ghost) -> Option<Harm> {
-    let own = || {
-        run.writes()
-            .filter(move |write| write.record.ghost == ghost)
-    };
+    let own = || run.writes_of(ghost);
     if let Some(write) = own().find(|write| is_aborted(run, write)) {
         let result = if write.is_consumer_offset() {
             after_lost_offset(run, Some(write.record.payload.0))
@@ -59,10 +54,8 @@ fn loss(run: &Evidence<'_>, ghost: Ghost) -> Option<Harm> {
             "No read_committed consumer will receive it.".to_owned()
         };
         let loss = format!("its {} is aborted. {result}", write.name());
-        return Some(
-            acknowledged(run, ghost, &loss)
-                .mark(&write, "aborted, although its commit was acknowledged"),
-        );
+        let mark = "aborted, although its commit was acknowledged";
+        return Some(acknowledged(run, ghost, &loss).mark(&write, mark));
     }
     let (producer, _) = run.owner(ghost)?;
     // The transaction of the initial state has one record, whatever the script.
@@ -72,13 +65,8 @@ fn loss(run: &Evidence<'_>, ghost: Ghost) -> Option<Harm> {
     {
         return None;
     }
-    let workload = run.workload(producer);
-    for partition in run
-        .last
-        .partitions
-        .iter()
-        .filter(|partition| !partition.deleted)
-    {
+    let workload = run.world.workload(producer);
+    for partition in run.last.partitions.iter().filter(|it| !it.deleted) {
         let written = own().filter(|write| write.partition.index == partition.index);
         let mut values = Vec::from_iter(written.map(|write| write.record.payload));
         if !workload.processes_input() {
@@ -134,7 +122,7 @@ fn after_lost_offset(run: &Evidence<'_>, offset: Option<u8>) -> String {
 
 fn lost_send(run: &Evidence<'_>, producer: &Producer) -> Option<Harm> {
     let id = producer.identity?.producer_id;
-    for (at, item) in (0..).zip(&run.workload(producer.index).items) {
+    for (at, item) in (0..).zip(&run.world.workload(producer.index).items) {
         let Item::Send(partition) = *item else {
             continue;
         };
@@ -143,18 +131,12 @@ fn lost_send(run: &Evidence<'_>, producer: &Producer) -> Option<Harm> {
             write.record.identity.producer_id == id && write.record.payload.0 == number
         });
         if producer.acked & (1 << at) != 0 && !is_written {
-            return Some(
-                Harm::new(format!(
-                    "{}'s record {number} was acknowledged, but it is not in the log of {}. No \
-                 consumer will receive it.",
-                    producer.index,
-                    run.world.partition(partition)
-                ))
-                .mark(
-                    Object::Transaction(producer.index, 0),
-                    format!("∅ #{number} is not in the log"),
-                ),
+            let (sender, name) = (producer.index, run.world.partition(partition));
+            let text = format!(
+                "{sender}'s record {number} was acknowledged, but it is not in the log of {name}. No consumer will receive it."
             );
+            let mark = format!("∅ #{number} is not in the log");
+            return Some(Harm::new(text).mark(Object::Transaction(sender, 0), mark));
         }
     }
     None
@@ -170,7 +152,7 @@ fn hidden_record(run: &Evidence<'_>) -> Option<Harm> {
         "The {} is committed, but a read_committed consumer would drop it as aborted.",
         write.name()
     );
-    Some(Harm::to(&[write.record.ghost], text).mark(&write, "committed, but dropped as aborted"))
+    Some(write.harm(text, "committed, but dropped as aborted"))
 }
 
 fn missing_marker(run: &Evidence<'_>) -> Option<Harm> {
@@ -183,8 +165,6 @@ fn missing_marker(run: &Evidence<'_>) -> Option<Harm> {
          later one.",
         write.name()
     );
-    Some(
-        acknowledged(run, write.record.ghost, &loss)
-            .mark(&write, "no marker follows the acknowledged commit"),
-    )
+    let mark = "no marker follows the acknowledged commit";
+    Some(acknowledged(run, write.record.ghost, &loss).mark(&write, mark))
 }

@@ -18,6 +18,7 @@ pub use history::{Harm, History};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::Invariant;
 use fencepost_spec::system::{State, System};
+use itertools::Itertools;
 
 /// The harm in the protocol model, or in one that wraps it.
 pub(crate) fn of_protocol(property: Id, run: &Evidence<'_>) -> Option<Harm> {
@@ -59,8 +60,7 @@ pub(crate) fn of_invariant(
     run: &History<'_, State>,
 ) -> Harm {
     let [before, after] = run.violating_step();
-    let reasons = system.reasons(invariant, before, after);
-    let reasons = Vec::from_iter(reasons.iter().map(ToString::to_string)).join("; ");
+    let reasons = system.reasons(invariant, before, after).iter().join("; ");
     Harm::new(match run.since {
         0 => format!("The invariant is false in the initial state: {reasons}."),
         step => format!("The invariant is false after step {step}: {reasons}."),

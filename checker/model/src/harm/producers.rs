@@ -1,44 +1,38 @@
 //! Harm to fencing, and wrong errors.
 
-use super::history::{Evidence, Harm};
-use crate::notation::{Actor, Meaning, Names, Response};
+use super::history::{Evidence, Harm, Write};
+use crate::notation::{Actor, Meaning, Names, Response, request_name};
 use fencepost_spec::actors::partition::RecordKind;
 use fencepost_spec::actors::producer::{Held, Outcome, Phase, Producer};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::message::{Message, RequestKind};
+use fencepost_spec::message::Message;
 use fencepost_spec::properties::is_excused;
-use fencepost_spec::system::Fault;
+use fencepost_spec::system::{Fault, World};
 use fencepost_spec::types::TransactionResult::{Abort, Commit};
-use fencepost_spec::types::{Identity, ProducerEpoch, ProducerIndex, TransactionResult};
+use fencepost_spec::types::{Identity, ProducerEpoch, ProducerIndex};
 use fencepost_spec::view::Object;
-use itertools::Itertools;
+use itertools::{Itertools, iproduct};
 
 /// S5.
 pub(super) fn zombie_write(run: &Evidence<'_>) -> Option<Harm> {
-    let meanings = Vec::from_iter(run.violation());
-    let (ghost, deed) = meanings
-        .into_iter()
-        .rev()
-        .find_map(|meaning| match meaning {
-            Meaning::Appended(partition, record) if record.kind == RecordKind::Data => Some((
-                record.ghost,
-                format!("write to {}", run.world.partition(*partition)),
-            )),
-            Meaning::Logged(entry) => Some((entry.ghost, "commit".to_owned())),
-            _ => None,
-        })?;
+    let deeds = run.violation().filter_map(|meaning| match meaning {
+        Meaning::Appended(partition, record) if record.kind == RecordKind::Data => {
+            let partition = run.world.partition(*partition);
+            Some((record.ghost, format!("write to {partition}")))
+        }
+        Meaning::Logged(entry) => Some((entry.ghost, "commit".to_owned())),
+        _ => None,
+    });
+    let (ghost, deed) = deeds.last()?;
     let (zombie, _) = run.owner(ghost)?;
-    let successor = run.before.ghost_newest[usize::from(run.workload(zombie).transactional_id?.0)]?;
-    Some(
-        Harm::new(format!(
-            "{successor} has replaced {zombie}, and its initTransactions() has returned. Yet the \
+    let id = run.world.workload(zombie).transactional_id?;
+    let successor = run.before.ghost_newest[usize::from(id.0)]?;
+    let text = format!(
+        "{successor} has replaced {zombie}, and its initTransactions() has returned. Yet the \
          zombie {zombie}'s {deed} is accepted, so two instances of the application are writing."
-        ))
-        .mark(
-            zombie,
-            format!("its {deed} is accepted after {successor} has replaced it"),
-        ),
-    )
+    );
+    let mark = format!("its {deed} is accepted after {successor} has replaced it");
+    Some(Harm::new(text).mark(zombie, mark))
 }
 
 /// The errors that producers have received, latest first.
@@ -54,26 +48,19 @@ fn errors<'a>(run: &'a Evidence<'_>) -> impl Iterator<Item = (ProducerIndex, &'a
     })
 }
 
-pub(super) fn request_name(request: Option<RequestKind>) -> String {
-    request.map_or("Produce".to_owned(), |request| format!("{request:?}"))
-}
-
 /// S7.
 pub(super) fn wrong_error(run: &Evidence<'_>) -> Option<Harm> {
-    let mut writes = run.writes();
-    if let Some(write) = writes.find(|write| {
+    if let Some(write) = run.writes().find(|write| {
         write.is_committed() && run.outcome(write.record.ghost) == Some(Outcome::DefiniteError)
     }) {
-        let ghost = write.record.ghost;
-        return Some(Harm::to(
-            &[ghost],
-            format!(
-                "The application was told that {} failed, but its {} is committed. If it repeats \
-                 the transaction, consumers receive it twice.",
-                run.world.transaction(ghost),
-                write.name()
-            ),
-        ).mark(&write, "committed, although the application was told that it failed"));
+        let text = format!(
+            "The application was told that {} failed, but its {} is committed. If it repeats \
+             the transaction, consumers receive it twice.",
+            run.world.transaction(write.record.ghost),
+            write.name()
+        );
+        let mark = "committed, although the application was told that it failed";
+        return Some(write.harm(text, mark));
     }
     let has_expired =
         run.after.budgets.left(Fault::GiveUp) < run.before.budgets.left(Fault::GiveUp);
@@ -87,12 +74,12 @@ pub(super) fn wrong_error(run: &Evidence<'_>) -> Option<Harm> {
         )).mark(producer.index, "waits for an epoch bump that it never requests"));
     }
     let (producer, response) = errors(run).find_map(|(index, response)| {
-        let producer = run.after.producers.get(usize::from(index.0))?;
+        let producer = run.after.find_producer(index)?;
         (producer.phase == Phase::Fatal || producer.ghost_refused != 0)
             .then_some((producer, response))
     })?;
     let name = producer.index;
-    let is_transactional = run.workload(name).transactional_id.is_some();
+    let is_transactional = run.world.workload(name).transactional_id.is_some();
     let objection = if !is_transactional {
         "although the application did nothing wrong"
     } else if is_excused(run.world, run.after, producer, producer.txn) {
@@ -107,7 +94,7 @@ pub(super) fn wrong_error(run: &Evidence<'_>) -> Option<Harm> {
     let ghost = run.ghost(name, producer.txn);
     let mut meanings = run.events.iter().flat_map(|event| event.meanings());
     let is_committed = meanings.any(|meaning| {
-        matches!(meaning, Meaning::Logged(entry) if entry.ghost == ghost && entry.state.prepared() == Some(TransactionResult::Commit))
+        matches!(meaning, Meaning::Logged(entry) if entry.ghost == ghost && entry.state.prepared() == Some(Commit))
     });
     let result = match producer.phase {
         Phase::Fatal if is_committed => {
@@ -118,21 +105,9 @@ pub(super) fn wrong_error(run: &Evidence<'_>) -> Option<Harm> {
         _ if is_transactional => "The application must abort the transaction.",
         _ => "The application sees a failed send.",
     };
-    Some(
-        Harm::new(format!(
-            "{name}'s {} fails with {}, {objection}. {result}",
-            request_name(response.request),
-            response.error
-        ))
-        .mark(
-            name,
-            format!(
-                "✗ {} failed with {}",
-                request_name(response.request),
-                response.error
-            ),
-        ),
-    )
+    let (request, error) = (request_name(response.request), response.error);
+    let text = format!("{name}'s {request} fails with {error}, {objection}. {result}");
+    Some(Harm::new(text).mark(name, format!("✗ {request} failed with {error}")))
 }
 
 /// The epochs that an instance has held, or is about to receive.
@@ -143,15 +118,12 @@ fn epochs(run: &Evidence<'_>, producer: &Producer) -> Vec<Held> {
         if let Message::CoordinatorResponse(response) = message
             && response.correlation.producer == producer.index
             && producer.awaits(message)
-            && let Some(Identity {
-                producer_id,
-                producer_epoch,
-            }) = response.identity
+            && let Some(identity) = response.identity
         {
             epochs.push(Held {
-                producer_id,
-                first: producer_epoch,
-                last: producer_epoch,
+                producer_id: identity.producer_id,
+                first: identity.producer_epoch,
+                last: identity.producer_epoch,
             });
         }
     }
@@ -177,19 +149,21 @@ pub(super) fn reused_epoch(run: &Evidence<'_>) -> Option<Harm> {
     }
     for (at, producer) in producers.iter().enumerate() {
         for other in &producers[..at] {
-            for own in epochs(run, producer) {
-                if let Some(theirs) = epochs(run, other)
-                    .iter()
-                    .find(|theirs| own.overlaps(theirs))
-                {
-                    let shared = Identity::new(own.producer_id, own.first.max(theirs.first));
-                    return Some(Harm::new(format!(
+            let mut pairs = iproduct!(epochs(run, producer), epochs(run, other));
+            if let Some((own, theirs)) = pairs.find(|(own, theirs)| own.overlaps(theirs)) {
+                let shared = Identity::new(own.producer_id, own.first.max(theirs.first));
+                return Some(
+                    Harm::new(format!(
                         "{} and {} have both been given {shared}. Brokers cannot tell them apart, \
-                         so neither is fenced, and one's records can be dropped as duplicates of \
-                         the other's.",
+                     so neither is fenced, and one's records can be dropped as duplicates of \
+                     the other's.",
                         other.index, producer.index
-                    )).mark(producer.index, format!("was given {shared}, and so was {}", other.index)));
-                }
+                    ))
+                    .mark(
+                        producer.index,
+                        format!("was given {shared}, and so was {}", other.index),
+                    ),
+                );
             }
         }
     }
@@ -204,7 +178,7 @@ pub(super) fn reused_epoch(run: &Evidence<'_>) -> Option<Harm> {
 }
 
 fn shared_producer_id(run: &Evidence<'_>) -> Option<Harm> {
-    let id_of = |producer: &Producer| run.workload(producer.index).transactional_id;
+    let id_of = |producer: &Producer| run.world.workload(producer.index).transactional_id;
     let mut pairs = run.last.producers.iter().array_combinations();
     pairs.find_map(|[one, other]| {
         let theirs = epochs(run, other);
@@ -235,16 +209,14 @@ pub(super) fn contradicts_database(run: &Evidence<'_>) -> Option<Harm> {
             write.name(),
             run.world.transaction(write.record.ghost)
         );
-        Some(Harm::to(&[write.record.ghost], text).mark(&write, "≠ the database's outcome"))
+        Some(write.harm(text, "≠ the database's outcome"))
     })
 }
 
 /// S18.
 pub(super) fn shared_epoch(run: &Evidence<'_>) -> Option<Harm> {
-    let writes = Vec::from_iter(
-        run.writes()
-            .filter(|it| run.owner(it.record.ghost).is_some()),
-    );
+    let has_owner = |write: &Write<'_>| run.owner(write.record.ghost).is_some();
+    let writes = Vec::from_iter(run.writes().filter(has_owner));
     let [first, second] = writes.iter().array_combinations().find(|[one, other]| {
         one.record.identity == other.record.identity && one.record.ghost != other.record.ghost
     })?;
@@ -255,25 +227,18 @@ pub(super) fn shared_epoch(run: &Evidence<'_>) -> Option<Harm> {
         run.world.transaction(other.ghost),
         one.identity
     );
-    Some(Harm::to(&[one.ghost, other.ghost], text).mark(
-        second,
-        format!("the same producer ID and epoch as the {}", first.name()),
-    ))
+    let mark = format!("the same producer ID and epoch as the {}", first.name());
+    Some(Harm::to(&[one.ghost, other.ghost], text).mark(second, mark))
 }
 
 /// S14.
 pub(super) fn reserved_epoch(run: &Evidence<'_>) -> Option<Harm> {
-    run.last.producers.iter().find_map(|producer| {
-        let identity = producer
-            .identity
-            .filter(|identity| identity.producer_epoch == ProducerEpoch::MAX)?;
-        Some(
-            Harm::new(format!(
-                "{} now uses {identity}, the highest epoch. No marker can carry a higher one, so \
-             neither a timeout nor a new instance can fence it.",
-                producer.index
-            ))
-            .mark(producer.index, "holds the reserved epoch"),
-        )
-    })
+    let producers = run.last.producers.iter();
+    let mut held = producers.filter_map(|it| Some((it.index, it.identity?)));
+    let (holder, identity) = held.find(|(_, it)| it.producer_epoch == ProducerEpoch::MAX)?;
+    let text = format!(
+        "{holder} now uses {identity}, the highest epoch. No marker can carry a higher one, so \
+         neither a timeout nor a new instance can fence it."
+    );
+    Some(Harm::new(text).mark(holder, "holds the reserved epoch"))
 }

@@ -1,8 +1,7 @@
 //! Harm that consists in waiting forever.
 
 use super::history::{Evidence, Harm, Write};
-use super::producers::request_name;
-use crate::notation::Names;
+use crate::notation::{Names, request_name};
 use fencepost_spec::actors::coordinator::TransactionState;
 use fencepost_spec::actors::producer::Phase;
 use fencepost_spec::message::RequestKind;
@@ -26,35 +25,27 @@ pub(super) fn hanging_transaction(run: &Evidence<'_>) -> Option<Harm> {
     };
     let undecided = run.writes().filter(|write| write.result.is_none());
     if let Some(write) = undecided.min_by_key(has_coordinator) {
+        let stable = write.partition.last_stable_offset();
         let result = if write.is_consumer_offset() {
             OFFSET_FETCH_BLOCKS
-        } else if write.partition.last_stable_offset() > write.record.offset {
+        } else if stable > write.record.offset {
             "The leader no longer knows that it is open, so consumers get no reliable outcome for it."
         } else {
             "Every read_committed consumer of that partition stops there, and receives no later record."
         };
-        let ghost = write.record.ghost;
-        let mut harm = Harm::to(
-            &[ghost],
-            format!(
-                "The {} is left without a later marker for its producer ID, so {} hangs. {result}",
-                write.name(),
-                run.world.transaction(ghost)
-            ),
-        )
-        .mark(&write, "∞ no marker will ever end it");
-        let stable = write.partition.last_stable_offset();
+        let text = format!(
+            "The {} is left without a later marker for its producer ID, so {} hangs. {result}",
+            write.name(),
+            run.world.transaction(write.record.ghost)
+        );
+        let mut harm = write.harm(text, "∞ no marker will ever end it");
         if !write.is_consumer_offset() && stable <= write.record.offset {
             harm = harm.mark(write.partition.index, blocked_at(stable));
         }
         return Some(harm);
     }
     for partition in &run.last.partitions {
-        if let Some(first) = partition
-            .producers
-            .iter()
-            .find_map(|producer| producer.open)
-        {
+        if let Some(first) = partition.producers.iter().find_map(|it| it.open) {
             return Some(Harm::new(format!(
                 "Partition {} believes that a transaction is open from offset {}, and no coordinator will end it. Every read_committed consumer stops there.",
                 run.world.partition(partition.index),
@@ -63,13 +54,11 @@ pub(super) fn hanging_transaction(run: &Evidence<'_>) -> Option<Harm> {
         }
     }
     let (id, entry) = ongoing().next()?;
-    Some(Harm::to(
-        &[entry.ghost],
-        format!(
-            "The transaction stays {} and never times out. Any record that it writes blocks read_committed consumers.",
-            run.world.entry(Some(entry))
-        ),
-    ).mark(id, "∞ stays Ongoing forever"))
+    let text = format!(
+        "The transaction stays {} and never times out. Any record that it writes blocks read_committed consumers.",
+        run.world.entry(Some(entry))
+    );
+    Some(Harm::to(&[entry.ghost], text).mark(id, "∞ stays Ongoing forever"))
 }
 
 fn blocked_at(offset: Offset) -> String {
@@ -84,10 +73,8 @@ pub(super) fn stuck_coordinator(run: &Evidence<'_>) -> Option<Harm> {
         ).mark(run.last.log.leader, "∞ never takes over"));
     };
     let slot = leader.slots.iter().find(|slot| {
-        slot.pending.is_some()
-            || slot
-                .metadata
-                .is_some_and(|entry| entry.state.prepared().is_some())
+        let decision = slot.metadata.and_then(|entry| entry.state.prepared());
+        slot.pending.is_some() || decision.is_some()
     })?;
     let stage = match slot.metadata {
         Some(entry) => format!("gets past {}", run.world.entry(Some(&entry))),
@@ -101,26 +88,22 @@ pub(super) fn stuck_coordinator(run: &Evidence<'_>) -> Option<Harm> {
 /// L3.
 pub(super) fn stuck_offset(run: &Evidence<'_>) -> Option<Harm> {
     let pending = run.last.group.as_ref()?.staged.first()?;
-    Some(Harm::to(
-        &[pending.ghost],
-        format!(
-            "The group's pending offset {} is never committed or discarded. {OFFSET_FETCH_BLOCKS}",
-            pending.offset.0
-        ),
-    ).mark(Object::Group, format!("∞ offset {} stays pending forever", pending.offset.0)))
+    let offset = pending.offset.0;
+    let text = format!(
+        "The group's pending offset {offset} is never committed or discarded. {OFFSET_FETCH_BLOCKS}"
+    );
+    let mark = format!("∞ offset {offset} stays pending forever");
+    Some(Harm::to(&[pending.ghost], text).mark(Object::Group, mark))
 }
 
 /// L4.
 pub(super) fn stuck_producer(run: &Evidence<'_>) -> Option<Harm> {
+    let member = run.last.group.as_ref().map(|group| group.member);
     // The newest instance, because a zombie is not expected to make progress.
     let producer = run.last.producers.iter().rfind(|producer| {
         let has_no_input = producer.request == Some(RequestKind::OffsetFetch)
-            && run
-                .last
-                .group
-                .as_ref()
-                .is_some_and(|group| group.member != producer.index);
-        let is_idle = has_no_input || producer.is_polling(run.workload(producer.index));
+            && member.is_some_and(|member| member != producer.index);
+        let is_idle = has_no_input || producer.is_polling(run.world.workload(producer.index));
         !producer.is_finished() && producer.phase != Phase::Unstarted && !is_idle
     })?;
     let name = producer.index;
@@ -129,14 +112,9 @@ pub(super) fn stuck_producer(run: &Evidence<'_>) -> Option<Harm> {
             "{name} can neither continue nor end its transaction, so the application makes no progress."
         )).mark(name, "∞ can never continue"));
     }
-    Some(
-        Harm::new(format!(
-            "{name}'s {} never succeeds. The application's call blocks until it times out.",
-            request_name(producer.request)
-        ))
-        .mark(
-            name,
-            format!("∞ waits forever for {}", request_name(producer.request)),
-        ),
-    )
+    let request = request_name(producer.request);
+    let text = format!(
+        "{name}'s {request} never succeeds. The application's call blocks until it times out."
+    );
+    Some(Harm::new(text).mark(name, format!("∞ waits forever for {request}")))
 }

@@ -69,9 +69,7 @@ const HOLDS: &[(RuleSet, &[Id])] = &[(RuleSet::Tv1, &[]), (RuleSet::Tv2, &[])];
 impl From<Source> for Scenario {
     fn from(source: Source) -> Self {
         let owned = |runs: &[(RuleSet, &[Id])]| {
-            runs.iter()
-                .map(|(rules, ids)| (*rules, ids.to_vec()))
-                .collect()
+            Vec::from_iter(runs.iter().map(|(rules, ids)| (*rules, ids.to_vec())))
         };
         let (kind, profile, runs) = match &source {
             Source::Protocol(it) => (Kind::Protocol, it.profile, it.runs.clone()),

@@ -108,12 +108,8 @@ impl Model for Cluster {
     }
 
     fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
-        journal_event(
-            &self.leader.system,
-            self.headline(action),
-            [&before.leader, &after.leader],
-            "replicated",
-        )
+        let (system, states) = (&self.leader.system, [&before.leader, &after.leader]);
+        journal_event(system, self.headline(action), states, "replicated")
     }
 
     fn system(&self) -> Option<&System> {

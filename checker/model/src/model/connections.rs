@@ -15,9 +15,10 @@ use fencepost_spec::view::Object;
 use fencepost_spec_models::connections::{
     self, Action, Api, Connections, Entry, Log, MAX_BATCHES, MUTANTS, Response, State, record,
 };
-use itertools::iproduct;
+use itertools::{Itertools, iproduct};
 
 const PRODUCER: ProducerIndex = ProducerIndex(0);
+const CLIENT: Actor = Actor::Producer(PRODUCER);
 
 impl Catalogued for Connections {
     type Entry = Entry;
@@ -66,86 +67,69 @@ impl Model for Connections {
     }
 
     fn headline(&self, action: &Action) -> Row {
-        let producer = Actor::Producer(PRODUCER);
         match *action {
             Action::Send(id, request) => {
-                let text = format!("sends {request} on connection {id}");
-                Row::at(producer, text, Meaning::Internal)
+                CLIENT.internal(format!("sends {request} on connection {id}"))
             }
             Action::Receive(id, request) | Action::Reject(id, request) => {
                 let text = format!("{request} on connection {id}");
-                Row::message(producer, broker(), text, Meaning::Landmark)
+                Row::message(CLIENT, broker(), text, Meaning::Landmark)
             }
             Action::TimeOut(id) => {
-                at_producer(format!("times out on connection {id}, and will retry"))
+                CLIENT.landmark(format!("times out on connection {id}, and will retry"))
             }
-            Action::Abandon(id) => at_producer(format!(
+            Action::Abandon(id) => CLIENT.landmark(format!(
                 "gives up its write on connection {id}, and will abort"
             )),
-            Action::Elect(node) => at_broker(format!("{node} becomes the leader")),
-            Action::Restart(node) => at_broker(format!("{node} restarts")),
-            Action::Evict => at_broker("expires P's state".to_owned()),
+            Action::Elect(node) => broker().landmark(format!("{node} becomes the leader")),
+            Action::Restart(node) => broker().landmark(format!("{node} restarts")),
+            Action::Evict => broker().landmark("expires P's state"),
         }
     }
 
     fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
-        let mut event = Event {
-            headline: self.headline(action),
-            effects: stored(&before.log, &after.log),
-        };
+        let mut headline = self.headline(action);
+        let mut effects = stored(&before.log, &after.log);
         if let Action::TimeOut(id) | Action::Abandon(id) = *action {
             let index = before.index_of(id).expect("the action is enabled");
             for request in &before.connections[index].in_flight {
-                let text = format!("leaves {request} in flight there");
-                event.effects.push(at_producer(text));
+                effects.push(CLIENT.landmark(format!("leaves {request} in flight there")));
             }
         }
         if let Action::Send(id, _) = *action
             && before.index_of(id).is_none()
         {
-            event
-                .effects
-                .push(at_producer(format!("opens a new connection {id}")));
+            effects.push(CLIENT.landmark(format!("opens a new connection {id}")));
         }
-        event.effects.extend(retirements(self, [before, after]));
+        effects.extend(retirements(self, [before, after]));
         let (Action::Receive(id, request) | Action::Reject(id, request)) = *action else {
-            return event;
+            return Event { headline, effects };
         };
         let index = before.index_of(id).expect("the action is enabled");
         let connection = &before.connections[index];
-        if connection.is_abandoned() {
-            event.headline.text += &format!(
-                " (delayed, from {})",
-                nth_transaction(PRODUCER, request.transaction)
-            );
-        }
         let response = match action {
             Action::Reject(..) => Response::Unavailable,
             _ => self.response(before, index),
         };
-        if connection.node != before.leader(connection.node.shard) {
-            event.headline.text += &format!(", to the follower {}", connection.node);
+        if connection.is_abandoned() {
+            let transaction = nth_transaction(PRODUCER, request.transaction);
+            headline.text += &format!(" (delayed, from {transaction})");
+            if response == Response::Retired {
+                let text = format!("returns a retriable error on connection {id}");
+                effects.push(broker().landmark(text));
+            }
+        } else {
+            let (text, is_error) = (response_text(response), response != Response::Ok);
+            let meaning = Meaning::OtherResponse { is_error };
+            effects.push(Row::message(broker(), CLIENT, text, meaning));
         }
-        if !connection.is_abandoned() {
-            event.effects.push(Row::message(
-                broker(),
-                Actor::Producer(PRODUCER),
-                response_text(response),
-                Meaning::OtherResponse {
-                    is_error: response != Response::Ok,
-                },
-            ));
-        } else if response == Response::Retired {
-            event.effects.push(at_broker(format!(
-                "returns a retriable error on connection {id}"
-            )));
+        if connection.node != before.leader(connection.node.shard) {
+            headline.text += &format!(", to the follower {}", connection.node);
         }
         if after.epoch() != before.epoch() {
-            event
-                .effects
-                .push(at_producer(format!("bumps its epoch to {}", after.epoch())));
+            effects.push(CLIENT.landmark(format!("bumps its epoch to {}", after.epoch())));
         }
-        event
+        Event { headline, effects }
     }
 
     fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
@@ -199,14 +183,6 @@ fn broker() -> Actor {
     Actor::named("broker")
 }
 
-fn at_broker(text: String) -> Row {
-    Row::at(broker(), text, Meaning::Landmark)
-}
-
-fn at_producer(text: String) -> Row {
-    Row::at(Actor::Producer(PRODUCER), text, Meaning::Landmark)
-}
-
 fn response_text(response: Response) -> &'static str {
     match response {
         Response::Ok => "OK",
@@ -239,15 +215,11 @@ fn retirements(model: &Connections, [before, after]: [&State; 2]) -> Vec<Row> {
             ("retires", [before, after]),
             ("no longer retires", [after, before]),
         ] {
-            let changed = kinds
-                .iter()
-                .filter(|(api, _)| is_retired(new, *api) && !is_retired(old, *api));
-            let names = Vec::from_iter(changed.map(|(_, name)| *name));
+            let is_changed = |api| is_retired(new, api) && !is_retired(old, api);
+            let changed = kinds.iter().filter(|(api, _)| is_changed(*api));
+            let names = changed.map(|(_, name)| name).join(", ");
             if !names.is_empty() {
-                rows.push(at_broker(format!(
-                    "{verb} connection {id} for {}",
-                    names.join(", ")
-                )));
+                rows.push(broker().landmark(format!("{verb} connection {id} for {names}")));
             }
         }
     }
@@ -268,19 +240,16 @@ fn stored(old: &Log, new: &Log) -> Vec<Row> {
             (true, false) => "aborts",
             (true, true) | (false, false) => continue,
         };
-        texts.push(format!(
-            "{verb} batch {batch} of {}",
-            nth_transaction(PRODUCER, number)
-        ));
+        let transaction = nth_transaction(PRODUCER, number);
+        texts.push(format!("{verb} batch {batch} of {transaction}"));
     }
-    if new.pending_offset != old.pending_offset {
-        texts.extend(
-            new.pending_offset
-                .map(|offset| format!("pending offset {offset}")),
-        );
+    if new.pending_offset != old.pending_offset
+        && let Some(offset) = new.pending_offset
+    {
+        texts.push(format!("pending offset {offset}"));
     }
     if new.committed_offset != old.committed_offset {
         texts.push(format!("committed offset {}", new.committed_offset));
     }
-    texts.into_iter().map(at_broker).collect()
+    texts.iter().map(|text| broker().landmark(text)).collect()
 }

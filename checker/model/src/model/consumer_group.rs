@@ -12,7 +12,7 @@ use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec::types::{Offset, PartitionIndex, ProducerIndex};
 use fencepost_spec::view::Object;
 use fencepost_spec_models::consumer_group::{
-    self, Action, ConsumerGroup, Entry, Event, MUTANTS, State,
+    self, Action, ConsumerGroup, Entry, Event, GroupError, MUTANTS, State,
 };
 
 impl Catalogued for ConsumerGroup {
@@ -75,70 +75,53 @@ impl Model for ConsumerGroup {
             }
             Event::CommitOffset => return request("TxnOffsetCommit"),
             Event::Expire => {
-                return Row::at(
-                    Actor::Group,
-                    format!("expires the session of {name}"),
-                    Meaning::Landmark,
-                );
+                return Actor::Group.landmark(format!("expires the session of {name}"));
             }
             Event::Revoke => "gives up the partitions outside its assignment".to_owned(),
             Event::Process(partition) => format!("polls p{partition}"),
             Event::End(result) => format!("{result}s its transaction"),
             _ => unreachable!("{action:?} has no headline"),
         };
-        Row::at(name, text, Meaning::Landmark)
+        name.landmark(text)
     }
 
     fn event(&self, action: &Action, [before, after]: [&State; 2]) -> notation::Event {
         let (mut headline, mut effects) = (self.headline(action), Vec::new());
         let client = after.clients[action.member];
-        let mut response = None;
+        let mut respond = |result: Result<String, GroupError>| {
+            let is_error = result.is_err();
+            let text = result.unwrap_or_else(|error| error.name().to_owned());
+            let (to, meaning) = (member(action.member), Meaning::OtherResponse { is_error });
+            effects.push(Row::message(Actor::Group, to, text, meaning));
+        };
         match (action.event, client.transaction) {
             (Event::Heartbeat, _) => {
                 let mut scratch = *before;
-                let assignment = self.heartbeat(&mut scratch, action.member);
-                response = Some(assignment.map(|assigned| {
-                    format!(
-                        "OK, member epoch {}, assignment {}",
-                        assigned.epoch,
-                        partition_list(assigned.partitions)
-                    )
+                respond(self.heartbeat(&mut scratch, action.member).map(|it| {
+                    let partitions = partition_list(it.partitions);
+                    format!("OK, member epoch {}, assignment {partitions}", it.epoch)
                 }));
             }
             (Event::CommitOffset, Some(open)) => {
                 headline.text += &format!(" for p{}, member epoch {}", open.partition, open.epoch);
-                response = open.response.map(|result| result.map(|()| "OK".to_owned()));
+                if let Some(result) = open.response {
+                    respond(result.map(|()| "OK".to_owned()));
+                }
             }
             (Event::Process(_), Some(open)) => {
-                headline.text += &format!(
-                    ", and processes record {} in a transaction",
-                    open.offset - 1
-                )
+                let record = open.offset - 1;
+                headline.text += &format!(", and processes record {record} in a transaction")
             }
             (Event::Revoke, _) => {
                 headline.text += &format!(", and keeps {}", partition_list(client.owned))
             }
             _ => {}
         }
-        if let Some(response) = response {
-            let meaning = Meaning::OtherResponse {
-                is_error: response.is_err(),
-            };
-            let text = response.unwrap_or_else(|error| error.name().to_owned());
-            effects.push(Row::message(
-                Actor::Group,
-                member(action.member),
-                text,
-                meaning,
-            ));
-        }
         for (partition, (old, new)) in before.committed.iter().zip(&after.committed).enumerate() {
             if old != new {
-                effects.push(Row::at(
-                    Actor::Group,
-                    format!("committed offset {new} for p{partition}"),
-                    Meaning::Landmark,
-                ));
+                effects.push(
+                    Actor::Group.landmark(format!("committed offset {new} for p{partition}")),
+                );
             }
         }
         notation::Event { headline, effects }

@@ -1,6 +1,5 @@
 //! The interface that the commands require of a model.
 
-use super::actors;
 use super::catalogue::Mutant;
 use super::target::Target;
 use crate::bounds::Bounds;
@@ -11,7 +10,7 @@ use fencepost_search::{Fingerprint, SearchModel};
 use fencepost_spec::condition::Condition;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::properties::{Id, NAMES};
-use fencepost_spec::scenario::Invariant;
+use fencepost_spec::scenario::{Granularity, Invariant};
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec_models::query::Observable;
@@ -58,7 +57,15 @@ pub trait Model:
 
     /// Why a condition may hold between two steps of the model, where no search can see it.
     fn blind_spot(&self, condition: &Condition) -> Option<&'static str> {
-        actors::blind_spot(self.system()?, condition)
+        let is_merged = self.system()?.scenario.granularity == Granularity::E2;
+        if condition.names_abortable_error() {
+            return Some(
+                "an application aborts in the step in which it gets an abortable error, unless a request is in flight; \
+                 search for the response or for `P0's abort is requested` instead",
+            );
+        }
+        (is_merged && condition.may_need_response_in_flight())
+            .then_some("a producer receives a response in the step that sends it")
     }
 
     /// Whether a step causes one of the known violations. The protocol model removes its causes by scenario lines instead.

@@ -1,6 +1,5 @@
 //! The journal model: one broker with a write-ahead journal, under power failures and kills.
 
-use super::actors;
 use super::catalogue::{Expected, Kind, Mutant, MutantPlan};
 use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
@@ -17,6 +16,7 @@ use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec_models::journal::catalogue::Entry;
 use fencepost_spec_models::journal::mutants::{self, Expect, MUTANTS};
 use fencepost_spec_models::journal::{Action, Node, Record, State, facts};
+use itertools::Itertools;
 
 impl Catalogued for Node {
     type Entry = Entry;
@@ -38,12 +38,8 @@ impl Catalogued for Node {
             },
         };
         let describe = |it: &mutants::Mutant| {
-            Mutant::new(
-                Kind::Journal,
-                it.id,
-                it.description,
-                it.plans.iter().map(plan),
-            )
+            let plans = it.plans.iter().map(plan);
+            Mutant::new(Kind::Journal, it.id, it.description, plans)
         };
         MUTANTS.iter().map(describe).collect()
     }
@@ -112,9 +108,7 @@ impl Model for Node {
         let hidden = condition
             .names_protocol_step()
             .then_some("a node takes several protocol steps as one");
-        merged
-            .or(hidden)
-            .or(actors::blind_spot(&self.system, condition))
+        merged.or(hidden).or(self.system.blind_spot(condition))
     }
 
     fn is_known_cause(&self, from: &State, action: &Action, _: &State) -> bool {
@@ -157,16 +151,12 @@ impl Model for Node {
     fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
         let mut headline = self.headline(action);
         if let Action::Flush(count) = *action {
-            let flushed = before
-                .journal
-                .unflushed
-                .iter()
-                .take(count.into())
-                .map(|record| match record {
-                    Record::Transaction(_, entry) => self.system.entry(entry.as_ref()),
-                    other => other.to_string(),
-                });
-            headline.text = format!("fsyncs {}", Vec::from_iter(flushed).join("; "));
+            let flushed = before.journal.unflushed.iter().take(count.into());
+            let mut texts = flushed.map(|record| match record {
+                Record::Transaction(_, entry) => self.system.entry(entry.as_ref()),
+                other => other.to_string(),
+            });
+            headline.text = format!("fsyncs {}", texts.join("; "));
         }
         journal_event(&self.system, headline, [before, after], "fsynced")
     }
@@ -189,7 +179,7 @@ impl Model for Node {
 
     fn result(&self, state: &State, action: &Action) -> Option<ErrorCode> {
         match action {
-            Action::Step(step) => actors::result(&self.system, &state.world, step),
+            Action::Step(step) => self.system.result(&state.world, step),
             _ => None,
         }
     }
@@ -213,43 +203,25 @@ pub(super) fn journal_event(
     }
     if after.journal.waiting.len() > before.journal.waiting.len() {
         let text = format!("holds the response until its journal is {durable}");
-        event.effects.push(Row::at(
-            event.headline.actor.clone(),
-            text,
-            Meaning::Internal,
-        ));
+        event.effects.push(event.headline.actor.internal(text));
     }
     let is_on_its_way = |state: &State, message: &Message| {
-        state.world.network.contains(message)
-            && state
-                .journal
-                .waiting
-                .iter()
-                .all(|held| held.answer != *message)
+        let mut held = state.journal.waiting.iter();
+        state.world.network.contains(message) && held.all(|held| held.answer != *message)
     };
-    for message in after
-        .world
-        .network
-        .iter()
-        .filter(|message| message.is_response_to_producer())
-    {
-        if is_on_its_way(after, message) && !is_on_its_way(before, message) {
-            let response = notation::delivery(world, *message);
-            let text = format!("sends \"{}\" to {}", response.text, response.actor);
-            // Its delivery follows the change of leader, and would seem to come from the new one.
-            if after.world.leader().is_none() && before.world.leader().is_some() {
-                event.effects.push(Row::at(
-                    event.headline.actor.clone(),
-                    format!("the old leader {text}"),
-                    Meaning::Landmark,
-                ));
-            } else {
-                event.effects.extend(
-                    response
-                        .sender
-                        .map(|sender| Row::at(sender, text, Meaning::Internal)),
-                );
-            }
+    for message in &after.world.network {
+        let is_released = is_on_its_way(after, message) && !is_on_its_way(before, message);
+        if !is_released || !message.is_response_to_producer() {
+            continue;
+        }
+        let response = notation::delivery(world, *message);
+        let text = format!("sends \"{}\" to {}", response.text, response.actor);
+        // Its delivery follows the change of leader, and would seem to come from the new one.
+        if after.world.leader().is_none() && before.world.leader().is_some() {
+            let text = format!("the old leader {text}");
+            event.effects.push(event.headline.actor.landmark(text));
+        } else if let Some(sender) = response.sender {
+            event.effects.push(sender.internal(text));
         }
     }
     event

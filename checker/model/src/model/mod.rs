@@ -3,7 +3,6 @@
 //! To add a model, implement [`Model`] and [`Catalogued`], add a variant to `Source`, [`Kind`] and [`AnyModel`], and list it in
 //! `registry`.
 
-mod actors;
 mod any;
 mod catalogue;
 mod cluster;

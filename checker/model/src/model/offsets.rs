@@ -5,9 +5,9 @@ use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
 use crate::harm::{Harm, History};
-use crate::notation::{Actor, Event, Meaning, Row};
+use crate::notation::{Actor, Event, Meaning, Row, added};
 use fencepost_spec::properties::Id;
-use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec::trace::{Fact, FactList, Line};
 use fencepost_spec::types::{Offset, PartitionIndex, ProducerIndex};
 use fencepost_spec::view::Object;
 use fencepost_spec_models::offsets::catalogue::Entry;
@@ -75,7 +75,7 @@ impl Model for Group {
 
     fn headline(&self, action: &Action) -> Row {
         let request = |from, text: &str| Row::message(from, Actor::Group, text, Meaning::Landmark);
-        let cluster = |text: String| Row::at(Actor::named("cluster"), text, Meaning::Landmark);
+        let cluster = |text: String| Actor::named("cluster").landmark(text);
         match *action {
             Action::Read => request(MEMBER, "OffsetFetch"),
             Action::Stage => request(MEMBER, "TxnOffsetCommit"),
@@ -83,11 +83,7 @@ impl Model for Group {
                 MEMBER,
                 &format!("TxnOffsetCommit, which is rejected for topic {topic}"),
             ),
-            Action::End(result) => Row::at(
-                MEMBER,
-                format!("calls {result}Transaction()"),
-                Meaning::Landmark,
-            ),
+            Action::End(result) => MEMBER.landmark(format!("calls {result}Transaction()")),
             Action::CommitPlainly(topic, offset) => request(
                 Actor::named("other client"),
                 &format!("OffsetCommit {offset} for topic {topic}, without a transaction"),
@@ -99,64 +95,32 @@ impl Model for Group {
 
     fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
         let mut stored = Vec::new();
-        for pending in after
-            .offsets
-            .staged
-            .iter()
-            .filter(|pending| !before.offsets.staged.contains(pending))
-        {
-            let is_stale = pending.commit.ghost_id != after.topics[usize::from(pending.topic)].id;
-            let origin = if is_stale {
-                ", which P reached in the deleted topic"
-            } else {
-                ""
-            };
-            stored.push(format!(
-                "pending offset {} for topic {}{origin}",
-                pending.commit.offset, pending.topic
-            ));
-        }
-        for (topic, (old, new)) in before
-            .offsets
-            .committed
-            .iter()
-            .zip(&after.offsets.committed)
-            .enumerate()
-        {
-            match new {
-                _ if old == new => {}
-                Some(commit) => stored.push(format!(
-                    "committed offset {} for topic {topic}",
-                    commit.offset
-                )),
-                None => stored.push(format!("no committed offset for topic {topic}")),
+        for pending in added(&before.offsets.staged, &after.offsets.staged) {
+            let (topic, commit) = (pending.topic, pending.commit);
+            let mut text = format!("pending offset {} for topic {topic}", commit.offset);
+            if commit.ghost_id != after.topics[usize::from(topic)].id {
+                text += ", which P reached in the deleted topic";
             }
+            stored.push(text);
         }
-        let mut effects = Vec::from_iter(
-            stored
-                .into_iter()
-                .map(|text| Row::at(Actor::Group, text, Meaning::Landmark)),
-        );
+        for (topic, new) in after.offsets.committed.iter().enumerate() {
+            stored.push(match new {
+                _ if before.offsets.committed[topic] == *new => continue,
+                Some(commit) => format!("committed offset {} for topic {topic}", commit.offset),
+                None => format!("no committed offset for topic {topic}"),
+            });
+        }
+        let mut effects = Vec::from_iter(stored.iter().map(|text| Actor::Group.landmark(text)));
         let mut headline = self.headline(action);
-        let mut at_member = |text: String| effects.push(Row::at(MEMBER, text, Meaning::Landmark));
+        let mut at_member = |text: String| effects.push(MEMBER.landmark(text));
         match action {
             Action::Read => {
-                for (topic, position) in after
-                    .member
-                    .position
-                    .iter()
-                    .enumerate()
-                    .take(self.scenario.topics.into())
-                {
+                for (topic, position) in (0..self.scenario.topics).zip(after.member.position) {
                     at_member(format!("will read topic {topic} from offset {position}"));
                 }
             }
             Action::Stage if after.member.processed.is_empty() => {
-                headline = Row::at(
-                    MEMBER,
-                    "finds no input, so its transaction sends nothing",
-                    Meaning::Landmark,
-                )
+                headline = MEMBER.landmark("finds no input, so its transaction sends nothing")
             }
             Action::Stage | Action::StageWithout(_) => {
                 for input in &after.member.processed {
@@ -186,22 +150,15 @@ impl Model for Group {
             )
             .mark(Object::Group, "≠ the last offset that its log commits"),
             Id::S6 if after.ghost_twice => {
-                let mut inputs = before.member.processed.iter();
-                let input = inputs.find(|input| {
-                    before
-                        .ghost_processed
-                        .contains(&(input.topic, input.id, input.number))
-                })?;
-                let record = Object::Record(PartitionIndex(input.topic), Offset(input.number));
+                let inputs = before.member.processed.iter();
+                let mut inputs = inputs.map(|input| (input.topic, input.id, input.number));
+                let (topic, _, number) = inputs.find(|it| before.ghost_processed.contains(it))?;
+                let record = Object::Record(PartitionIndex(topic), Offset(number));
                 Harm::new(format!(
-                    "Two committed transactions have processed record {} of topic {}. A \
-                     read_committed consumer receives its output twice.",
-                    input.number, input.topic
+                    "Two committed transactions have processed record {number} of topic {topic}. A \
+                     read_committed consumer receives its output twice."
                 ))
-                .mark(
-                    record,
-                    format!("record {} is processed twice", input.number),
-                )
+                .mark(record, format!("record {number} is processed twice"))
             }
             Id::S6 => skipped_input(after)?,
             _ => Harm::new(
@@ -213,53 +170,30 @@ impl Model for Group {
     }
 
     fn facts(state: &State) -> Vec<Fact> {
-        let mut facts = Vec::new();
-        let mut add = |actor: &str, field: &str, value: String| {
-            let (actor, field) = (actor.to_owned(), field.to_owned());
-            facts.push(Fact {
-                actor,
-                field,
-                value,
-            });
-        };
-        let member = &state.member;
-        add("P", "phase", format!("{:?}", member.phase));
-        add("P", "transactions ended", member.transaction.to_string());
+        let (member, mut list) = (&state.member, FactList::default());
+        list.add("P", "phase", format!("{:?}", member.phase));
+        list.add("P", "transactions ended", member.transaction);
         for (topic, (position, id)) in member.position.iter().zip(member.reads).enumerate() {
-            add(
-                "P",
-                &format!("position in topic {topic}"),
-                format!("{position} (topic ID {id})"),
-            );
+            let value = format!("{position} (topic ID {id})");
+            list.add("P", format!("position in topic {topic}"), value);
         }
         for (topic, commit) in state.offsets.committed.iter().enumerate() {
-            let offset = commit.map_or("none".to_owned(), |it| it.offset.to_string());
-            add(
-                "group",
-                &format!("committed offset of topic {topic}"),
-                offset,
-            );
+            let value = commit.map_or("none".to_owned(), |it| it.offset.to_string());
+            list.add("group", format!("committed offset of topic {topic}"), value);
         }
-        for it in &state.offsets.staged {
-            let value = format!(
-                "{}, read from topic ID {}",
-                it.commit.offset, it.commit.ghost_id
-            );
-            add(
-                "group",
-                &format!("pending offset of topic {}", it.topic),
-                value,
-            );
+        for pending in &state.offsets.staged {
+            let (topic, commit) = (pending.topic, pending.commit);
+            let value = format!("{}, read from topic ID {}", commit.offset, commit.ghost_id);
+            list.add("group", format!("pending offset of topic {topic}"), value);
         }
         for (index, topic) in state.topics.iter().enumerate() {
-            let id = topic.exists.then(|| format!("topic ID {}", topic.id));
-            add(
-                "cluster",
-                &format!("topic {index} state"),
-                id.unwrap_or("deleted".to_owned()),
-            );
+            let value = match topic.exists {
+                true => format!("topic ID {}", topic.id),
+                false => "deleted".to_owned(),
+            };
+            list.add("cluster", format!("topic {index} state"), value);
         }
-        facts
+        list.facts
     }
 
     fn faults_left(state: &State) -> u32 {

@@ -9,12 +9,10 @@ use crate::modes;
 use crate::notation::{self, Event, Row};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::properties::{Id, witness};
-use fencepost_spec::scenario::Entry;
-use fencepost_spec::scenario::Invariant;
+use fencepost_spec::scenario::{Entry, Invariant};
 use fencepost_spec::system::{Action, Actors, NAMES, State, System};
 use fencepost_spec::trace::{Fact, Line};
-use fencepost_spec_models::mutants;
-use fencepost_spec_models::mutants::{FAIR_PLANS, MUTANTS};
+use fencepost_spec_models::mutants::{self, FAIR_PLANS, MUTANTS};
 use fencepost_spec_models::trace_file::Expect;
 
 impl Catalogued for System {
@@ -100,13 +98,8 @@ impl Model for System {
 
     fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
         let sent = self.output(before, action).messages;
-        notation::event(
-            self,
-            self.headline(action),
-            Some(action),
-            [&before.world, &after.world],
-            &sent,
-        )
+        let states = [&before.world, &after.world];
+        notation::event(self, self.headline(action), Some(action), states, &sent)
     }
 
     fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {

@@ -50,13 +50,11 @@ pub fn built_in(name: &str) -> Option<Scenario> {
 
 /// A built-in scenario, a fault combination, or a scenario defined inline.
 pub fn scenario(name: &str) -> Result<Scenario, Failure> {
+    let known = SCENARIOS.iter().map(|it| it.name.as_str());
     match built_in(name) {
         Some(scenario) => Ok(scenario),
         None if name.contains(':') || select::is_known(name) => Ok(select::scenario(name)?.into()),
-        None => Err(select::no_scenario(
-            name,
-            SCENARIOS.iter().map(|it| it.name.as_str()),
-        )),
+        None => Err(select::no_scenario(name, known)),
     }
 }
 
@@ -92,13 +90,13 @@ pub fn named_targets(
 /// The targets of one scenario. Fails if there are none.
 fn some_targets(scenario: &Scenario, rules: RulesArg) -> Result<Vec<Target>, Failure> {
     let targets = Vec::from_iter(Target::all(scenario, rules));
-    match targets.is_empty() {
-        true => Err(select::not_under_these(
+    if targets.is_empty() {
+        return Err(select::not_under_these(
             &scenario.name,
             scenario.rule_sets(),
-        )),
-        false => Ok(targets),
+        ));
     }
+    Ok(targets)
 }
 
 impl MutantPlan {

@@ -1,11 +1,10 @@
 //! The replicas model: Kafka's ISR, leader elections and log cleaner.
 
-use super::actors;
 use super::catalogue::{Kind, Mutant, MutantPlan};
 use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
-use crate::notation::{self, Actor, Meaning, Names, Row};
+use crate::notation::{self, Actor, Names, Row, added};
 use fencepost_search::Fingerprint;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::scenario::RuleSet;
@@ -90,11 +89,9 @@ impl Model for Replicas {
     fn headline(&self, action: &Action) -> Row {
         match *action {
             Action::Step(step) => notation::headline(&self.system, &step),
-            Action::Replica(topic, number, event) => Row::at(
-                replica(topic, number),
-                event.description(),
-                Meaning::Landmark,
-            ),
+            Action::Replica(topic, number, event) => {
+                replica(topic, number).landmark(event.description())
+            }
             _ => unreachable!("{action:?} has no headline"),
         }
     }
@@ -104,13 +101,8 @@ impl Model for Replicas {
             Action::Step(step) => self.system.output(&before.world, step).messages.to_vec(),
             _ => Vec::new(),
         };
-        let mut event = notation::event(
-            &self.system,
-            self.headline(action),
-            None,
-            [&before.world, &after.world],
-            &sent,
-        );
+        let states: [&Actors; 2] = [&before.world, &after.world];
+        let mut event = notation::event(&self.system, self.headline(action), None, states, &sent);
         if let Action::Replica(_, number, Event::LeaveIsr | Event::Fetch | Event::Clean) = *action
             && let Some(records) = replica_log(&self.system, after, number)
         {
@@ -119,35 +111,18 @@ impl Model for Replicas {
             } else {
                 format!("has {}", records.join("; "))
             };
-            event.effects.push(Row::at(
-                event.headline.actor.clone(),
-                text,
-                Meaning::Routine,
-            ));
+            event.effects.push(event.headline.actor.routine(text));
         }
         for (old, new) in before.data_followers().iter().zip(after.data_followers()) {
             let follower = replica(Topic::Data, new.number);
             if old.number == new.number && new.log.log_end > old.log.log_end {
-                event.effects.push(Row::at(
-                    follower.clone(),
-                    format!("copies offset {}", new.log.log_end.0 - 1),
-                    Meaning::Internal,
-                ));
+                let text = format!("copies offset {}", new.log.log_end.0 - 1);
+                event.effects.push(follower.internal(text));
             }
-            for aborted in new
-                .log
-                .aborted
-                .iter()
-                .filter(|aborted| !old.log.aborted.contains(aborted))
-            {
-                event.effects.push(Row::at(
-                    follower.clone(),
-                    format!(
-                        "lists the transaction from offset {} as aborted",
-                        aborted.first.0
-                    ),
-                    Meaning::Internal,
-                ));
+            for aborted in added(&old.log.aborted, &new.log.aborted) {
+                let first = aborted.first.0;
+                let text = format!("lists the transaction from offset {first} as aborted");
+                event.effects.push(follower.internal(text));
             }
         }
         event
@@ -176,7 +151,7 @@ impl Model for Replicas {
 
     fn result(&self, state: &State, action: &Action) -> Option<ErrorCode> {
         match action {
-            Action::Step(step) => actors::result(&self.system, &state.world, step),
+            Action::Step(step) => self.system.result(&state.world, step),
             _ => None,
         }
     }
@@ -189,23 +164,9 @@ fn replica(topic: Topic, number: u8) -> Actor {
 
 /// The records of a replica, unless it leads the data partition, whose changes every event shows.
 fn replica_log(world: &System, state: &State, number: u8) -> Option<Vec<String>> {
-    if let Some(follower) = state
-        .data_followers()
-        .iter()
-        .find(|follower| follower.number == number)
-    {
-        let records = follower.log.log.iter();
-        return Some(
-            records
-                .map(|record| {
-                    format!(
-                        "offset {}: {}",
-                        record.offset.0,
-                        world.record(follower.log.index, record)
-                    )
-                })
-                .collect(),
-        );
+    if let Some(follower) = state.data_followers().iter().find(|it| it.number == number) {
+        let describe = |record| world.record_at_offset(follower.log.index, record);
+        return Some(follower.log.log.iter().map(describe).collect());
     }
     let (leader, followers) = state.txn_logs();
     if followers.is_empty() {
@@ -213,9 +174,6 @@ fn replica_log(world: &System, state: &State, number: u8) -> Option<Vec<String>>
     }
     let follower = followers.iter().find(|follower| follower.number == number);
     let entries = follower.map_or(leader, |follower| &follower.log).records();
-    Some(
-        entries
-            .map(|(_, _, entry)| world.entry(entry.as_ref()))
-            .collect(),
-    )
+    let describe = |(_, _, entry): (_, _, Option<_>)| world.entry(entry.as_ref());
+    Some(entries.map(describe).collect())
 }

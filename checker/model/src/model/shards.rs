@@ -1,21 +1,20 @@
 //! The shards model: transactions across two Raft groups.
 
-use super::actors;
 use super::catalogue::{Kind, Mutant, MutantPlan};
 use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
 use crate::harm::{self, Evidence, Harm, History};
-use crate::notation::{self, Actor, Event, Meaning, Names, Row};
+use crate::notation::{self, Actor, Event, Names, Row};
 use fencepost_spec::condition::Condition;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::properties::Id;
-use fencepost_spec::system;
-use fencepost_spec::system::{Actors, System};
+use fencepost_spec::system::{self, Actors, System};
 use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec::types::PartitionIndex;
 use fencepost_spec::view::Object;
 use fencepost_spec_models::shards::{self, Action, Entry, MUTANTS, Shards, State};
+use itertools::Itertools;
 
 impl Catalogued for Shards {
     type Entry = Entry;
@@ -39,9 +38,7 @@ impl Catalogued for Shards {
 impl Model for Shards {
     fn setting(&self) -> Option<String> {
         let shards = self.assignment(&self.initial()).into_iter().enumerate();
-        let placement = Vec::from_iter(
-            shards.map(|(partition, shard)| format!("p{partition} on shard {shard}")),
-        );
+        let mut placement = shards.map(|(index, shard)| format!("p{index} on shard {shard}"));
         Some(format!(
             "A shard is a group of replicas with its own leader and partitions. At first, the coordinator is on shard 0, {}. Messages from one shard to the other should arrive in order. A controller creates and deletes topics, and each shard learns of that later.",
             placement.join(", ")
@@ -85,7 +82,7 @@ impl Model for Shards {
         let in_flight = condition.may_need_response_in_flight();
         let merged =
             in_flight.then_some("a producer receives a response in the step that commits it");
-        actors::blind_spot(&self.system, condition).or(merged)
+        self.system.blind_spot(condition).or(merged)
     }
 
     fn bounds(&self) -> Bounds {
@@ -128,7 +125,7 @@ impl Model for Shards {
                     Elect => "elects a leader that has only what was replicated",
                     ElectUpToDate => "elects a leader that also has the unreplicated writes",
                     FenceProducers => "fences the producers from before the recovery",
-                    _ => return Row::at(shard(number), event.description(), Meaning::Landmark),
+                    _ => return shard(number).landmark(event.description()),
                 };
                 (shard(number), text)
             }
@@ -136,7 +133,7 @@ impl Model for Shards {
             Action::RecreateTopic => (Actor::named("controller"), "recreates the topic of p0"),
             _ => unreachable!("{action:?} has no headline"),
         };
-        Row::at(actor, text, Meaning::Landmark)
+        actor.landmark(text)
     }
 
     fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
@@ -148,27 +145,17 @@ impl Model for Shards {
                 responses.push(*message);
             }
         });
-        let mut event = notation::event(
-            &self.system,
-            self.headline(action),
-            None,
-            [&before.world, &after.world],
-            &responses,
-        );
+        let (world, states) = (&self.system, [before, after]);
+        let actors = states.map(|state| -> &Actors { &state.world });
+        let mut event = notation::event(world, self.headline(action), None, actors, &responses);
         for number in 0..2 {
-            event
-                .effects
-                .extend(traffic(&self.system, number, action, [before, after]));
+            event.effects.extend(traffic(world, number, action, states));
         }
         if before.consumer_offsets() != after.consumer_offsets() {
             let (committed, position) = after.consumer_offsets();
-            let text = format!(
-                "position {}, committed offset {committed}",
-                position.unwrap_or(committed)
-            );
-            event
-                .effects
-                .push(Row::at(Actor::Consumer(None), text, Meaning::Landmark));
+            let position = position.unwrap_or(committed);
+            let text = format!("position {position}, committed offset {committed}");
+            event.effects.push(Actor::Consumer(None).landmark(text));
         }
         event
     }
@@ -218,7 +205,7 @@ impl Model for Shards {
     fn result(&self, state: &State, action: &Action) -> Option<ErrorCode> {
         let mut first = None;
         self.take(state, action, &mut |before, step, _| {
-            first.get_or_insert_with(|| actors::result(&self.system, before, step));
+            first.get_or_insert_with(|| self.system.result(before, step));
         });
         first?.filter(|_| !matches!(action, Action::Shard(..)))
     }
@@ -248,33 +235,24 @@ fn traffic(world: &System, to: u8, action: &Action, states: [&State; 2]) -> Vec<
         if position > 0 {
             text += &format!(", behind \"{}\"", label(queued[position - 1]));
         }
-        rows.push(Row::at(shard(1 - to), text, Meaning::Routine));
+        rows.push(shard(1 - to).routine(text));
     }
     for message in lost {
-        rows.push(Row::at(
-            shard(to),
-            format!("never receives \"{}\"", label(message)),
-            Meaning::Landmark,
-        ));
+        rows.push(shard(to).landmark(format!("never receives \"{}\"", label(message))));
     }
     rows
 }
 
 /// In the scenarios with a backup, each transaction writes to every partition.
 fn partly_restored(world: &System, run: &Evidence<'_>) -> Option<Harm> {
-    let committed = || run.writes().filter(|write| write.is_committed());
-    let write = committed().min_by_key(|write| {
-        committed()
-            .filter(|other| other.record.ghost == write.record.ghost)
-            .count()
-    })?;
+    let committed = run.writes().filter(|write| write.is_committed());
+    let parts = |ghost| run.writes_of(ghost).filter(|it| it.is_committed()).count();
+    let write = committed.min_by_key(|write| parts(write.record.ghost))?;
     let ghost = write.record.ghost;
-    Some(Harm::to(
-        &[ghost],
-        format!(
-            "The restored cluster has only part of {}: a read_committed consumer receives its {}, but not what it wrote on the other shard.",
-            world.transaction(ghost),
-            write.name()
-        ),
-    ).mark(run.transaction(ghost), "only part of it is restored"))
+    let text = format!(
+        "The restored cluster has only part of {}: a read_committed consumer receives its {}, but not what it wrote on the other shard.",
+        world.transaction(ghost),
+        write.name()
+    );
+    Some(Harm::to(&[ghost], text).mark(run.transaction(ghost), "only part of it is restored"))
 }

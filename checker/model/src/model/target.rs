@@ -7,11 +7,10 @@ use crate::select::Run;
 use crate::{output, select};
 use fencepost_spec::properties::{Id, WITH_LASSOS};
 use fencepost_spec::rules::{ProtocolRules, Setting};
-use fencepost_spec::scenario::Invariant;
-use fencepost_spec::scenario::{Entry, Granularity, RuleSet, Variant};
+use fencepost_spec::scenario::{Entry, Granularity, Invariant, RuleSet, Variant};
 use fencepost_spec::system::Budgets;
-use fencepost_spec_models::scenarios::Edit;
-use fencepost_spec_models::scenarios::{fencepost, known_violations, limits};
+use fencepost_spec_models::scenarios::{Edit, fencepost, known_violations, limits};
+use itertools::{Itertools, chain};
 
 /// A scenario under a rule set, optionally with a mutant.
 #[derive(Clone, Debug)]
@@ -47,11 +46,9 @@ impl Target {
 
     /// The inverse of [`Self::rules_word`]; `None` if the scenario does not run under these rules.
     pub fn under(scenario: &Scenario, word: &str) -> Option<Self> {
-        let mut sets = scenario.rule_sets();
         if let Some(rules) = RuleSet::parse(word) {
-            return sets
-                .find(|it| *it == rules)
-                .map(|it| Self::new(scenario.clone(), it));
+            let rules = scenario.rule_sets().find(|it| *it == rules)?;
+            return Some(Self::new(scenario.clone(), rules));
         }
         let mut ours = Self::all(scenario, RulesArg::Fencepost);
         ours.find(|target| target.rules_word() == word)
@@ -142,18 +139,22 @@ impl Target {
 
     /// A target of the protocol model without the causes of its known violations. A user who declares violations states no cause.
     pub fn remedied(&self) -> Option<Self> {
-        let (entry, rules) = self.entry()?;
-        if entry.has_line("breaks") {
+        if self.scenario.entry()?.has_line("breaks") {
             return None;
         }
-        Some(self.with_lines(&known_violations::remedy(entry, rules)?))
+        Some(self.with_lines(&self.remedy()?))
+    }
+
+    /// The scenario lines that remove the causes of its known violations.
+    pub(crate) fn remedy(&self) -> Option<String> {
+        known_violations::remedy(self.scenario.entry()?, self.rules)
     }
 
     pub fn with_faults(&self, budgets: Budgets) -> Self {
         self.edited(|entry| entry.with_budgets(budgets))
     }
 
-    /// The same scenario with `retriable: sent`.
+    /// This target with `retriable: sent`.
     pub fn with_retriable_errors(&self) -> Self {
         self.edited(|entry| match entry.scenario(self.rules).blocking {
             true => entry.with_line("retriable: sent"),
@@ -161,7 +162,7 @@ impl Target {
         })
     }
 
-    /// The same scenario with `answers: in steps`.
+    /// This target with `answers: in steps`.
     pub fn with_every_delivery_a_step(&self) -> Self {
         self.edited(|entry| match entry.scenario(self.rules).granularity {
             Granularity::E0 => entry.clone(),
@@ -190,7 +191,7 @@ impl Target {
         self.disabled_guard == Some(guard) && self.scenario.name == scenario && self.rules == rules
     }
 
-    /// The same with further lines of a scenario file.
+    /// This target with further lines of a scenario file.
     pub fn with_lines(&self, lines: &str) -> Self {
         self.edited(|entry| entry.with_line(lines))
     }
@@ -287,33 +288,24 @@ impl Target {
 
     /// Its name in titles and progress lines.
     pub fn title(&self) -> String {
-        let changed = self.changed_rules();
-        let words = self
-            .mutant_id()
-            .into_iter()
-            .chain([self.scenario.name.as_str(), self.rules_name()]);
-        let mut words: Vec<&str> = words.collect();
-        words.extend(changed.iter().map(String::as_str));
-        words.join(" ")
+        let run = format!("{} {}", self.scenario.name, self.rules_name());
+        let mutant = self.mutant_id().map(str::to_owned);
+        chain!(mutant, [run], self.changed_rules()).join(" ")
     }
 
     /// The command-line arguments that select it.
     pub fn arguments(&self) -> String {
-        let scenario = self
-            .scenario
-            .entry()
-            .map_or_else(|| self.scenario.name.clone(), user_inputs::argument);
+        let scenario = self.scenario.entry().map(user_inputs::argument);
+        let scenario = scenario.as_ref().unwrap_or(&self.scenario.name);
         format!("{scenario} {}", self.options())
     }
 
     /// The arguments after the scenario.
     pub(crate) fn options(&self) -> String {
-        let mutant = self.mutant_id().map(|id| format!(" --mutant {id}"));
-        format!(
-            "--rules {}{}",
-            self.rules_name(),
-            mutant.unwrap_or_default()
-        )
+        match self.mutant_id() {
+            Some(id) => format!("--rules {} --mutant {id}", self.rules_name()),
+            None => format!("--rules {}", self.rules_name()),
+        }
     }
 
     /// The properties that the unmodified rules are known to violate.

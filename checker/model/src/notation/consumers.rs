@@ -1,8 +1,7 @@
 //! What a step does to the consumers, as rows.
 
 use super::names::Names;
-use super::row::Meaning::{self, Internal, Landmark};
-use super::row::Row;
+use super::row::{Meaning, Row};
 use fencepost_spec::actors::consumer::{Consumer, ConsumerStep, FetchStage, read_committed_view};
 use fencepost_spec::actors::partition::{AbortedTxn, Record};
 use fencepost_spec::system::{Action, Actors, System, World};
@@ -14,6 +13,9 @@ pub(super) fn effects(world: &System, action: Option<&Action>, states: [&Actors;
     let [before, after] = states;
     let mut rows = Vec::new();
     for (number, (old, new)) in (0..).zip(before.consumers.iter().zip(&after.consumers)) {
+        let is_member = world.scenario.consumers[usize::from(number)]
+            .member
+            .is_some();
         let rows_of_step = match action {
             Some(&Action::Consume(own, step)) if own == number => match step {
                 ConsumerStep::ReadBound | ConsumerStep::ReadData => progress(world, number, new),
@@ -21,12 +23,9 @@ pub(super) fn effects(world: &System, action: Option<&Action>, states: [&Actors;
                 ConsumerStep::Seek(_) => Vec::new(),
             },
             _ if (old.is_assigned, old.position) == (new.is_assigned, new.position) => Vec::new(),
-            _ if world.scenario.consumers[usize::from(number)]
-                .member
-                .is_some() =>
-            {
+            _ if is_member => {
                 let text = format!("continues at the committed offset {}", new.position.0);
-                vec![Row::at(world.consumer(number), text, Landmark)]
+                vec![world.consumer(number).landmark(text)]
             }
             _ => released_response(world, after, number, old.position..new.position),
         };
@@ -46,7 +45,7 @@ fn progress(world: &System, number: u8, consumer: &Consumer) -> Vec<Row> {
         end.0,
         world.consumer(number)
     );
-    vec![Row::at(world.partition(consumer.partition), text, Internal)]
+    vec![world.partition(consumer.partition).internal(text)]
 }
 
 fn response(world: &System, before: &Actors, number: u8, limit: Option<Offset>) -> Vec<Row> {
@@ -117,7 +116,7 @@ impl Fetched<'_> {
         let mut rows = vec![Row::message(leader, consumer.clone(), text, meaning)];
         for record in self.delivered {
             let text = format!("delivers offset {}", record.offset.0);
-            rows.push(Row::at(consumer.clone(), text, Landmark));
+            rows.push(consumer.landmark(text));
         }
         rows
     }

@@ -5,7 +5,7 @@ use super::row::{Meaning, Row};
 use fencepost_spec::actors::partition::{ParkedRequest, Record, RecordKind};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Message, Produce};
-use fencepost_spec::system::{Action, Actors, System};
+use fencepost_spec::system::{Action, Actors, System, World};
 
 /// Whether a record has the producer ID, epoch and sequence number of a batch, although it is not that batch's record.
 pub(crate) fn has_same_sequence(record: &Record, batch: &Produce) -> bool {
@@ -29,11 +29,7 @@ pub(super) fn effects(
     {
         batches.push(*batch);
     }
-    for parked in before
-        .partitions
-        .iter()
-        .flat_map(|partition| &partition.parked)
-    {
+    for parked in before.partitions.iter().flat_map(|it| &it.parked) {
         if let ParkedRequest::Produce(batch) = parked.request {
             batches.push(batch);
         }
@@ -46,7 +42,7 @@ pub(super) fn effects(
             }
             _ => false,
         });
-        let log = &after.partitions[usize::from(batch.partition.0)].log;
+        let log = &after.partition(batch.partition).log;
         // If the batch is appended, its own record is the last one with that sequence number.
         let stored = log.iter().rfind(|it| {
             it.kind == RecordKind::Data
@@ -60,11 +56,7 @@ pub(super) fn effects(
                 "acknowledges the batch without appending it, because offset {} has the same epoch and sequence {}",
                 record.offset.0, record.sequence.0
             );
-            rows.push(Row::at(
-                world.partition(batch.partition),
-                text,
-                Meaning::Landmark,
-            ));
+            rows.push(world.partition(batch.partition).landmark(text));
         }
     }
     rows

@@ -6,52 +6,42 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Correlation, InitProducerId, Message, RequestKind};
 use fencepost_spec::system::System;
 
+/// The headline of a message's arrival.
+pub(crate) fn delivery(world: &System, message: Message) -> Row {
+    row(world, message, Actor::Coordinator(None))
+}
+
 /// `coordinator` sends or receives the message, unless the message names its broker.
 pub(super) fn row(world: &System, message: Message, coordinator: Actor) -> Row {
-    let request = |from: Correlation, to, text: String| {
-        Row::message(
-            Actor::Producer(from.producer),
-            to,
-            text,
-            Meaning::Request(message),
-        )
-    };
-    let response = |from, to: Correlation, request, error, details: String| {
-        let response = Response {
+    let client = |correlation: Correlation| Actor::Producer(correlation.producer);
+    let request = |from, to, text: String| Row::message(from, to, text, Meaning::Request(message));
+    let response = |from, to, request, error, details: &str| {
+        let meaning = Meaning::Response(Response {
             message,
             request,
             error,
             is_awaited: true,
-        };
-        Row::message(
-            from,
-            Actor::Producer(to.producer),
-            result(error, &details),
-            Meaning::Response(response),
-        )
+        });
+        Row::message(from, client(to), result(error, details), meaning)
     };
     match message {
         Message::InitProducerId(init) => {
-            request(init.correlation, coordinator, init_producer_id(&init))
+            let text = init_producer_id(&init);
+            request(client(init.correlation), coordinator, text)
         }
         Message::AddPartitionsToTxn(add) => {
-            let text = format!(
-                "AddPartitionsToTxn {} [{}]",
-                add.identity,
-                world.partition(add.partition)
-            );
-            request(add.correlation, coordinator, text)
+            let partition = world.partition(add.partition);
+            let text = format!("AddPartitionsToTxn {} [{partition}]", add.identity);
+            request(client(add.correlation), coordinator, text)
         }
-        Message::AddOffsetsToTxn(add) => request(
-            add.correlation,
-            coordinator,
-            format!("AddOffsetsToTxn {}", add.identity),
-        ),
-        Message::EndTxn(end) => request(
-            end.correlation,
-            coordinator,
-            format!("EndTxn {} {}", end.result, end.identity),
-        ),
+        Message::AddOffsetsToTxn(add) => {
+            let text = format!("AddOffsetsToTxn {}", add.identity);
+            request(client(add.correlation), coordinator, text)
+        }
+        Message::EndTxn(end) => {
+            let text = format!("EndTxn {} {}", end.result, end.identity);
+            request(client(end.correlation), coordinator, text)
+        }
         Message::Produce(batch) => {
             let mut text = format!("Produce {}", batch.identity);
             if batch.sequence.0 != 0 {
@@ -60,104 +50,67 @@ pub(super) fn row(world: &System, message: Message, coordinator: Actor) -> Row {
             if batch.transactional_id.is_some() && !batch.transactional {
                 text += ", without the transactional flag";
             }
-            request(batch.correlation, world.partition(batch.partition), text)
+            let leader = world.partition(batch.partition);
+            request(client(batch.correlation), leader, text)
         }
-        Message::TxnOffsetCommit(commit) => request(
-            commit.correlation,
-            Actor::Group,
-            format!("TxnOffsetCommit {}", commit.identity),
-        ),
+        Message::TxnOffsetCommit(commit) => {
+            let text = format!("TxnOffsetCommit {}", commit.identity);
+            request(client(commit.correlation), Actor::Group, text)
+        }
         Message::OffsetFetch(correlation) => {
-            request(correlation, Actor::Group, "OffsetFetch".to_owned())
+            request(client(correlation), Actor::Group, "OffsetFetch".to_owned())
         }
         Message::VerifyPartition(verify) => {
-            let mode = if verify.verify_only {
-                ", verify only"
-            } else {
-                ""
-            };
-            let text = format!("AddPartitionsToTxn {}{mode}", verify.identity);
-            Row::message(
-                world.partition(verify.partition),
-                coordinator,
-                text,
-                Meaning::Request(message),
-            )
+            let mut text = format!("AddPartitionsToTxn {}", verify.identity);
+            if verify.verify_only {
+                text += ", verify only";
+            }
+            request(world.partition(verify.partition), coordinator, text)
         }
         Message::WriteTxnMarkers(marker) => {
             let text = format!("WriteTxnMarkers {} {}", marker.result, marker.identity);
-            Row::message(
-                world.coordinator(marker.broker),
-                world.partition(marker.partition),
-                text,
-                Meaning::Request(message),
-            )
+            let leader = world.partition(marker.partition);
+            request(world.coordinator(marker.broker), leader, text)
         }
         Message::AppendTxnRecord(append) => {
             let text = format!("starts to log {}", world.entry(append.value.as_ref()));
-            Row::at(
-                world.coordinator(append.broker),
-                text,
-                append.value.map_or(Meaning::Internal, Meaning::Proposed),
-            )
+            let meaning = append.value.map_or(Meaning::Internal, Meaning::Proposed);
+            Row::at(world.coordinator(append.broker), text, meaning)
         }
         Message::CoordinatorResponse(sent) => {
-            let mut details = String::new();
-            details.extend(sent.identity.map(|next| format!(", use {next}")));
-            details.extend(
-                sent.ongoing
-                    .map(|kept| format!(", ongoing transaction {kept}")),
-            );
-            response(
-                coordinator,
-                sent.correlation,
-                Some(sent.request),
-                sent.error,
-                details,
-            )
+            let mut details = String::from_iter(sent.identity.map(|next| format!(", use {next}")));
+            if let Some(kept) = sent.ongoing {
+                details += &format!(", ongoing transaction {kept}");
+            }
+            let kind = Some(sent.request);
+            response(coordinator, sent.correlation, kind, sent.error, &details)
         }
         Message::ProduceResponse {
             correlation,
             partition,
             error,
             ..
-        } => response(
-            world.partition(partition),
-            correlation,
-            None,
-            error,
-            String::new(),
-        ),
-        Message::TxnOffsetCommitResponse { correlation, error } => response(
-            Actor::Group,
-            correlation,
-            Some(RequestKind::TxnOffsetCommit),
-            error,
-            String::new(),
-        ),
+        } => response(world.partition(partition), correlation, None, error, ""),
+        Message::TxnOffsetCommitResponse { correlation, error } => {
+            let kind = Some(RequestKind::TxnOffsetCommit);
+            response(Actor::Group, correlation, kind, error, "")
+        }
         Message::OffsetFetchResponse {
             correlation,
             error,
             offset,
             ..
         } => {
+            let kind = Some(RequestKind::OffsetFetch);
             let details = format!(", committed offset {}", offset.0);
-            response(
-                Actor::Group,
-                correlation,
-                Some(RequestKind::OffsetFetch),
-                error,
-                details,
-            )
+            response(Actor::Group, correlation, kind, error, &details)
         }
         Message::VerifyResponse {
             partition, error, ..
-        } => between_brokers(
-            coordinator,
-            world.partition(partition),
-            error,
-            ", append the batch",
-        ),
+        } => {
+            let leader = world.partition(partition);
+            between_brokers(coordinator, leader, error, ", append the batch")
+        }
         Message::WriteTxnMarkersResponse(sent) => between_brokers(
             world.partition(sent.partition),
             world.coordinator(sent.broker),
@@ -165,21 +118,11 @@ pub(super) fn row(world: &System, message: Message, coordinator: Actor) -> Row {
             ", marker written",
         ),
         Message::AppendTxnRecordResponse(append) => {
-            let (actor, entry) = (
-                world.coordinator(append.broker),
-                world.entry(append.value.as_ref()),
-            );
+            let actor = world.coordinator(append.broker);
+            let entry = world.entry(append.value.as_ref());
             match append.error {
-                ErrorCode::None => Row::at(
-                    actor,
-                    format!("learns that it has logged {entry}"),
-                    Meaning::Internal,
-                ),
-                error => Row::at(
-                    actor,
-                    format!("gets {error} for its attempt to log {entry}"),
-                    Meaning::Landmark,
-                ),
+                ErrorCode::None => actor.internal(format!("learns that it has logged {entry}")),
+                error => actor.landmark(format!("gets {error} for its attempt to log {entry}")),
             }
         }
     }

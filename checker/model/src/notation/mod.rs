@@ -12,8 +12,11 @@ mod messages;
 mod names;
 mod row;
 
-pub(crate) use actions::{delay, delivery, event, headline};
+pub(crate) use actions::{delay, event, headline};
 pub(crate) use duplicates::has_same_sequence;
+pub(crate) use effects::added;
+pub(crate) use messages::delivery;
 pub use names::Actor;
 pub(crate) use names::{Names, nth_transaction, partition_list};
 pub use row::{Event, Meaning, Response, Row};
+pub(crate) use row::{origin, request_name};

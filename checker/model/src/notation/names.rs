@@ -73,6 +73,11 @@ pub(crate) trait Names {
     fn consumer(&self, number: u8) -> Actor;
     fn transaction(&self, ghost: Ghost) -> String;
     fn record(&self, partition: PartitionIndex, record: &Record) -> String;
+    /// A record with its offset, as in `offset 1: commit marker`.
+    fn record_at_offset(&self, partition: PartitionIndex, record: &Record) -> String {
+        let description = self.record(partition, record);
+        format!("offset {}: {description}", record.offset.0)
+    }
     /// An entry of the transaction log, as in `Ongoing 1/0 [p0]`.
     fn entry(&self, entry: Option<&TransactionMetadata>) -> String;
 }
@@ -90,7 +95,7 @@ impl Names for System {
     }
 
     fn partitions(&self, set: PartitionSet) -> String {
-        let names = Vec::from_iter(set.iter().map(|index| self.partition(index).to_string()));
+        let mut names = set.iter().map(|index| self.partition(index));
         format!("[{}]", names.join(", "))
     }
 

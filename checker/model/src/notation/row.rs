@@ -4,7 +4,7 @@ use super::names::Actor;
 use fencepost_spec::actors::coordinator::TransactionMetadata;
 use fencepost_spec::actors::partition::Record;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::message::{Message, RequestKind};
+use fencepost_spec::message::{Correlation, Message, RequestKind};
 use fencepost_spec::types::{Ghost, PartitionIndex};
 use std::{fmt, iter};
 
@@ -77,32 +77,62 @@ pub struct Response {
 
 impl Response {
     pub fn responds_to(&self, request: &Message) -> bool {
-        let asked = match *request {
-            Message::InitProducerId(request) => request.correlation,
-            Message::AddPartitionsToTxn(request) | Message::AddOffsetsToTxn(request) => {
-                request.correlation
-            }
-            Message::EndTxn(request) => request.correlation,
-            Message::TxnOffsetCommit(request) => request.correlation,
-            Message::OffsetFetch(correlation) => correlation,
-            Message::Produce(batch) => {
-                return self.message
-                    == Message::ProduceResponse {
-                        correlation: batch.correlation,
-                        identity: batch.identity,
-                        partition: batch.partition,
-                        sequence: batch.sequence,
-                        error: self.error,
-                    };
-            }
-            _ => return false,
+        let Some((asked, _)) = origin(request) else {
+            return false;
         };
+        if let Message::Produce(batch) = request {
+            return self.message
+                == Message::ProduceResponse {
+                    correlation: asked,
+                    identity: batch.identity,
+                    partition: batch.partition,
+                    sequence: batch.sequence,
+                    error: self.error,
+                };
+        }
         match self.message {
             Message::CoordinatorResponse(response) => response.correlation == asked,
             Message::TxnOffsetCommitResponse { correlation, .. }
             | Message::OffsetFetchResponse { correlation, .. } => correlation == asked,
             _ => false,
         }
+    }
+}
+
+/// The correlation of a producer's request, and the transaction that it belongs to. `None` for any other message.
+pub(crate) fn origin(message: &Message) -> Option<(Correlation, Ghost)> {
+    Some(match *message {
+        Message::InitProducerId(request) => (request.correlation, Ghost::NONE),
+        Message::AddPartitionsToTxn(request) | Message::AddOffsetsToTxn(request) => {
+            (request.correlation, request.ghost)
+        }
+        Message::EndTxn(request) => (request.correlation, request.ghost),
+        Message::TxnOffsetCommit(request) => (request.correlation, request.ghost),
+        Message::Produce(request) => (request.correlation, request.ghost),
+        Message::OffsetFetch(correlation) => (correlation, Ghost::NONE),
+        _ => return None,
+    })
+}
+
+/// The API's name, where `None` stands for Produce.
+pub(crate) fn request_name(request: Option<RequestKind>) -> String {
+    request.map_or("Produce".to_owned(), |request| format!("{request:?}"))
+}
+
+impl Actor {
+    /// A [`Meaning::Landmark`] at this actor.
+    pub(crate) fn landmark(&self, text: impl Into<String>) -> Row {
+        Row::at(self.clone(), text, Meaning::Landmark)
+    }
+
+    /// A [`Meaning::Routine`] row at this actor.
+    pub(crate) fn routine(&self, text: impl Into<String>) -> Row {
+        Row::at(self.clone(), text, Meaning::Routine)
+    }
+
+    /// A [`Meaning::Internal`] row at this actor.
+    pub(crate) fn internal(&self, text: impl Into<String>) -> Row {
+        Row::at(self.clone(), text, Meaning::Internal)
     }
 }
 

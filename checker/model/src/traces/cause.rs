@@ -8,12 +8,11 @@ use crate::defects::Defect;
 use crate::model::{Mutant, Target};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::overflow;
-use fencepost_spec_models::scenarios::known_violations;
-use fencepost_spec_models::scenarios::pairs::FaultCombination;
-use fencepost_spec_models::scenarios::pairs::reasons;
-use fencepost_spec_models::scenarios::waiver;
+use fencepost_spec_models::scenarios::pairs::{FaultCombination, reasons};
+use fencepost_spec_models::scenarios::{known_violations, waiver};
 use std::fmt;
 
+#[derive(Default)]
 pub struct Cause {
     /// One sentence, without its full stop.
     pub text: String,
@@ -31,9 +30,10 @@ pub struct Cause {
 }
 
 /// Whether a violation is due to a mutant or a rule change.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub enum Blame {
     /// It needs neither.
+    #[default]
     Unchanged,
     /// It needs these changes, and no known cause.
     Change(String),
@@ -112,11 +112,8 @@ impl Cause {
         }
         cause.harmless = needed.others;
         cause.also_harmful = needed.also_harmful;
-        let run = Box::new(run.clone());
-        (
-            Some(cause),
-            Contrast::Unchanged(run, needed.without, needed.text),
-        )
+        let contrast = Contrast::Unchanged(Box::new(run.clone()), needed.without, needed.text);
+        (Some(cause), contrast)
     }
 
     /// For a run under unchanged rules that shows no defect of the catalogue.
@@ -168,13 +165,10 @@ impl Cause {
 
     /// A defect in the words of the target's scenario if that is about it, and otherwise in those of the catalogue.
     fn of_defect(defect: &'static Defect, target: &Target, property: Id) -> Self {
-        let remedy = target
-            .entry()
-            .map(|(entry, rules)| known_violations::remedy(entry, rules));
-        let is_about_it = remedy.is_none_or(|remedy| {
-            let main = remedy.as_deref().and_then(|it| it.split(';').next());
-            main.is_some_and(|line| defect.signs.repairs.contains(&line))
-        });
+        let remedy = target.remedy();
+        let main = remedy.as_deref().and_then(|it| it.split(';').next());
+        let is_about_it =
+            target.entry().is_none() || main.is_some_and(|it| defect.signs.repairs.contains(&it));
         // A scenario with several defects has one sentence for them all.
         let is_vaguer = defect.explanation.is_some() && defect.scenario == target.scenario.key();
         let of_scenario = Self::known(target, property).filter(|_| is_about_it && !is_vaguer);
@@ -207,26 +201,7 @@ impl Cause {
         };
         let name = target.scenario.key();
         let mechanism = of_scenario(name).or_else(|| of_scenario(overflow::original(name)));
-        let Some((entry, rules)) = target.entry() else {
-            let description = match target.limit(property) {
-                Some(limit) if target.has_our_rules => limit.cause,
-                Some(_) | None => &target.scenario.description,
-            };
-            return Some(Self {
-                mechanism,
-                ..Self::new(description, &[])
-            });
-        };
-        let (text, reference) = match FaultCombination::of(entry) {
-            Some(faults) => reasons::cause(faults, rules, property)?,
-            None if entry.is_fixed() => (waiver(&entry.scenario(rules), property)?, None),
-            None => match known_violations::cause(entry, rules) {
-                Some(cause) => (cause.description, cause.reported),
-                // A fault combination under our rules has no cause of its own.
-                None if entry.is_on_fencepost() => (target.limit(property)?.cause, None),
-                None => return None,
-            },
-        };
+        let (text, reference) = known_text(target, property)?;
         Some(Self {
             mechanism,
             ..Self::new(text, reference.as_slice())
@@ -241,12 +216,28 @@ impl Cause {
         Self {
             text,
             references: references.to_vec(),
-            mechanism: None,
-            defect: None,
-            blame: Blame::Unchanged,
-            harmless: None,
-            also_harmful: Vec::new(),
+            ..Self::default()
         }
+    }
+}
+
+/// The sentence that explains a known violation, and its upstream issue.
+fn known_text(target: &Target, property: Id) -> Option<(&str, Option<&'static str>)> {
+    let Some((entry, rules)) = target.entry() else {
+        return Some(match target.limit(property) {
+            Some(limit) if target.has_our_rules => (limit.cause, None),
+            Some(_) | None => (&target.scenario.description, None),
+        });
+    };
+    match FaultCombination::of(entry) {
+        Some(faults) => reasons::cause(faults, rules, property),
+        None if entry.is_fixed() => Some((waiver(&entry.scenario(rules), property)?, None)),
+        None => match known_violations::cause(entry, rules) {
+            Some(cause) => Some((cause.description, cause.reported)),
+            // A fault combination under our rules has no cause of its own.
+            None if entry.is_on_fencepost() => Some((target.limit(property)?.cause, None)),
+            None => None,
+        },
     }
 }
 

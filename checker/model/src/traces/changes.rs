@@ -7,7 +7,6 @@ use fencepost_runs::protocol;
 use fencepost_search::Options;
 use fencepost_spec::properties::Id;
 use fencepost_spec::rules::Setting;
-use fencepost_spec_models::scenarios::known_violations;
 use itertools::Itertools;
 
 /// Keeps a replay quick.
@@ -107,9 +106,7 @@ pub(super) fn holds_without_changes(run: &Run, property: Id) -> bool {
 /// Whether the setting repairs a known defect, or removes the scenario's known cause.
 fn is_repair(target: &Target, setting: &Setting) -> bool {
     let line = format!("rule: {setting}");
-    let remedy = target
-        .entry()
-        .and_then(|(entry, rules)| known_violations::remedy(entry, rules));
+    let remedy = target.remedy();
     let of_defects = CATALOGUE.iter().filter_map(|it| it.signs.repairs.first());
     let mut repairs = remedy.iter().map(String::as_str).chain(of_defects.copied());
     repairs.any(|lines| lines.split(';').any(|it| it == line))

@@ -1,6 +1,7 @@
 //! Continues a run that violates an invariant inside a broker, until an application notices.
 
 use super::execution::Execution;
+use super::path::Path;
 use crate::model::{AnyAction, AnyModel, AnyState, Model};
 use crate::numbers::several;
 use fencepost_spec::properties::Id;
@@ -17,23 +18,20 @@ pub(super) fn consequence(
     model: &AnyModel,
     property: Id,
     known: &[Id],
-    actions: &[AnyAction],
-    states: &[AnyState],
+    path: &Path,
 ) -> Option<String> {
     if !INTERNAL.contains(&property) {
         return None;
     }
     let is_observable =
         |id: &Id| !INTERNAL.contains(id) && !id.is_invariant() && !known.contains(id);
-    let (observed, steps) = nearest(model, states.last()?, is_observable)?;
-    let further = steps.len();
-    let (mut actions, mut states) = (actions.to_vec(), states.to_vec());
-    for (action, state) in steps {
-        actions.push(action);
-        states.push(state);
+    let (observed, steps) = nearest(model, path.last(), is_observable)?;
+    let (further, mut path) = (steps.len(), path.clone());
+    for step in steps {
+        path.push(step);
     }
-    let run = Execution::of(model, &actions, &states);
-    let harm = model.harm(observed, &run.history(&states, observed))?;
+    let run = Execution::of(model, &path.actions, &path.states);
+    let harm = model.harm(observed, &run.history(&path.states, observed))?;
     if further == 0 {
         return Some(harm.text);
     }

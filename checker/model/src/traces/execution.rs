@@ -183,14 +183,8 @@ impl Step {
     pub fn rows(&self) -> Vec<&Row> {
         let Event { headline, effects } = &self.event;
         let mut rows = Vec::from_iter(effects.iter().filter(|row| !row.is_internal()));
-        if rows.is_empty()
-            && (self.divergence.is_some() || self.defect.is_some() || !self.violates.is_empty())
-        {
-            rows.extend(
-                effects
-                    .iter()
-                    .filter(|row| row.meaning == Meaning::Internal),
-            );
+        if rows.is_empty() && (self.shows_defect() || !self.violates.is_empty()) {
+            rows.extend(effects.iter().filter(|it| it.meaning == Meaning::Internal));
         }
         if rows.iter().all(|row| row.is_internal()) || self.is_fault || !headline.is_internal() {
             rows.insert(0, headline);
@@ -207,11 +201,9 @@ impl Step {
     pub fn remarks(&self) -> Vec<String> {
         let mut remarks = Vec::from_iter(self.divergence.clone());
         remarks.extend(self.defect.clone());
-        remarks.extend(
-            self.satisfies
-                .iter()
-                .map(|part| format!("from here on: {part}")),
-        );
+        for part in &self.satisfies {
+            remarks.push(format!("from here on: {part}"));
+        }
         remarks
     }
 }

@@ -3,7 +3,7 @@
 use super::divergence::Difference;
 use crate::exit::Failure;
 use crate::file_kind::{begins_recording, is_scenario, scenario_hint};
-use crate::model::{self, MUTANTS, Model, Target};
+use crate::model::{self, AnyModel, MUTANTS, Model, Target};
 use crate::{builtin_traces, input};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{RuleSet, TV2_FIXED};
@@ -40,10 +40,7 @@ impl Trace {
     pub fn empty(target: Target) -> Self {
         Self {
             description: String::new(),
-            target,
-            expect: Expect::Holds,
-            lines: Vec::new(),
-            differences: Vec::new(),
+            ..Self::new::<AnyModel>(&target, Expect::Holds, &[])
         }
     }
 
@@ -73,7 +70,6 @@ impl Trace {
             None => {
                 let file = TraceFile::read(text)?;
                 let target = Target::from((file.scenario, file.rules));
-
                 let lines = file.lines.iter().map(|(at, it)| (*at, it.to_string()));
                 (target, lines.collect())
             }

@@ -9,7 +9,8 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Message, RequestKind};
 use fencepost_spec::properties::{Id, Kind};
 use fencepost_spec::types::{Ghost, PartitionIndex};
-use std::collections::{BTreeMap, BTreeSet};
+use itertools::Itertools;
+use std::collections::BTreeSet;
 
 /// The indexes of those steps, in order.
 pub fn key_steps(run: &Execution, property: Option<Id>) -> Vec<usize> {
@@ -20,34 +21,29 @@ pub fn key_steps(run: &Execution, property: Option<Id>) -> Vec<usize> {
         damaged: harm.map_or(&[], |harm| &harm.transactions),
     };
     let all = 0..run.steps.len();
-    let mut shown = BTreeSet::from_iter(
-        all.clone()
-            .filter(|at| selection.is_unusual(*at) || selection.is_milestone(*at)),
-    );
+    let is_key = |at: &usize| selection.is_unusual(*at) || selection.is_milestone(*at);
+    let mut shown = BTreeSet::from_iter(all.clone().filter(is_key));
     // From the first fault or wrong step on, any request may matter, and so may the coordinator's state before it.
-    let goes_wrong =
-        |step: &Step| step.is_fault || step.divergence.is_some() || step.defect.is_some();
+    let goes_wrong = |step: &Step| step.is_fault || step.shows_defect();
     if let Some(first) = run.steps.iter().position(goes_wrong) {
-        let logs = |step: &Step| {
-            step.event
-                .meanings()
-                .any(|meaning| matches!(meaning, Meaning::Logged(_)))
-        };
-        shown.extend(run.steps[..first].iter().rposition(logs));
+        let logs = |meaning: &Meaning| matches!(meaning, Meaning::Logged(_));
+        shown.extend(last_with(&run.steps[..first], logs));
         shown.extend((first..all.end).filter(|at| run.steps[*at].is_visible()));
     }
     // Latest first, because a step that is added may need an earlier one in turn.
     for at in all.rev() {
         if shown.contains(&at) {
-            shown.extend(
-                run.steps[at]
-                    .event
-                    .rows()
-                    .filter_map(|row| selection.origin(at, row)),
-            );
+            let rows = run.steps[at].event.rows();
+            shown.extend(rows.filter_map(|row| selection.origin(at, row)));
         }
     }
     Vec::from_iter(shown)
+}
+
+/// The index of the last step that has a row with a wanted meaning.
+fn last_with(steps: &[Step], is_wanted: impl Fn(&Meaning) -> bool) -> Option<usize> {
+    let has_it = |step: &Step| step.event.meanings().any(&is_wanted);
+    steps.iter().rposition(has_it)
 }
 
 struct Selection<'a> {
@@ -66,23 +62,17 @@ impl Selection<'_> {
         let steps = &self.run.steps;
         let step = &steps[at];
         // A liveness property is violated by the whole last state, not by the step that happens to come last.
-        let is_liveness = self
-            .property
-            .is_some_and(|id| id.row().kind == Kind::Liveness);
+        let is_liveness = matches!(self.property, Some(id) if id.row().kind == Kind::Liveness);
         let is_last = at + 1 == steps.len() && (!is_liveness || step.is_visible());
+        let violates = |id: Id| id.is_invariant() && step.violates.contains(&id);
         let diverges = |step: &Step| step.divergence.is_some();
         is_last
             || self.run.is_late(at)
-            || self
-                .property
-                .is_some_and(|id| id.is_invariant() && step.violates.contains(&id))
+            || self.property.is_some_and(violates)
             || step.defect.is_some()
             || !step.satisfies.is_empty()
-            || [
-                steps.iter().position(diverges),
-                steps.iter().rposition(diverges),
-            ]
-            .contains(&Some(at))
+            || steps.iter().position(diverges) == Some(at)
+            || steps.iter().rposition(diverges) == Some(at)
     }
 
     fn is_milestone(&self, at: usize) -> bool {
@@ -109,11 +99,10 @@ impl Selection<'_> {
                 Some(RequestKind::InitProducerId) => self.has_rivals() || self.damaged.is_empty(),
                 Some(RequestKind::OffsetFetch) => self.property == Some(Id::S6),
                 // Without transactions, this is the acknowledgement that matters.
-                None => self
-                    .run
-                    .actors
-                    .iter()
-                    .any(|state| state.producers.iter().any(|producer| producer.acked != 0)),
+                None => {
+                    let mut producers = self.run.actors.iter().flat_map(|state| &state.producers);
+                    producers.any(|producer| producer.acked != 0)
+                }
                 Some(_) => false,
             },
             Meaning::Appended(partition, record) => {
@@ -142,18 +131,13 @@ impl Selection<'_> {
 
     /// Whether two instances share a transactional ID, so that it matters who has which epoch.
     fn has_rivals(&self) -> bool {
-        let mut instances = BTreeMap::new();
-        self.run.steps.iter().any(|step| {
-            let Meaning::Request(Message::InitProducerId(request)) = step.event.headline.meaning
-            else {
-                return false;
-            };
-            let producer = request.correlation.producer;
-            *instances
-                .entry(request.transactional_id)
-                .or_insert(producer)
-                != producer
-        })
+        let mut instances = BTreeSet::new();
+        for step in &self.run.steps {
+            if let Meaning::Request(Message::InitProducerId(it)) = step.event.headline.meaning {
+                instances.insert((it.transactional_id, it.correlation.producer));
+            }
+        }
+        !instances.iter().map(|(id, _)| id).all_unique()
     }
 
     /// Whether a partition has a record of a damaged transaction before this step. What follows it can decide or overwrite it.
@@ -167,32 +151,24 @@ impl Selection<'_> {
     fn origin(&self, at: usize, row: &Row) -> Option<usize> {
         let steps = &self.run.steps[..=at];
         let last_request = |is_wanted: &dyn Fn(&Message) -> bool| {
-            steps
-                .iter()
-                .rposition(|step| match &step.event.headline.meaning {
-                    Meaning::Request(request) => is_wanted(request),
-                    _ => false,
-                })
+            let mut headlines = steps.iter().map(|step| &step.event.headline.meaning);
+            headlines.rposition(|it| matches!(it, Meaning::Request(request) if is_wanted(request)))
         };
         let decides = |entry: &TransactionMetadata, ghost, result| {
             entry.ghost == ghost && entry.state.prepared() == Some(result)
         };
         match &row.meaning {
             Meaning::Response(response) => last_request(&|request| response.responds_to(request)),
-            Meaning::Request(Message::WriteTxnMarkers(marker)) => steps.iter().rposition(|step| {
-                step.event.meanings().any(|meaning| match meaning {
-                    Meaning::Logged(entry) => decides(entry, marker.ghost, marker.result),
-                    _ => false,
-                })
+            Meaning::Request(Message::WriteTxnMarkers(marker)) => last_with(steps, |it| match it {
+                Meaning::Logged(entry) => decides(entry, marker.ghost, marker.result),
+                _ => false,
             }),
             // The leader may take the batch for a retry of that record.
-            Meaning::Request(Message::Produce(batch)) => steps.iter().rposition(|step| {
-                step.event.meanings().any(|meaning| match meaning {
-                    Meaning::Appended(partition, record) => {
-                        *partition == batch.partition && has_same_sequence(record, batch)
-                    }
-                    _ => false,
-                })
+            Meaning::Request(Message::Produce(batch)) => last_with(steps, |it| match it {
+                Meaning::Appended(partition, record) => {
+                    *partition == batch.partition && has_same_sequence(record, batch)
+                }
+                _ => false,
             }),
             Meaning::Logged(entry) => last_request(&|request| match request {
                 Message::EndTxn(end) => decides(entry, end.ghost, end.result),

@@ -75,7 +75,6 @@ pub(super) fn waiver_of(run: &Run, property: Id) -> Option<&'static str> {
 /// A counterexample in the protocol model.
 struct Evidence<'a> {
     run: &'a Run,
-    target: &'a Target,
     /// The properties that it violates, as a mask.
     violated: u32,
     /// The text of each step.
@@ -96,7 +95,6 @@ impl<'a> Evidence<'a> {
         let steps = (0..path.actions.len()).map(|at| text_of(&path.event(model, at)));
         Self {
             run,
-            target: &run.trace.target,
             violated: run.violations_along(model, path),
             steps: steps.collect(),
         }
@@ -128,10 +126,10 @@ impl<'a> Evidence<'a> {
 
     /// `None` if the trace lacks the defect's signs. `text` is that of all steps.
     fn effect_of_repairing(&self, defect: &Defect, text: &str) -> Option<Effect> {
-        let (signs, rules) = (&defect.signs, self.target.rules);
+        let (signs, (entry, rules)) = (&defect.signs, self.run.trace.target.entry()?);
         // librdkafka uses TV1 even if the broker offers TV2.
         let mixes_versions = rules == RuleSet::Upgrade
-            || rules == RuleSet::Tv2 && self.has_client(Client::Librdkafka);
+            || rules == RuleSet::Tv2 && entry.clients().include(Client::Librdkafka);
         let has_version = mixes_versions || signs.only_under.is_none_or(|it| it == rules);
         if !has_version || !signs.needs.iter().all(|it| has_phrases(text, it)) {
             return None;
@@ -148,14 +146,9 @@ impl<'a> Evidence<'a> {
         Some(effect)
     }
 
-    fn has_client(&self, client: Client) -> bool {
-        let entry = self.target.entry();
-        entry.is_some_and(|(entry, _)| entry.clients().include(client))
-    }
-
     /// `None` if every violation survives the repair.
     fn effect_of(&self, repair: &str) -> Option<Effect> {
-        let model = self.target.with_lines(repair).model();
+        let model = self.run.trace.target.with_lines(repair).model();
         let path = Path::along(&self.run.path, &model, &self.run.trace);
         let prevented = self.violated & !self.run.violations_along(&model, &path);
         if prevented == 0 {

@@ -1,6 +1,5 @@
 //! Traces of any model: their files, their replay, and their description as text.
 
-mod causality;
 mod cause;
 mod changes;
 mod consequence;
@@ -23,5 +22,4 @@ pub use divergence::Difference;
 pub use execution::{Execution, Step};
 pub use file::{Trace, write};
 pub use key_steps::key_steps;
-
 pub use replay::{NotEnabled, Replay, from_choices, replay, replay_states};

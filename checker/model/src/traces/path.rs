@@ -29,15 +29,8 @@ impl Path {
     pub(super) fn along(other: &Self, model: &AnyModel, trace: &Trace) -> Self {
         let mut path = Self::start(model);
         for action in &other.actions {
-            let state = &path.states[path.actions.len()];
-            let mut enabled = Vec::new();
-            model.actions(state, &mut enabled);
-            let is_enabled = enabled.contains(action);
-            match is_enabled
-                .then(|| model.next_state(state, *action))
-                .flatten()
-            {
-                Some(next) => path.push(*action, next),
+            match step(model, path.last(), action) {
+                Some(next) => path.push((*action, next)),
                 // An action holds its whole message, and a rule can change a field that the trace's line omits.
                 None if path.take_line(model, trace).is_some() => {}
                 None => break,
@@ -50,18 +43,17 @@ impl Path {
     pub(super) fn like(other: &Self, model: &AnyModel) -> Self {
         let mut path = Self::start(model);
         for wanted in &other.actions {
-            let mut successors = model.successors(&path.states[path.actions.len()]);
+            let mut successors = model.successors(path.last());
             let exact = successors.iter().position(|(action, _)| action == wanted);
             let Some(at) = exact.or_else(|| most_similar(wanted, &successors)) else {
                 break;
             };
-            let (action, state) = successors.swap_remove(at);
-            path.push(action, state);
+            path.push(successors.swap_remove(at));
         }
         path
     }
 
-    fn start(model: &AnyModel) -> Self {
+    pub(super) fn start(model: &AnyModel) -> Self {
         Self {
             actions: Vec::new(),
             states: model.init_states(),
@@ -70,16 +62,18 @@ impl Path {
 
     /// Takes the trace's next step, and returns its index among those enabled.
     fn take_line(&mut self, model: &AnyModel, trace: &Trace) -> Option<usize> {
-        let at = self.actions.len();
-        let (_, text) = trace.lines.get(at)?;
-        let mut successors = model.successors(&self.states[at]);
+        let (_, text) = trace.lines.get(self.actions.len())?;
+        let mut successors = model.successors(self.last());
         let choice = position_of_line(text, &lines(&successors))?;
-        let (action, state) = successors.swap_remove(choice);
-        self.push(action, state);
+        self.push(successors.swap_remove(choice));
         Some(choice)
     }
 
-    fn push(&mut self, action: AnyAction, state: AnyState) {
+    pub(super) fn last(&self) -> &AnyState {
+        &self.states[self.actions.len()]
+    }
+
+    pub(super) fn push(&mut self, (action, state): (AnyAction, AnyState)) {
         self.actions.push(action);
         self.states.push(state);
     }
@@ -87,6 +81,16 @@ impl Path {
     pub(super) fn event(&self, model: &AnyModel, at: usize) -> Event {
         model.event(&self.actions[at], [&self.states[at], &self.states[at + 1]])
     }
+}
+
+/// The state after an action, if the model offers that action here.
+pub(super) fn step(model: &AnyModel, state: &AnyState, action: &AnyAction) -> Option<AnyState> {
+    let mut enabled = Vec::new();
+    model.actions(state, &mut enabled);
+    if !enabled.contains(action) {
+        return None;
+    }
+    model.next_state(state, *action)
 }
 
 /// The position of the action that differs from `wanted` in the fewest fields, and in no decisive one.

@@ -1,14 +1,15 @@
-//! Remarks on what a step would do without a mutant, a rule change or a known defect.
+//! What a step would do without a mutant, a rule change, a known defect or a delay.
 
-use super::execution::{Execution, result_text};
+use super::execution::{Execution, notable_changes, result_text};
 use super::known_defects::{has_phrases, text_of};
-use super::path::Path;
+use super::path::{Path, step};
 use super::run::Run;
 use crate::defects::Defect;
-use crate::model::{AnyModel, Model, Target};
+use crate::model::{AnyModel, AnyState, Model, Target};
 use crate::notation::{Event, Row};
 use fencepost_spec::trace::changes;
-use fencepost_spec_models::scenarios::known_violations;
+use itertools::Itertools;
+use stateright::Model as _;
 
 /// Enough to show both what a step stores and what it sends.
 const MAX_ROWS: usize = 2;
@@ -23,18 +24,16 @@ pub(super) fn mark_changes(
     changes: &str,
     execution: &mut Execution,
 ) {
-    let (model, Path { actions, states }) = (&run.model, &run.path);
     let changes = match changes.matches('=').count() {
         ..=MAX_NAMED_CHANGES => changes,
         _ => "the change of rules",
     };
     let unchanged = unchanged.model();
     for (at, step) in execution.steps.iter_mut().enumerate() {
-        let states = [&states[at], &states[at + 1]];
-        step.divergence = divergence(model, &unchanged, changes, actions[at], states);
+        step.divergence = divergence(run, &unchanged, changes, at);
     }
     if !execution.diverges()
-        && let Some((at, row)) = missing_step(model, &unchanged, states)
+        && let Some((at, row)) = missing_step(run, &unchanged)
     {
         execution.steps[at].defect = Some(format!("without {changes}, this could follow: {row}"));
     }
@@ -67,18 +66,32 @@ pub(super) fn mark_defect(run: &Run, defect: Option<&Defect>, execution: &mut Ex
         Some(_) | None => repaired_models(target),
     };
     for repaired in repaired {
-        mark(&|at| {
-            let states = [&states[at], &states[at + 1]];
-            divergence(model, &repaired, "the defect", actions[at], states)
-        });
+        mark(&|at| divergence(run, &repaired, "the defect", at));
+    }
+}
+
+/// Sets each step's `is_overtaken`, by trying its action in the earlier states. That needs no knowledge of the protocol.
+pub(super) fn mark_overtaken(run: &Run, execution: &mut Execution) {
+    let (model, Path { actions, states }) = (&run.model, &run.path);
+    for (at, action) in actions.iter().enumerate() {
+        let outcome = |from: usize| {
+            let (state, next) = (&states[from], step(model, &states[from], action)?);
+            Some((
+                model.result(state, action),
+                model.violations(&next) & !model.violations(state),
+                notable_changes(&execution.states[from], &AnyModel::facts(&next)),
+            ))
+        };
+        // A request may be disabled for a while, so every state since it was sent is tried.
+        let (actual, sent) = (outcome(at), execution.sending_step(at).unwrap_or(at));
+        let mut earlier = (sent + 1..at).filter_map(outcome);
+        execution.steps[at].is_overtaken = earlier.any(|it| Some(it) != actual);
     }
 }
 
 /// The target's model with each of the rules that repair its known violations.
 fn repaired_models(target: &Target) -> Vec<AnyModel> {
-    let remedy = target
-        .entry()
-        .and_then(|(entry, rules)| known_violations::remedy(entry, rules));
+    let remedy = target.remedy();
     let lines = remedy.iter().flat_map(|remedy| remedy.split(';'));
     let changes = lines.filter_map(|line| match line {
         "routing: shared" => Some("rule: repair.coordinator_confirms_leadership=on"),
@@ -90,13 +103,9 @@ fn repaired_models(target: &Target) -> Vec<AnyModel> {
 }
 
 /// A remark on a step that `change` affects; `None` if the step would be the same without it.
-fn divergence<M: Model>(
-    model: &M,
-    unmodified: &M,
-    change: &str,
-    action: M::Action,
-    [before, after]: [&M::State; 2],
-) -> Option<String> {
+fn divergence(run: &Run, unmodified: &AnyModel, change: &str, at: usize) -> Option<String> {
+    let (model, Path { actions, states }) = (&run.model, &run.path);
+    let (action, before, after) = (actions[at], &states[at], &states[at + 1]);
     let next = unmodified.next_state(before, action);
     if next.as_ref() == Some(after) {
         return None;
@@ -104,10 +113,8 @@ fn divergence<M: Model>(
     if let Some(result) = unmodified.result(before, &action)
         && Some(result) != model.result(before, &action)
     {
-        return Some(format!(
-            "without {change}, the request would be {}",
-            result_text(result)
-        ));
+        let result = result_text(result);
+        return Some(format!("without {change}, the request would be {result}"));
     }
     let Some(next) = next else {
         return Some(format!(
@@ -121,15 +128,14 @@ fn divergence<M: Model>(
             (Some(rows), None) => format!("without {change}, this would follow: {rows}"),
             (Some(rows), Some(_)) => format!("without {change}, this would happen instead: {rows}"),
             (None, Some(rows)) => format!("only because of {change}: {rows}"),
-            (None, None) => hidden_difference::<M>(change, after, &next),
+            (None, None) => hidden_difference(change, after, &next),
         },
     )
 }
 
 /// For a step whose rows are the same either way.
-fn hidden_difference<M: Model>(change: &str, actual: &M::State, correct: &M::State) -> String {
-    let [actual, correct] = [actual, correct].map(|state| M::facts(state));
-    let differences = changes(&actual, &correct);
+fn hidden_difference(change: &str, actual: &AnyState, correct: &AnyState) -> String {
+    let differences = changes(&AnyModel::facts(actual), &AnyModel::facts(correct));
     let Some(fact) = differences.iter().find(|fact| !fact.is_message()) else {
         return format!("{change} takes effect here");
     };
@@ -141,19 +147,16 @@ fn hidden_difference<M: Model>(change: &str, actual: &M::State, correct: &M::Sta
 }
 
 /// For a change that only removes steps: the last step of the run after which the unmodified model has one more, and that one.
-fn missing_step<M: Model>(model: &M, unmodified: &M, states: &[M::State]) -> Option<(usize, Row)> {
-    states[1..]
-        .iter()
-        .enumerate()
-        .rev()
-        .find_map(|(at, state)| {
-            let possible = model.successors(state);
-            let (action, _) = unmodified
-                .successors(state)
-                .into_iter()
-                .find(|(action, _)| possible.iter().all(|(other, _)| other != action))?;
-            Some((at, unmodified.headline(&action)))
-        })
+fn missing_step(run: &Run, unmodified: &AnyModel) -> Option<(usize, Row)> {
+    for (at, state) in run.path.states[1..].iter().enumerate().rev() {
+        let possible = run.model.successors(state);
+        for (action, _) in unmodified.successors(state) {
+            if possible.iter().all(|(other, _)| *other != action) {
+                return Some((at, unmodified.headline(&action)));
+            }
+        }
+    }
+    None
 }
 
 /// Rows of `event` that `other` lacks. Bookkeeping counts only if nothing else differs.
@@ -170,5 +173,5 @@ fn extra_rows(event: &Event, other: &Event) -> Option<String> {
     if rows.iter().any(|row| !row.is_internal()) {
         rows.retain(|row| !row.is_internal());
     }
-    Some(Vec::from_iter(rows.iter().take(MAX_ROWS).map(ToString::to_string)).join("; "))
+    Some(rows.iter().take(MAX_ROWS).join("; "))
 }

@@ -1,13 +1,12 @@
 //! Runs a trace on its model.
 
-use super::causality::mark_overtaken;
 use super::cause::{Cause, Contrast};
 use super::consequence::consequence;
 use super::divergence;
 use super::execution::Execution;
 use super::file::Trace;
 use super::path::{Path, lines};
-use super::remarks::{mark_changes, mark_defect};
+use super::remarks::{mark_changes, mark_defect, mark_overtaken};
 use super::run::Run;
 use crate::exit::Failure;
 use crate::model::{AnyAction, AnyModel, AnyState, Model, Target};
@@ -15,7 +14,6 @@ use fencepost_spec::properties::{Id, WITH_LASSOS};
 use fencepost_spec_models::trace_file::Expect;
 use itertools::Itertools;
 use serde::Serialize;
-use stateright::Model as _;
 use thiserror::Error;
 
 pub struct Replay {
@@ -70,7 +68,7 @@ pub fn replay(trace: &Trace) -> Result<Replay, NotEnabled> {
             line: *line,
             step: taken + 1,
             action: text.clone(),
-            enabled: lines(&model.successors(&path.states[taken])),
+            enabled: lines(&model.successors(path.last())),
         });
     }
     let run = Run {
@@ -80,8 +78,7 @@ pub fn replay(trace: &Trace) -> Result<Replay, NotEnabled> {
     };
     let (mut replay, contrast) = explained(&run);
     replay.choices = choices;
-    let Path { actions, states } = &run.path;
-    mark_overtaken(&run.model, actions, states, &mut replay.execution);
+    mark_overtaken(&run, &mut replay.execution);
     let defect = replay.cause.as_ref().and_then(|cause| cause.defect);
     let execution = &mut replay.execution;
     match contrast {
@@ -139,43 +136,34 @@ fn explained(run: &Run) -> (Replay, Contrast) {
         };
         if trace.violates() == Some(property) {
             let known = target.known_violations();
-            harm.consequence = consequence(model, property, &known, actions, states);
+            harm.consequence = consequence(model, property, &known, path);
         }
         replay.execution.harms.push((property, harm));
     }
-    let (cause, contrast) = match (replay.violation(trace), target.modification()) {
-        (Some(property), _) => Cause::with_contrast(run, property),
-        (None, Some(changes)) => {
-            let unchanged = target.with_changes(None, &[]);
-            (
-                None,
-                Contrast::Unchanged(Box::new(run.clone()), unchanged, changes),
-            )
-        }
-        (None, None) => (None, Contrast::Nothing),
-    };
-    replay.cause = cause;
+    let mut contrast = Contrast::Nothing;
+    if let Some(property) = replay.violation(trace) {
+        (replay.cause, contrast) = Cause::with_contrast(run, property);
+    } else if let Some(changes) = target.modification() {
+        let unchanged = target.with_changes(None, &[]);
+        contrast = Contrast::Unchanged(Box::new(run.clone()), unchanged, changes);
+    }
     (replay, contrast)
 }
 
 /// The trace that makes these choices, with a header that states what it violates, `preferred` first.
 pub fn from_choices(target: &Target, choices: &[usize], preferred: Option<Id>) -> Option<Trace> {
     let model = target.model();
-    let (mut states, mut actions) = (model.init_states(), Vec::new());
+    let mut path = Path::start(&model);
     for choice in choices {
-        let (action, state) = model.successors(states.last()?).into_iter().nth(*choice)?;
-        actions.push(action);
-        states.push(state);
+        path.push(model.successors(path.last()).into_iter().nth(*choice)?);
     }
-    let path = Path { actions, states };
     let expect = claim(target, &model, &path, preferred);
     Some(Trace::new::<AnyModel>(target, expect, &path.actions))
 }
 
 /// What a path violates, `preferred` first.
 fn claim(target: &Target, model: &AnyModel, path: &Path, preferred: Option<Id>) -> Expect {
-    let Path { actions, states } = path;
-    let last = &states[actions.len()];
+    let (Path { actions, states }, last) = (path, path.last());
     let ranked = |mut ids: Vec<Id>| {
         let expected = target.expected_violations();
         ids.sort_by_key(|id| (Some(*id) != preferred, !expected.contains(id)));

@@ -46,7 +46,7 @@ impl Run {
     /// The faults that it injects; `None` outside the protocol model.
     pub(super) fn faults(&self) -> Option<Budgets> {
         let (entry, rules) = self.trace.target.entry()?;
-        let last = AnyModel::actors(self.path.states.last()?)?;
+        let last = AnyModel::actors(self.path.last())?;
         Some(entry.scenario(rules).budgets.spent(*last.budgets))
     }
 
@@ -56,7 +56,7 @@ impl Run {
         if actions.len() < self.trace.lines.len() {
             return 0;
         }
-        let at_end = model.final_violations(&states[actions.len()]);
+        let at_end = model.final_violations(path.last());
         match &self.trace.expect {
             claim @ Expect::Lasso(id, _) if model.confirms(claim, actions, states) => {
                 at_end | id.bit()

@@ -21,7 +21,7 @@ pub fn all_steps(run: &Execution, loop_start: Option<usize>) -> String {
     listing(run, loop_start, |_| Vec::new())
 }
 
-/// The same, with every change to the state.
+/// Every step, with every change to the state.
 pub fn full(run: &Execution, loop_start: Option<usize>) -> String {
     listing(run, loop_start, |at| run.effects(at))
 }
@@ -37,11 +37,9 @@ fn listing(
             text += "  Then these steps repeat forever:\n";
         }
         text += &numbered(at, step);
-        text.extend(
-            details(at)
-                .iter()
-                .map(|detail| wrap::after(&format!("{MARGIN}  - "), detail)),
-        );
+        for detail in details(at) {
+            text += &wrap::after(&format!("{MARGIN}  - "), &detail);
+        }
     }
     text + &producer_ids(run)
 }
@@ -77,11 +75,9 @@ fn setting(run: &Execution) -> String {
 /// The paragraphs that name a cause and explain it.
 pub fn cause(cause: &Cause) -> String {
     let mut text = wrap::after("  Cause: ", &format!("{cause}."));
-    text.extend(
-        cause
-            .mechanism
-            .map(|mechanism| wrap::after("  Why: ", mechanism)),
-    );
+    if let Some(mechanism) = cause.mechanism {
+        text += &wrap::after("  Why: ", mechanism);
+    }
     text.extend(cause.notes().iter().map(|note| wrap::after("  ", note)));
     text
 }

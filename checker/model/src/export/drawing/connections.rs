@@ -21,7 +21,7 @@ pub(super) fn scene(model: &Connections, state: &State) -> Scene {
     let clauses = vec![format!("epoch {}", state.epoch()), activity.to_owned()];
     let begun = 0..count.min(state.transaction() + 1);
     let client = Client {
-        status: Status::new(PRODUCER, Actor::Producer(PRODUCER).title(), clauses),
+        status: Status::new(PRODUCER, Actor::Producer(PRODUCER), clauses),
         transactions: begun.map(|number| transaction(state, number)).collect(),
     };
     let open = if log.is_ongoing() {
@@ -35,16 +35,15 @@ pub(super) fn scene(model: &Connections, state: &State) -> Scene {
         open.to_owned(),
     ];
     let mut group = vec![format!("committed offset {}", log.committed_offset)];
-    group.extend(
-        log.pending_offset
-            .map(|offset| format!("pending offset {offset}")),
-    );
+    if let Some(offset) = log.pending_offset {
+        group.push(format!("pending offset {offset}"));
+    }
     Scene {
         clients: vec![client],
         logs: state.connections.iter().map(connection).collect(),
         others: vec![
-            Status::new(BrokerId(0), Actor::Coordinator(None).title(), coordinator),
-            Status::new(Object::Group, Actor::Group.title(), group),
+            Status::new(BrokerId(0), Actor::Coordinator(None), coordinator),
+            Status::new(Object::Group, Actor::Group, group),
         ],
     }
 }
@@ -92,10 +91,8 @@ fn connection(connection: &Connection) -> Log {
 fn request(request: &Request) -> Cell {
     let mut details = format!("epoch {}", request.epoch);
     if request.api == Api::Produce {
-        details += &format!(
-            " p{} seq {}",
-            request.batch.partition, request.batch.sequence
-        );
+        let batch = request.batch;
+        details += &format!(" p{} seq {}", batch.partition, batch.sequence);
     }
     Cell {
         label: Some(Label(request.transaction.into())),

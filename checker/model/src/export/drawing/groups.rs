@@ -1,6 +1,6 @@
 //! The scenes of the two models of a consumer group: its members, their input, and the group coordinator.
 
-use super::scene::{Bound, Cell, Client, Fate, Log, Scene, Shape, Status, Transaction, Write};
+use super::scene::{Cell, Client, Fate, Log, Scene, Shape, Status, Transaction, Write};
 use crate::export::palette::Label;
 use crate::notation::{Actor, nth_transaction, partition_list as partitions};
 use fencepost_spec::actors::producer::Outcome;
@@ -18,23 +18,15 @@ pub(super) fn classic(model: &offsets::Group, state: &offsets::State) -> Scene {
         let at = usize::from(index);
         let committed = state.offsets.committed[at].map(|it| it.offset);
         let is_processed = |offset| state.ghost_processed.contains(&(index, topic.id, offset));
-        let mut log = input(
-            index,
-            if topic.exists {
-                model.scenario.inputs
-            } else {
-                0
-            },
-            committed,
-            is_processed,
-        );
-        log.title = format!("Input topic {index}");
-        log.notes.push(if topic.exists {
-            format!("topic ID {}", topic.id)
-        } else {
-            "topic deleted".to_owned()
+        let (records, note) = match topic.exists {
+            true => (model.scenario.inputs, format!("topic ID {}", topic.id)),
+            false => (0, "topic deleted".to_owned()),
+        };
+        scene.logs.push(Log {
+            title: format!("Input topic {index}"),
+            notes: vec![note],
+            ..input(index, records, committed, is_processed)
         });
-        scene.logs.push(log);
         clauses.push(format!(
             "at offset {} of topic {index} (topic ID {})",
             member.position[at], member.reads[at]
@@ -45,14 +37,10 @@ pub(super) fn classic(model: &offsets::Group, state: &offsets::State) -> Scene {
         });
     }
     for pending in &state.offsets.staged {
-        group.push(format!(
-            "pending offset {} of topic {}",
-            pending.commit.offset, pending.topic
-        ));
+        let (offset, topic) = (pending.commit.offset, pending.topic);
+        group.push(format!("pending offset {offset} of topic {topic}"));
     }
-    scene
-        .others
-        .push(Status::new(Object::Group, Actor::Group.title(), group));
+    scene.others = vec![Status::new(Object::Group, Actor::Group, group)];
     scene.logs.push(Log {
         object: Some(Object::Partition(PartitionIndex(model.scenario.topics))),
         key: Actor::Group.to_string(),
@@ -79,7 +67,7 @@ pub(super) fn classic(model: &offsets::Group, state: &offsets::State) -> Scene {
     if member.phase == offsets::Phase::Failed {
         clauses.push("must abort".to_owned());
     }
-    let status = Status::new(producer, Actor::Producer(producer).title(), clauses);
+    let status = Status::new(producer, Actor::Producer(producer), clauses);
     scene.clients.push(Client {
         status,
         transactions,
@@ -88,18 +76,12 @@ pub(super) fn classic(model: &offsets::Group, state: &offsets::State) -> Scene {
 }
 
 fn offset_cell((offset, record): (u8, &offsets::Record)) -> Cell {
+    let of_topic = |topic, value| (Shape::Record, vec![value, format!("topic {topic}")]);
     let (shape, lines) = match record.kind {
-        offsets::Kind::Offset(topic, commit) => (
-            Shape::Record,
-            vec![
-                format!("offset {}", commit.offset),
-                format!("topic {topic}"),
-            ],
-        ),
-        offsets::Kind::Tombstone(topic) => (
-            Shape::Record,
-            vec!["tombstone".to_owned(), format!("topic {topic}")],
-        ),
+        offsets::Kind::Offset(topic, commit) => {
+            of_topic(topic, format!("offset {}", commit.offset))
+        }
+        offsets::Kind::Tombstone(topic) => of_topic(topic, "tombstone".to_owned()),
         offsets::Kind::Marker(Commit) => (Shape::Marker(Commit), vec!["✓ commit".to_owned()]),
         offsets::Kind::Marker(Abort) => (Shape::Marker(Abort), vec!["✗ abort".to_owned()]),
     };
@@ -124,31 +106,21 @@ pub(super) fn consumer(
         let producer = ProducerIndex(number);
         scene.clients.push(member(producer, client));
         if let Some(member) = state.coordinator.members[usize::from(number)] {
-            let mut clause = format!(
-                "{producer} at epoch {} with {}",
-                member.epoch,
-                partitions(member.assigned.map(|it| it.is_some()))
-            );
-            if member.revoking.iter().any(Option::is_some) {
-                clause += &format!(
-                    ", revoking {}",
-                    partitions(member.revoking.map(|it| it.is_some()))
-                );
+            let [assigned, revoking] =
+                [member.assigned, member.revoking].map(|it| it.map(|epoch| epoch.is_some()));
+            let epoch = member.epoch;
+            let mut clause = format!("{producer} at epoch {epoch} with {}", partitions(assigned));
+            if revoking.contains(&true) {
+                clause += &format!(", revoking {}", partitions(revoking));
             }
             group.push(clause);
         }
     }
-    scene
-        .others
-        .push(Status::new(Object::Group, Actor::Group.title(), group));
+    scene.others = vec![Status::new(Object::Group, Actor::Group, group)];
     for (at, records) in model.scenario.inputs.into_iter().enumerate() {
         let is_processed = |offset| offset < state.ghost_processed[at];
-        scene.logs.push(input(
-            at as u8,
-            records,
-            Some(state.committed[at]),
-            is_processed,
-        ));
+        let log = input(at as u8, records, Some(state.committed[at]), is_processed);
+        scene.logs.push(log);
     }
     scene
 }
@@ -177,7 +149,7 @@ fn member(producer: ProducerIndex, client: &consumer_group::Client) -> Client {
         }
     });
     Client {
-        status: Status::new(producer, Actor::Producer(producer).title(), clauses),
+        status: Status::new(producer, Actor::Producer(producer), clauses),
         transactions: Vec::from_iter(transaction),
     }
 }
@@ -216,7 +188,7 @@ fn input(index: u8, records: u8, committed: Option<u8>, is_processed: impl Fn(u8
     let bound = |offset: u8| {
         (
             offset.min(records).into(),
-            Bound::Stable(format!("committed offset {offset}")),
+            format!("committed offset {offset}"),
         )
     };
     Log {
@@ -224,7 +196,7 @@ fn input(index: u8, records: u8, committed: Option<u8>, is_processed: impl Fn(u8
         key: format!("p{index}"),
         title: format!("Input p{index}"),
         cells: (0..records).map(cell).collect(),
-        bounds: Vec::from_iter(committed.map(bound)),
+        stable: committed.map(bound),
         ..Log::default()
     }
 }

@@ -28,9 +28,8 @@ pub(super) fn marks(model: &AnyModel, trace: &Trace, replay: &Replay, at: usize)
     let mut marks = Vec::new();
     for property in Id::in_mask(violated) {
         let history = run.history(&replay.states[..=at], property);
-        let mut parts = model
-            .harm(property, &history)
-            .map_or(Vec::new(), |harm| harm.marks);
+        let harm = model.harm(property, &history);
+        let mut parts = harm.map_or(Vec::new(), |harm| harm.marks);
         // A scenario's own invariant is about the whole state.
         if parts.is_empty() {
             parts.push((Object::State, violation_title(&run.invariants, property)));

@@ -1,7 +1,7 @@
 //! A scene and its marks as HTML.
 
 use super::marks::Mark;
-use super::scene::{Bound, Cell, Fate, Log, Places, Scene, Shape, Status, Transaction};
+use super::scene::{Cell, Fate, Log, Places, Scene, Shape, Status, Transaction};
 use fencepost_spec::properties::Id;
 use fencepost_spec::types::ProducerId;
 use fencepost_spec::types::TransactionResult::{Abort, Commit};
@@ -58,9 +58,8 @@ impl Frame<'_> {
     fn transaction(&self, transaction: &Transaction) -> Markup {
         let Transaction { told, writes, .. } = transaction;
         let own = || self.marks_of(Some(transaction.object));
-        let marks = Vec::from_iter(
-            own().chain(writes.iter().flat_map(|write| self.marks_of(write.object))),
-        );
+        let of_writes = writes.iter().flat_map(|write| self.marks_of(write.object));
+        let marks = Vec::from_iter(own().chain(of_writes));
         // A foreign marker or a duplicate is wrong even where the outcome is the one that the application was told.
         let mut marked = writes
             .iter()
@@ -87,34 +86,23 @@ impl Frame<'_> {
     }
 
     fn log(&self, log: &Log) -> Markup {
-        let stable = log
-            .bounds
-            .iter()
-            .find(|(_, bound)| matches!(bound, Bound::Stable(_)));
         let bounds = |at: usize| {
             html! {
-                @for (_, bound) in log.bounds.iter().filter(|(position, _)| *position == at) {
-                    @match bound {
-                        Bound::Stable(text) => li.bound.stable { span { (text) } },
-                        Bound::HighWatermark(text) => li.bound.watermark { span { (text) } },
-                    }
-                }
+                @if let Some((position, text)) = &log.stable && *position == at { li.bound.stable { span { (text) } } }
+                @if let Some((position, text)) = &log.high_watermark && *position == at { li.bound.watermark { span { (text) } } }
             }
         };
+        let is_bounded = log.stable.is_some() || log.high_watermark.is_some();
         // A transaction's row has the marks of its own writes.
-        let is_listed = |cell: &&Cell| {
-            self.scene
-                .transactions()
-                .flat_map(|it| &it.writes)
-                .any(|it| it.object == cell.object)
-        };
+        let writes = || self.scene.transactions().flat_map(|it| &it.writes);
+        let is_listed = |cell: &Cell| writes().any(|write| write.object == cell.object);
         let unlisted = log.cells.iter().filter(|cell| !is_listed(cell));
         let marks = self
             .marks_of(log.object)
             .chain(unlisted.flat_map(|cell| self.marks_of(cell.object)));
         let rotates = log.cells.iter().any(|cell| cell.places.is_some());
         html! {
-            div.log.follower[log.is_follower].bounded[!log.bounds.is_empty()] data-log=(log.key) {
+            div.log.follower[log.is_follower].bounded[is_bounded] data-log=(log.key) {
                 p.name {
                     b { (log.title) }
                     @for note in &log.notes { " " small { (note) } }
@@ -124,7 +112,7 @@ impl Frame<'_> {
                     @for (at, cell) in log.cells.iter().enumerate() {
                         (bounds(at))
                         @if at > 0 && let (Some(old), Some(new)) = (&log.cells[at - 1].places, &cell.places) { (moves(old, new)) }
-                        li.slot.unstable[stable.is_some_and(|(position, _)| at >= *position)] { (self.cell(cell)) }
+                        li.slot.unstable[log.stable.as_ref().is_some_and(|(position, _)| at >= *position)] { (self.cell(cell)) }
                     }
                     (bounds(log.cells.len()))
                     @if log.cells.is_empty() { li.none { "empty" } }
@@ -145,12 +133,7 @@ impl Frame<'_> {
             Shape::Gap => "gap",
         };
         let fate = cell.fate.as_ref().map_or("", class);
-        let id_shape = |id| {
-            self.producer_ids
-                .iter()
-                .position(|it| it == id)
-                .map(|at| at % ID_SHAPES)
-        };
+        let id_shape = |id| Some(self.producer_ids.iter().position(|it| it == id)? % ID_SHAPES);
         html! {
             div class={ "cell " (shape) " " (fate) @if cell.is_volatile { " volatile" } (emphasis(self.marks_of(cell.object))) }
                 data-colour=[cell.label.map(|label| label.colour())] data-step=[cell.step] {

@@ -1,6 +1,7 @@
 //! What the drawing of one state contains, whatever the model. A violation's marks find a part by its [`Object`].
 
 use crate::export::palette::Label;
+use crate::notation::Actor;
 use fencepost_spec::types::{ProducerId, TransactionResult};
 use fencepost_spec::view::{Object, Value};
 use itertools::Itertools;
@@ -61,16 +62,13 @@ pub(super) struct Log {
     pub title: String,
     pub notes: Vec<String>,
     pub cells: Vec<Cell>,
-    /// Each with the number of cells before it.
-    pub bounds: Vec<(usize, Bound)>,
+    /// Consumers read, or have read, the cells before it.
+    pub stable: Option<Bound>,
+    pub high_watermark: Option<Bound>,
 }
 
-/// A line between two cells, with its text.
-pub(super) enum Bound {
-    /// Consumers read, or have read, the cells before it.
-    Stable(String),
-    HighWatermark(String),
-}
+/// A line between two cells: the number of cells before it, and its text.
+pub(super) type Bound = (usize, String);
 
 #[derive(Default)]
 pub(super) struct Cell {
@@ -142,14 +140,10 @@ pub(super) fn producer_ids(scenes: &[Scene]) -> Vec<ProducerId> {
 }
 
 impl Status {
-    pub(super) fn new(
-        object: impl Into<Object>,
-        title: impl Into<String>,
-        clauses: Vec<String>,
-    ) -> Self {
+    pub(super) fn new(object: impl Into<Object>, actor: Actor, clauses: Vec<String>) -> Self {
         Self {
             object: object.into(),
-            title: title.into(),
+            title: actor.title(),
             clauses,
         }
     }

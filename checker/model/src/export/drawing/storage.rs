@@ -51,11 +51,7 @@ impl<'a> Storage<'a> {
         Self {
             actors,
             volatility: "not replicated",
-            high_watermarks: actors
-                .partitions
-                .iter()
-                .map(|it| it.high_watermark)
-                .collect(),
+            high_watermarks: Vec::from_iter(actors.partitions.iter().map(|it| it.high_watermark)),
             volatile: Vec::new(),
             durable_entries: last_entries(&actors.log.committed),
             volatile_entries: appended.map(|it| (it.transactional_id, it.value)).collect(),
@@ -118,15 +114,14 @@ impl<'a> Storage<'a> {
             storage.followers.push(follower(it.number, it.in_isr, copy));
         }
         let (leader, followers) = state.txn_logs();
+        let entry = |(_, id, value)| (id, value);
         for it in followers {
-            let copy = Replica::TransactionLog(
-                it.log.records().map(|(_, id, value)| (id, value)).collect(),
-            );
+            let copy = Replica::TransactionLog(it.log.records().map(entry).collect());
             storage.followers.push(follower(it.number, it.in_isr, copy));
         }
         // The model has the leader's whole log only while there are followers.
         if !followers.is_empty() {
-            storage.durable_entries = leader.records().map(|(_, id, value)| (id, value)).collect();
+            storage.durable_entries = leader.records().map(entry).collect();
         }
         storage
     }
@@ -140,23 +135,13 @@ impl<'a> Storage<'a> {
         }
         let committed = &state.committed_transactions().committed;
         storage.durable_entries = last_entries(committed);
-        for (id, (old, new)) in (0..)
-            .map(TransactionalId)
-            .zip(committed.iter().zip(&state.world.log.committed))
-        {
+        let versions = committed.iter().zip(&state.world.log.committed);
+        for (id, (old, new)) in (0..).map(TransactionalId).zip(versions) {
             if old != new {
                 storage.volatile_entries.insert(0, (id, *new));
             }
         }
         storage
-    }
-
-    pub(super) fn high_watermark(&self, index: PartitionIndex) -> Offset {
-        self.high_watermarks[usize::from(index.0)]
-    }
-
-    pub(super) fn is_volatile(&self, index: PartitionIndex, offset: Offset) -> bool {
-        offset >= self.high_watermark(index) || self.volatile.contains(&(index, offset))
     }
 }
 

@@ -1,7 +1,7 @@
 //! The consumers, and each producer with its transactions and their writes.
 
 use super::Reader;
-use crate::export::drawing::scene::{Client, Fate, Scene, Shape, Status, Transaction, Write};
+use crate::export::drawing::scene::{Client, Fate, Log, Shape, Status, Transaction, Write};
 use crate::notation::{Actor, Names};
 use fencepost_spec::actors::partition::Record;
 use fencepost_spec::actors::producer::{Outcome, Workload};
@@ -9,14 +9,13 @@ use fencepost_spec::types::{Ghost, IsolationLevel, ProducerIndex};
 use fencepost_spec::view::{Object, Value};
 use itertools::Itertools;
 
-/// `scene` has the partitions already.
-pub(super) fn producer(view: Reader<'_>, index: ProducerIndex, scene: &Scene) -> Client {
-    let workload = &view.world.scenario.workloads[usize::from(index.0)];
+pub(super) fn producer(view: Reader<'_>, index: ProducerIndex, logs: &[Log]) -> Client {
+    let workload = view.world.workload(index);
     let transactions = match workload.transactional_id {
         Some(_) => (0..workload.transactions)
-            .filter_map(|number| transaction(view, index, number, scene))
+            .filter_map(|number| transaction(view, index, number, logs))
             .collect(),
-        None => Vec::from_iter(sends(view, index, scene)),
+        None => Vec::from_iter(sends(view, index, logs)),
     };
     Client {
         status: status(view, index, workload),
@@ -53,7 +52,7 @@ fn status(view: Reader<'_>, index: ProducerIndex, workload: &Workload) -> Status
         _ if awaited.is_empty() => "running".to_owned(),
         _ => format!("waits for {}", awaited.join(", ")),
     });
-    Status::new(object, Actor::Producer(index).title(), clauses)
+    Status::new(object, Actor::Producer(index), clauses)
 }
 
 /// `None` until it begins.
@@ -61,14 +60,12 @@ fn transaction(
     view: Reader<'_>,
     producer: ProducerIndex,
     number: u8,
-    scene: &Scene,
+    logs: &[Log],
 ) -> Option<Transaction> {
     let object = Object::Transaction(producer, number);
     let ghost = Ghost::of(producer, number, view.world.scenario.ghost_key);
-    let (writes, outcome) = (
-        writes(view, scene, |record| record.ghost == ghost),
-        view.get(object, "outcome"),
-    );
+    let writes = writes(view, logs, |record| record.ghost == ghost);
+    let outcome = view.get(object, "outcome");
     let is_current = view.get(producer.into(), "current transaction") == Value::Object(object)
         && view.identity(producer.into()).is_some();
     if writes.is_empty() && outcome == Value::from(Outcome::Open) && !is_current {
@@ -88,7 +85,7 @@ fn transaction(
 }
 
 /// The records of a producer without transactions; `None` until it has a producer ID.
-fn sends(view: Reader<'_>, index: ProducerIndex, scene: &Scene) -> Option<Transaction> {
+fn sends(view: Reader<'_>, index: ProducerIndex, logs: &[Log]) -> Option<Transaction> {
     let producer = &view.state.producers[usize::from(index.0)];
     let id = producer.identity?.producer_id;
     let acknowledged = (0..u8::BITS).filter(|at| producer.acked & (1 << at) != 0);
@@ -101,13 +98,14 @@ fn sends(view: Reader<'_>, index: ProducerIndex, scene: &Scene) -> Option<Transa
             true => Fate::undecided("nothing yet"),
             false => Fate::committed(&format!("{acknowledged} written")),
         },
-        writes: writes(view, scene, |record| record.identity.producer_id == id),
+        writes: writes(view, logs, |record| record.identity.producer_id == id),
     })
 }
 
-fn writes(view: Reader<'_>, scene: &Scene, is_own: impl Fn(&Record) -> bool) -> Vec<Write> {
+fn writes(view: Reader<'_>, logs: &[Log], is_own: impl Fn(&Record) -> bool) -> Vec<Write> {
     let mut writes = Vec::new();
-    for cell in scene.cells().filter(|cell| cell.shape == Shape::Record) {
+    let cells = logs.iter().flat_map(|log| &log.cells);
+    for cell in cells.filter(|cell| cell.shape == Shape::Record) {
         if let (Some(Object::Record(index, offset)), Some(fate)) = (cell.object, &cell.fate)
             && let Some(record) = view.state.partitions[usize::from(index.0)].record_at(offset)
             && is_own(record)
@@ -129,7 +127,7 @@ fn write_name(view: Reader<'_>, partition: Actor, record: &Record) -> String {
     match record.ghost.ghost_reveal(scenario.ghost_key) {
         _ if partition == Actor::Group => format!("consumer offset {value}"),
         None => format!("#{value} at {place}"),
-        Some((producer, _)) if scenario.workloads[usize::from(producer.0)].processes_input() => {
+        Some((producer, _)) if view.world.workload(producer).processes_input() => {
             format!("{place} (input {value})")
         }
         Some(_) => place,
@@ -147,6 +145,6 @@ pub(super) fn consumers(view: Reader<'_>) -> impl Iterator<Item = Status> {
         if view.get(consumer, "isolation level") == Value::from(IsolationLevel::ReadUncommitted) {
             clauses.push("read_uncommitted".to_owned());
         }
-        Status::new(consumer, view.world.consumer(number).title(), clauses)
+        Status::new(consumer, view.world.consumer(number), clauses)
     })
 }

@@ -1,7 +1,7 @@
 //! The transaction log of one transactional ID as a row of cells, and what each coordinator has in memory.
 
 use super::{Reader, follower_log};
-use crate::export::drawing::scene::{Bound, Cell, Fate, Log, Places, Shape, Status};
+use crate::export::drawing::scene::{Cell, Fate, Log, Places, Shape, Status};
 use crate::export::drawing::storage::{Entry, Replica, Storage};
 use crate::notation::{Actor, Names};
 use fencepost_spec::actors::coordinator::{Role, TransactionMetadata};
@@ -13,19 +13,14 @@ pub(super) fn logs(view: Reader<'_>, storage: &Storage<'_>, id: Object) -> Vec<L
         let own = entries.iter().filter(|(key, _)| Object::Id(*key) == id);
         Vec::from_iter(own.map(|(_, value)| *value))
     };
-    let (durable, volatile) = (
-        values(&storage.durable_entries),
-        values(&storage.volatile_entries),
-    );
+    let durable = values(&storage.durable_entries);
+    let volatile = values(&storage.volatile_entries);
     let mut log = Log {
         object: Some(id),
         key: "transactions".to_owned(),
         title: "Transaction log".to_owned(),
         notes: vec!["latest entries".to_owned()],
-        bounds: vec![(
-            durable.len(),
-            Bound::HighWatermark("high watermark".to_owned()),
-        )],
+        high_watermark: Some((durable.len(), "high watermark".to_owned())),
         ..Log::default()
     };
     if view.list(Object::State, "ids").len() > 1 {
@@ -100,14 +95,13 @@ pub(super) fn status(view: Reader<'_>, broker: BrokerId) -> Status {
             clauses.push("deposed".to_owned());
         }
         for slot in &view.state.coordinators[usize::from(broker.0)].slots {
-            let entry = slot.metadata.map(|entry| view.world.entry(Some(&entry)));
-            clauses.push(format!(
-                "in memory: {}",
-                entry.as_deref().unwrap_or("nothing")
-            ));
+            clauses.push(match &slot.metadata {
+                Some(entry) => format!("in memory: {}", view.world.entry(Some(entry))),
+                None => "in memory: nothing".to_owned(),
+            });
         }
     }
-    Status::new(object, view.world.coordinator(broker).title(), clauses)
+    Status::new(object, view.world.coordinator(broker), clauses)
 }
 
 pub(super) fn group(view: Reader<'_>) -> Option<Status> {
@@ -120,5 +114,5 @@ pub(super) fn group(view: Reader<'_>) -> Option<Status> {
     for pending in view.list(Object::Group, "pending offsets") {
         clauses.push(format!("pending {pending}"));
     }
-    Some(Status::new(Object::Group, Actor::Group.title(), clauses))
+    Some(Status::new(Object::Group, Actor::Group, clauses))
 }

@@ -18,27 +18,25 @@ pub(super) fn scene(world: &System, storage: &Storage<'_>) -> Scene {
         world,
         state: storage.actors,
     };
-    let mut scene = Scene::default();
+    let (mut logs, mut others) = (Vec::new(), Vec::new());
     for partition in &view.state.partitions {
-        scene
-            .logs
-            .extend(partitions::logs(view, storage, partition));
+        logs.extend(partitions::logs(view, storage, partition));
     }
     for id in view.list(Object::State, "ids") {
-        scene.logs.extend(coordinators::logs(view, storage, id));
+        logs.extend(coordinators::logs(view, storage, id));
     }
     for coordinator in &view.state.coordinators {
-        scene
-            .others
-            .push(coordinators::status(view, coordinator.broker));
+        others.push(coordinators::status(view, coordinator.broker));
     }
-    scene.others.extend(coordinators::group(view));
-    scene.others.extend(clients::consumers(view));
+    others.extend(coordinators::group(view));
+    others.extend(clients::consumers(view));
     let producers = view.state.producers.iter();
-    scene.clients = producers
-        .map(|it| clients::producer(view, it.index, &scene))
-        .collect();
-    scene
+    let clients = producers.map(|it| clients::producer(view, it.index, &logs));
+    Scene {
+        clients: clients.collect(),
+        logs,
+        others,
+    }
 }
 
 /// Reads the fields of one state by their names.
@@ -71,11 +69,8 @@ impl Reader<'_> {
 
     /// An object's producer ID and epoch, as in `1/0`.
     fn identity(self, object: Object) -> Option<String> {
-        let (id, epoch) = (
-            self.number(object, "ProducerId")?,
-            self.number(object, "epoch")?,
-        );
-        Some(format!("{id}/{epoch}"))
+        let id = self.number(object, "ProducerId")?;
+        Some(format!("{id}/{}", self.number(object, "epoch")?))
     }
 
     /// The label of a transaction, on a cell that may decide it.
@@ -89,18 +84,16 @@ impl Reader<'_> {
 
 /// The empty row of a follower, below the leader's row with this key.
 fn follower_log(follower: &Follower, key: &str) -> Log {
-    let membership = follower.in_isr.map(|is_in| {
-        if is_in {
-            "in the ISR"
-        } else {
-            "outside the ISR"
-        }
-    });
+    let notes = match follower.in_isr {
+        Some(true) => vec!["in the ISR".to_owned()],
+        Some(false) => vec!["outside the ISR".to_owned()],
+        None => Vec::new(),
+    };
     Log {
         key: format!("{key} {}", follower.name),
         title: follower.name.clone(),
         is_follower: true,
-        notes: Vec::from_iter(membership.map(str::to_owned)),
+        notes,
         ..Log::default()
     }
 }

@@ -1,11 +1,12 @@
 //! A partition as a row of cells, with its last stable offset and high watermark. Its followers are rows below it.
 
 use super::{Reader, follower_log};
-use crate::export::drawing::scene::{Bound, Cell, Fate, Log, Shape};
+use crate::export::drawing::scene::{Cell, Fate, Log, Shape};
 use crate::export::drawing::storage::{Replica, Storage};
 use crate::notation::{Actor, Names};
 use fencepost_spec::actors::consumer::read_committed_view;
 use fencepost_spec::actors::partition::{Partition, Record, RecordKind, decided};
+use fencepost_spec::system::World;
 use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use fencepost_spec::types::{Ghost, IsolationLevel, Offset, PartitionIndex};
 use fencepost_spec::view::Object;
@@ -54,39 +55,29 @@ fn leader(view: Reader<'_>, storage: &Storage<'_>, partition: &Partition) -> Log
             log.notes.push(note.to_owned());
         }
     }
-    let watermark = storage.high_watermark(index);
-    let limit = fetch_limit(partition, watermark);
+    let watermark = storage.high_watermarks[usize::from(index.0)];
     if let Some(stable) = view.number(object, "last stable offset") {
-        let stable = stable.min(limit.0.into());
-        log.bounds.push((
-            stable as usize,
-            Bound::Stable(format!("last stable offset {stable}")),
-        ));
+        let stable = stable.min(fetch_limit(partition, watermark).0.into());
+        log.stable = Some((stable as usize, format!("last stable offset {stable}")));
     }
-    log.bounds.push((
-        watermark.0.into(),
-        Bound::HighWatermark(format!("high watermark {}", watermark.0)),
-    ));
+    let position = usize::from(watermark.0);
+    log.high_watermark = Some((position, format!("high watermark {position}")));
     for offset in (0..partition.log_end.0).map(Offset) {
         let mut cell = cell(view, index, offset);
         if let Some(record) = partition.record_at(offset) {
             cell.object = Some(Object::Record(index, offset));
-            cell.is_volatile = storage.is_volatile(index, offset);
+            cell.is_volatile = offset >= watermark || storage.volatile.contains(&(index, offset));
             if record.kind == RecordKind::Data {
                 cell.fate = Some(fate(view, partition, record, watermark));
             }
         }
         if cell.is_volatile {
-            cell.fate = Some(match cell.fate {
-                Some(Fate {
-                    result: Some(result),
-                    text,
-                }) => Fate {
-                    result: Some(result),
-                    text: format!("{text}, {}", storage.volatility),
-                },
-                _ => Fate::undecided(storage.volatility),
-            });
+            match &mut cell.fate {
+                Some(fate) if fate.result.is_some() => {
+                    fate.text += &format!(", {}", storage.volatility)
+                }
+                fate => *fate = Some(Fate::undecided(storage.volatility)),
+            }
         }
         log.cells.push(cell);
     }
@@ -94,15 +85,13 @@ fn leader(view: Reader<'_>, storage: &Storage<'_>, partition: &Partition) -> Log
 }
 
 fn cell(view: Reader<'_>, index: PartitionIndex, offset: Offset) -> Cell {
-    let (object, gap) = (
-        Object::Record(index, offset),
-        Cell {
-            shape: Shape::Gap,
-            offset: Some(offset.0),
-            ..Cell::default()
-        },
-    );
-    let Some(record) = view.state.partitions[usize::from(index.0)].record_at(offset) else {
+    let object = Object::Record(index, offset);
+    let gap = Cell {
+        shape: Shape::Gap,
+        offset: Some(offset.0),
+        ..Cell::default()
+    };
+    let Some(record) = view.state.partition(index).record_at(offset) else {
         return Cell {
             lines: vec!["no record".to_owned()],
             ..gap
