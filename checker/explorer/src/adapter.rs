@@ -4,7 +4,6 @@ use fencepost_model::export::{Chart, svg};
 use fencepost_model::model::{AnyAction, AnyModel, AnyState, Model};
 use fencepost_model::output;
 use fencepost_model::traces::Execution;
-use fencepost_spec::trace::Line;
 use stateright::Path;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -13,6 +12,8 @@ use std::{fmt, slice};
 
 /// Marks a record for which a property fails.
 const BLAMED: &str = " ◀";
+/// The fields that tell apart the copies of a request, and the steps for different transactional IDs.
+const DETAILS: [&str; 6] = ["attempt", "at", "id", "keeps", "round", "thread"];
 
 /// It declares no properties to stateright, because violations are part of each state's text.
 #[derive(Clone)]
@@ -49,12 +50,8 @@ impl fmt::Debug for Facts {
             writeln!(f, "violated")?;
         }
         for id in &run.violated {
-            writeln!(
-                f,
-                "    {} = {}",
-                id.name(),
-                output::statement(&run.invariants, *id)
-            )?;
+            let statement = output::statement(&run.invariants, *id);
+            writeln!(f, "    {} = {statement}", id.name())?;
         }
         for facts in run.states[0].chunk_by(|a, b| a.actor == b.actor) {
             writeln!(f, "{}", facts[0].actor)?;
@@ -137,18 +134,15 @@ impl stateright::Model for Adapter {
 
 /// An action in a list of steps.
 pub(crate) fn label<M: Model>(model: &M, action: &M::Action) -> String {
-    let headline = model.headline(action);
-    let details = details(&M::line(action));
+    let (headline, line) = (model.headline(action), M::line(action));
+    let mut details = Vec::new();
+    for (key, value) in &line.fields {
+        if DETAILS.contains(&key.as_str()) && value != "0" {
+            details.push(format!("{key} {value}"));
+        }
+    }
     if details.is_empty() {
         return headline.to_string();
     }
-    format!("{headline} ({details})")
-}
-
-/// What tells apart the copies of a request, and the steps for different transactional IDs.
-fn details(line: &Line) -> String {
-    let fields = line.fields.iter().filter(|(key, value)| {
-        ["attempt", "at", "id", "keeps", "round", "thread"].contains(&key.as_str()) && value != "0"
-    });
-    Vec::from_iter(fields.map(|(key, value)| format!("{key} {value}"))).join(", ")
+    format!("{headline} ({})", details.join(", "))
 }

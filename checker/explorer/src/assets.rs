@@ -1,10 +1,7 @@
 //! The static assets, embedded in the binary.
 
-use crate::server::{Body, Response, content};
+use crate::server::{CSS, Response, SCRIPT, content};
 use fencepost_model::export::html;
-
-const CSS: &str = "text/css; charset=utf-8";
-const SCRIPT: &str = "text/javascript; charset=utf-8";
 
 /// The file of this name.
 pub(crate) fn find(name: &str) -> Option<Response> {
@@ -17,5 +14,5 @@ pub(crate) fn find(name: &str) -> Option<Response> {
         "model.js" => (SCRIPT, include_str!("assets/model.js")),
         _ => return None,
     };
-    Some(content(kind, Body::Complete(text.into())))
+    Some(content(kind, text))
 }

@@ -2,17 +2,20 @@
 //!
 //! That server accepts any `Host` header, and can listen only on TCP.
 
-use http::{Method, StatusCode};
+use http::StatusCode;
 use std::env;
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::time::Duration;
 
-/// The response timeout.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long a running server may take to respond.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum response size, in bytes.
 const MAX_RESPONSE_BYTES: u64 = 256 << 20;
+
+/// The status and the body of a response.
+pub(crate) type Reply = (StatusCode, Vec<u8>);
 
 /// A free port on a random loopback address. DNS rebinding has to name that address, so a web page cannot find the server by
 /// trying ports.
@@ -31,41 +34,25 @@ pub(crate) fn leave_working_directory() -> io::Result<()> {
 }
 
 /// The response is always read to its end, because a client that disconnects early can terminate stateright's server.
-pub(crate) fn request(
-    address: SocketAddr,
-    method: &Method,
-    path: &str,
-) -> io::Result<ModelResponse> {
+pub(crate) fn get(address: SocketAddr, path: &str, timeout: Duration) -> io::Result<Reply> {
     let mut server = TcpStream::connect(address)?;
-    server.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
+    server.set_read_timeout(Some(timeout))?;
     // Under HTTP/1.0 the body is not chunked, and the connection ends with it.
-    server.write_all(format!("{method} {path} HTTP/1.0\r\nHost: {address}\r\n\r\n").as_bytes())?;
+    server.write_all(format!("GET {path} HTTP/1.0\r\nHost: {address}\r\n\r\n").as_bytes())?;
     let mut bytes = Vec::new();
     server.take(MAX_RESPONSE_BYTES).read_to_end(&mut bytes)?;
-    ModelResponse::parse(&bytes).ok_or_else(|| io::Error::other("its response is incomplete"))
+    parse(&bytes).ok_or_else(|| io::Error::other("its response is incomplete"))
 }
 
-/// A response from a model's server.
-pub(crate) struct ModelResponse {
-    /// Its status.
-    pub status: StatusCode,
-    /// Its body.
-    pub body: Vec<u8>,
-}
-
-impl ModelResponse {
-    fn parse(bytes: &[u8]) -> Option<Self> {
-        let mut headers = [httparse::EMPTY_HEADER; 16];
-        let mut head = httparse::Response::new(&mut headers);
-        let httparse::Status::Complete(start) = head.parse(bytes).ok()? else {
-            return None;
-        };
-        let mut headers = head.headers.iter();
-        let length = headers.find(|it| it.name.eq_ignore_ascii_case("content-length"))?;
-        let length: usize = str::from_utf8(length.value).ok()?.parse().ok()?;
-        Some(Self {
-            status: StatusCode::from_u16(head.code?).ok()?,
-            body: bytes[start..].get(..length)?.to_vec(),
-        })
-    }
+fn parse(bytes: &[u8]) -> Option<Reply> {
+    let mut headers = [httparse::EMPTY_HEADER; 16];
+    let mut head = httparse::Response::new(&mut headers);
+    let httparse::Status::Complete(start) = head.parse(bytes).ok()? else {
+        return None;
+    };
+    let mut headers = head.headers.iter();
+    let length = headers.find(|it| it.name.eq_ignore_ascii_case("content-length"))?;
+    let length: usize = str::from_utf8(length.value).ok()?.parse().ok()?;
+    let status = StatusCode::from_u16(head.code?).ok()?;
+    Some((status, bytes[start..].get(..length)?.to_vec()))
 }

@@ -1,13 +1,13 @@
 //! Child processes that run a hidden command of this program, and never outlive their parent.
 
-use std::process::{self, ChildStderr, ChildStdin, ChildStdout, Command, ExitStatus, Stdio};
+use std::process::{self, ChildStdin, ChildStdout, Command, Stdio};
 use std::{env, io, thread};
 
 /// A running child. Dropping it kills the process.
 pub(crate) struct Child {
-    process: process::Child,
+    pub process: process::Child,
     /// The child exits when this is closed.
-    stdin: ChildStdin,
+    pub stdin: ChildStdin,
 }
 
 impl Child {
@@ -26,19 +26,6 @@ impl Child {
         let stdin = process.stdin.take().expect("stdin is piped");
         let stdout = process.stdout.take().expect("stdout is piped");
         Ok((Self { process, stdin }, stdout))
-    }
-
-    pub(crate) fn stdin(&mut self) -> &mut ChildStdin {
-        &mut self.stdin
-    }
-
-    pub(crate) fn take_stderr(&mut self) -> io::Result<ChildStderr> {
-        let stderr = self.process.stderr.take();
-        stderr.ok_or_else(|| io::Error::other("stderr is not piped"))
-    }
-
-    pub(crate) fn wait(&mut self) -> io::Result<ExitStatus> {
-        self.process.wait()
     }
 }
 

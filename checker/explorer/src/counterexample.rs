@@ -3,6 +3,7 @@
 //! It uses our engine, because the search of stateright's server is neither shortest nor sound for liveness.
 
 use crate::ask::Form;
+use fencepost_model::defects::Defect;
 use fencepost_model::exit::Failure;
 use fencepost_model::model::Target;
 use fencepost_model::plan::condition::{Plan, Scope};
@@ -11,6 +12,7 @@ use fencepost_model::traces::Trace;
 use fencepost_model::{address, idle, program};
 use fencepost_search::Options;
 use fencepost_spec::properties::Id;
+use itertools::Itertools;
 use std::time::Duration;
 
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -28,11 +30,8 @@ pub(crate) fn counterexample(target: &Target, property: Id) -> Result<Trace, Fai
     };
     // This rejects a property that the target's model does not check, as `find` does.
     let condition = format!("{} is violated", property.name()).parse();
-    Plan::new(
-        &condition.expect("a valid condition"),
-        std::slice::from_ref(target),
-        Scope::Named,
-    )?;
+    let condition = condition.expect("a valid condition");
+    Plan::new(&condition, std::slice::from_ref(target), Scope::Named)?;
     let found = violations(target, Some(property), options.clone())?;
     if let Some(trace) = found.trace(property) {
         return Ok(trace.clone());
@@ -51,10 +50,8 @@ pub(crate) fn counterexample(target: &Target, property: Id) -> Result<Trace, Fai
             target.arguments()
         )));
     }
-    let mut message = format!(
-        "{name} is not violated in {title}; {}",
-        hint(target, property)
-    );
+    let hint = hint(target, property);
+    let mut message = format!("{name} is not violated in {title}; {hint}");
     if idle::is_possible(target) {
         for it in idle::search(target, &options).into_iter().flatten() {
             message += &format!("\nWarning: {}.", it.description);
@@ -74,27 +71,26 @@ pub(crate) fn query(searched: &Target, trace: &Trace) -> String {
     query.join("&")
 }
 
+/// The query of the page for the trace of a defect.
+pub(crate) fn defect_query(defect: &Defect) -> String {
+    format!("at={}&defect={}", defect.property.name(), defect.number)
+}
+
 fn hint(target: &Target, property: Id) -> String {
-    let known = Target {
-        fair: false,
-        ..target.clone()
-    }
-    .expected_violations();
-    let known: Vec<_> = known
-        .into_iter()
-        .filter(|id| *id != property)
-        .map(Id::name)
-        .collect();
-    match target
-        .scenario
-        .rule_sets()
-        .find(|rules| target.scenario.known_violations(*rules).contains(&property))
-    {
+    let mut safety = target.clone();
+    safety.fair = false;
+    let mut known = safety.expected_violations();
+    known.retain(|id| *id != property);
+    let violates = |rules: &_| target.scenario.known_violations(*rules).contains(&property);
+    match target.scenario.rule_sets().find(violates) {
         // `check` takes `fencepost` for every transaction version, and the Explorer opens one model.
         _ if target.rules_name() == "fencepost" => {
             "that is TV2, so try --rules fencepost-tv1".to_owned()
         }
-        _ if !known.is_empty() => format!("expected one of {}", known.join(", ")),
+        _ if !known.is_empty() => format!(
+            "expected one of {}",
+            known.iter().map(|id| id.name()).join(", ")
+        ),
         Some(rules) if target.mutant.is_none() => format!("try --rules {}", rules.name()),
         _ => "it has no known violation".to_owned(),
     }

@@ -2,7 +2,7 @@
 
 use crate::args::{DEFAULT_IDLE, DEFAULT_MODELS, Explore, Ui};
 use crate::counterexample::{self, counterexample};
-use crate::front::{Settings, listen, serve};
+use crate::front::{listen, serve};
 use crate::stateright_ui::Server;
 use fencepost_model::args::RulesArg;
 use fencepost_model::defects::Defect;
@@ -15,32 +15,30 @@ use fencepost_model::traces::{NotEnabled, Trace, replay};
 use fencepost_model::{actor_model, address, names, warnings};
 use fencepost_spec::properties::Id;
 use serde::Serialize;
-use std::path::PathBuf;
 
 #[derive(Serialize)]
-struct Opened {
+struct Opened<'a> {
     url: String,
     #[serde(flatten)]
-    model: Option<OpenedModel>,
+    model: Option<OpenedModel<'a>>,
 }
 
 #[derive(Serialize)]
-struct OpenedModel {
-    scenario: String,
-    rules: &'static str,
-    mutant: Option<&'static str>,
+struct OpenedModel<'a> {
+    scenario: &'a str,
+    rules: &'a str,
+    mutant: Option<&'a str>,
     steps: usize,
 }
 
-impl OpenedModel {
-    fn new(target: &Target, steps: usize) -> Self {
-        Self {
-            scenario: target.scenario.name.clone(),
-            rules: target.rules_name(),
-            mutant: target.mutant_id(),
-            steps,
-        }
-    }
+/// What the arguments select.
+enum Subject {
+    StartPage,
+    Trace(Trace),
+    /// On its page in our own interface.
+    Defect(&'static Defect),
+    /// At its initial state, or at a counterexample of the property.
+    Scenario(Target, Option<Id>),
 }
 
 /// Runs the command until the process is terminated.
@@ -57,63 +55,50 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
                 "warning: stateright's page has one model, so --models and --idle have no effect"
             );
         }
-        let (target, server) = match subject {
+        let (server, target) = match subject {
             Subject::StartPage | Subject::Defect(_) => {
-                return Err(Failure::Usage(
-                    "--ui stateright needs a scenario, a mutant or a trace".to_owned(),
-                ));
+                return usage("--ui stateright needs a scenario, a mutant or a trace");
             }
-            Subject::Scenario(target, property) => {
-                let server = Server::of_scenario(listener, &target, property)?;
-                (target, server)
-            }
+            Subject::Scenario(target, id) => (Server::of_scenario(listener, &target, id)?, target),
             Subject::Trace(trace) => match replay(&trace) {
-                Ok(_) => (trace.target.clone(), Server::of_trace(listener, trace)?),
+                Ok(_) => (Server::of_trace(listener, trace.clone())?, trace.target),
                 Err(error) => return Ok(not_enabled(&error)),
             },
         };
-        let model = OpenedModel::new(&target, server.steps);
-        announce(
-            format!("http://{address}/{}", server.fragment),
-            Some(model),
-            json,
-        )?;
+        let url = format!("http://{address}/{}", server.fragment);
+        announce(url, Some((&target, server.steps)), json)?;
         return Err(server.wait());
     }
-    let named_trace = match &subject {
-        Subject::Trace(trace) => Some(trace.clone()),
-        Subject::StartPage | Subject::Scenario(..) | Subject::Defect(_) => None,
-    };
-    let trace = subject.trace()?;
-    let query = match (&subject, &trace) {
-        (Subject::Scenario(target, Some(_)), Some(trace)) => {
-            format!("?{}", counterexample::query(target, trace))
+    let is_named = matches!(subject, Subject::Trace(_));
+    let (trace, query) = match subject {
+        Subject::StartPage => {
+            announce(format!("http://{address}/"), None, json)?;
+            return serve(&listener, args, None);
         }
-        (Subject::Defect(defect), _) => {
-            format!("?at={}&defect={}", defect.property.name(), defect.number)
+        Subject::Trace(trace) => (trace, String::new()),
+        Subject::Defect(defect) => {
+            let query = format!("?{}", counterexample::defect_query(defect));
+            (Example::Defect(defect).trace()?, query)
         }
-        _ => String::new(),
-    };
-    let path = match trace.as_ref().map(|it| (&it.target, replay(it))) {
-        None => "/".to_owned(),
-        Some((target, Ok(run))) => {
-            address::page(target) + &query + &address::fragment(&run.choices, None)
+        Subject::Scenario(target, Some(property)) => {
+            let trace = counterexample(&target, property)?;
+            let query = format!("?{}", counterexample::query(&target, &trace));
+            (trace, query)
         }
-        Some((_, Err(error))) => return Ok(not_enabled(&error)),
+        Subject::Scenario(target, None) => (Trace::empty(target), String::new()),
     };
-    let model = trace.map(|it| OpenedModel::new(&it.target, it.lines.len()));
-    announce(format!("http://{address}{path}"), model, json)?;
-    let traces = args.traces.clone();
-    serve(
-        &listener,
-        Settings {
-            traces: traces.unwrap_or_else(|| PathBuf::from(".")),
-            trace: named_trace,
-            models: usize::from(args.models),
-            idle: args.idle,
-        },
-    )?;
-    Ok(Exit::AsExpected)
+    let fragment = match replay(&trace) {
+        Ok(run) => address::fragment(&run.choices, None),
+        Err(error) => return Ok(not_enabled(&error)),
+    };
+    let page = address::page(&trace.target);
+    let url = format!("http://{address}{page}{query}{fragment}");
+    announce(url, Some((&trace.target, trace.lines.len())), json)?;
+    serve(&listener, args, is_named.then_some(trace))
+}
+
+fn usage<T>(message: &str) -> Result<T, Failure> {
+    Err(Failure::Usage(message.to_owned()))
 }
 
 fn not_enabled(error: &NotEnabled) -> Exit {
@@ -121,38 +106,21 @@ fn not_enabled(error: &NotEnabled) -> Exit {
     Exit::Finding
 }
 
-fn announce(url: String, model: Option<OpenedModel>, json: bool) -> Result<(), Failure> {
+/// Prints the URL. `opened` is the target that it shows, with the number of steps.
+fn announce(url: String, opened: Option<(&Target, usize)>, json: bool) -> Result<(), Failure> {
+    let model = opened.map(|(target, steps)| OpenedModel {
+        scenario: &target.scenario.name,
+        rules: target.rules_name(),
+        mutant: target.mutant_id(),
+        steps,
+    });
     match json {
         true => print_json(true, &Opened { url, model }),
         false => print_text(&format!("Open {url}\nPress Ctrl-C to stop.\n")),
     }
 }
 
-/// What the arguments select.
-enum Subject {
-    StartPage,
-    Trace(Trace),
-    /// On its page in our own interface.
-    Defect(&'static Defect),
-    /// At its initial state, or at a counterexample of the property.
-    Scenario(Target, Option<Id>),
-}
-
-impl Subject {
-    /// The trace to open, which is empty for a scenario alone; `None` for the start page.
-    fn trace(&self) -> Result<Option<Trace>, Failure> {
-        Ok(match self {
-            Self::StartPage => None,
-            Self::Trace(trace) => Some(trace.clone()),
-            Self::Defect(defect) => Some(Example::Defect(defect).trace()?),
-            Self::Scenario(target, Some(property)) => Some(counterexample(target, *property)?),
-            Self::Scenario(target, None) => Some(Trace::empty(target.clone())),
-        })
-    }
-}
-
 fn subject(args: &Explore) -> Result<Subject, Failure> {
-    let usage = |message: &str| Err(Failure::Usage(message.to_owned()));
     let has_options = args.rules.is_some() || args.at.is_some() || !args.inputs.changes.is_empty();
     let (mut name, mut inputs) = (args.target.as_deref(), args.inputs.clone());
     if let Some(file) = name.take_if(|name| is_scenario_file(name)) {
@@ -192,12 +160,10 @@ fn subject(args: &Explore) -> Result<Subject, Failure> {
     };
     let target = target(args, scenario)?.with_settings(&args.inputs.settings()?)?;
     warnings::print([target.clone()]);
-    let property = args
-        .at
-        .as_deref()
-        .map(|name| target.property(name))
-        .transpose()?;
-    let property = property.or_else(|| violated_by_mutant(&target, args.ui));
+    let property = match &args.at {
+        Some(name) => Some(target.property(name)?),
+        None => violated_by_mutant(&target, args.ui),
+    };
     Ok(Subject::Scenario(target, property))
 }
 
@@ -222,9 +188,7 @@ fn target(args: &Explore, scenario: Option<&str>) -> Result<Target, Failure> {
     }
     match model::named_targets(scenario.map(str::to_owned).as_slice(), &[], rules)?.pop() {
         Some(target) => target.with_mutant(mutant),
-        None => Err(Failure::Usage(
-            "the mutant has no plan under these rules; expected a scenario".to_owned(),
-        )),
+        None => usage("the mutant has no plan under these rules; expected a scenario"),
     }
 }
 

@@ -1,16 +1,17 @@
 //! The front-end server: serves the explorer's pages on a loopback address, and proxies to one server per open model.
 
-use super::ask::{Form, Searches};
+use super::args::Explore;
+use super::ask::{self, Form};
 use super::counterexample::{self, counterexample};
 use super::guard::guard;
 use super::models::Models;
 use super::pages::{self, Problem, Purpose};
 use super::saved::Saved;
-use super::server::{self, Body, Request, Response, content, with_header};
+use super::server::{self, HTML, JSON, Request, Response, TEXT, content, with_header};
 use super::{assets, tour};
 use fencepost_model::address;
 use fencepost_model::defects::Defect;
-use fencepost_model::exit::Failure;
+use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::export::html;
 use fencepost_model::model::Target;
 use fencepost_model::names::Example;
@@ -21,37 +22,22 @@ use percent_encoding::percent_decode_str;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use signal_hook::consts::SIGINT;
-use std::collections::HashMap;
+use std::collections::hash_map::{Entry, HashMap};
 use std::net::{TcpListener, ToSocketAddrs};
 use std::panic::{self, AssertUnwindSafe};
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
-
-/// The front-end server's configuration.
-pub(crate) struct Settings {
-    /// The directory of saved traces.
-    pub traces: PathBuf,
-    /// The trace that the command line named. The page of its model describes it.
-    pub trace: Option<Trace>,
-    /// The maximum number of open models.
-    pub models: usize,
-    /// How long a model stays open after its last request.
-    pub idle: Duration,
-}
 
 struct Front {
     models: Models,
     /// The servers of stateright's own page. The browser connects to them directly, so they are never known to be idle.
     actor_models: Models,
-    searches: Searches,
     saved: Saved,
+    /// The trace that the command line named. The page of its model describes it.
     trace: Option<Trace>,
-    /// The redirect target of each counterexample that was found, by its address.
+    /// The redirect target of each counterexample that was found. Its lock admits one search at a time.
     found: Mutex<HashMap<String, String>>,
-    /// One search at a time.
-    searching: Mutex<()>,
 }
 
 /// Listens on a loopback address.
@@ -64,10 +50,8 @@ pub(crate) fn listen(address: &str) -> Result<TcpListener, Failure> {
             "cannot listen on `{address}`: {why}; expected a free loopback HOST:PORT, as in 127.0.0.1:3000"
         ))
     };
-    let resolved = address
-        .to_socket_addrs()
-        .map_err(|error| wrong(&error.to_string()))?;
-    let candidates: Vec<_> = resolved.collect();
+    let resolved = address.to_socket_addrs();
+    let candidates = Vec::from_iter(resolved.map_err(|error| wrong(&error.to_string()))?);
     if candidates.is_empty() || candidates.iter().any(|a| !a.ip().is_loopback()) {
         return Err(wrong("it is not a loopback address"));
     }
@@ -78,18 +62,20 @@ pub(crate) fn listen(address: &str) -> Result<TcpListener, Failure> {
 ///
 /// # Errors
 /// [`Failure::Internal`] if the signal handler cannot be installed.
-pub(crate) fn serve(listener: &TcpListener, settings: Settings) -> Result<(), Failure> {
+pub(crate) fn serve(
+    listener: &TcpListener,
+    args: &Explore,
+    trace: Option<Trace>,
+) -> Result<Exit, Failure> {
     // Ctrl-C is the normal way to stop, so it exits with 0.
     signal_hook::flag::register_conditional_shutdown(SIGINT, 0, Arc::new(true.into()))
         .map_err(Failure::internal)?;
     let front = Front {
-        models: Models::new(settings.models, settings.idle),
-        actor_models: Models::new(settings.models, Duration::MAX),
-        searches: Searches::default(),
-        saved: Saved::new(settings.traces),
-        trace: settings.trace,
+        models: Models::new(args.models.into(), args.idle),
+        actor_models: Models::new(args.models.into(), Duration::MAX),
+        saved: Saved::new(args.traces.clone().unwrap_or_else(|| ".".into())),
+        trace,
         found: Mutex::default(),
-        searching: Mutex::default(),
     };
     thread::scope(|scope| {
         scope.spawn(|| front.models.end_idle());
@@ -97,12 +83,13 @@ pub(crate) fn serve(listener: &TcpListener, settings: Settings) -> Result<(), Fa
             guard(request, || respond(&front, request))
         });
     });
-    Ok(())
+    Ok(Exit::AsExpected)
 }
 
 fn respond(front: &Front, request: &Request) -> Response {
     let response = panic::catch_unwind(AssertUnwindSafe(|| route(front, request)));
-    let response = response.unwrap_or_else(|_| Err(Problem::internal("The page panicked.")));
+    let panicked = || Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "The page panicked.");
+    let response = response.unwrap_or_else(|_| Err(panicked()));
     response.unwrap_or_else(Problem::into_response)
 }
 
@@ -115,14 +102,12 @@ fn route(front: &Front, request: &Request) -> Result<Response, Problem> {
     }
     let mut decoded = Vec::new();
     for segment in request.uri().path().split('/').skip(1) {
-        decoded.push(
-            percent_decode_str(segment)
-                .decode_utf8()
-                .map_err(Problem::malformed)?,
-        );
+        let text = percent_decode_str(segment).decode_utf8();
+        decoded.push(text.map_err(Problem::malformed)?);
     }
     let segments = Vec::from_iter(decoded.iter().map(|segment| &**segment));
-    let page = |page| Ok(server::html(page));
+    let page = |page: String| Ok(content(HTML, page));
+    let see = |location: String| Ok(redirect(StatusCode::SEE_OTHER, &location));
     match segments[..] {
         [""] => page(pages::start(&front.saved.list())),
         ["pairs"] => page(pages::pairs()),
@@ -133,9 +118,8 @@ fn route(front: &Front, request: &Request) -> Result<Response, Problem> {
             let model = address::target(scenario, rules, mutant)?;
             match rest {
                 // A model's page needs a trailing slash, because its script requests relative URLs.
-                [] => Ok(with_header(
-                    server::empty(StatusCode::PERMANENT_REDIRECT),
-                    header::LOCATION,
+                [] => Ok(redirect(
+                    StatusCode::PERMANENT_REDIRECT,
                     &address::page(&model),
                 )),
                 [""] => page(model_page(front, &model, &parameters(request)?)?),
@@ -143,24 +127,27 @@ fn route(front: &Front, request: &Request) -> Result<Response, Problem> {
             }
         }
         ["at", scenario, rules, mutant, property] => {
-            at(front, &address::target(scenario, rules, mutant)?, property)
+            let model = address::target(scenario, rules, mutant)?;
+            see(at(front, &model, model.property(property)?)?)
         }
         ["ask"] => page(pages::ask(&parameters(request)?)),
         ["ask", "events"] => {
-            let events = front.searches.start(parameters(request)?);
+            let events = ask::events(parameters(request)?);
             Ok(content("application/x-ndjson", events))
         }
         ["ask", scenario, rules, mutant] => {
             let model = address::target(scenario, rules, mutant)?;
             page(pages::ask(&Form::from(model)))
         }
+        // stateright's own Explorer needs its own port, because its script requests absolute paths.
         ["stateright", scenario, rules, mutant] => {
             let model = address::target(scenario, rules, mutant)?;
-            stateright(front, &model, &parameters(request)?)
+            let property = parameters::<Opened>(request)?.property(&model)?;
+            see(front.actor_models.stateright_url(&model, property)?)
         }
-        ["trace", ref name @ ..] => trace(front, &name.join("/"), &parameters(request)?),
-        ["defect", number] => defect(front, number),
-        ["tour", number] => tour_stop(number),
+        ["trace", ref name @ ..] => see(trace(front, &name.join("/"), &parameters(request)?)?),
+        ["defect", number] => see(defect(front, number)?),
+        ["tour", number] => see(tour_stop(number)?),
         _ => Err(Problem::nothing("There is no such page.")),
     }
 }
@@ -171,12 +158,8 @@ fn parameters<T: DeserializeOwned>(request: &Request) -> Result<T, Problem> {
         .map_err(Problem::malformed)
 }
 
-fn redirect(location: &str) -> Response {
-    with_header(
-        server::empty(StatusCode::SEE_OTHER),
-        header::LOCATION,
-        location,
-    )
+fn redirect(status: StatusCode, location: &str) -> Response {
+    with_header(server::empty(status), header::LOCATION, location)
 }
 
 /// The query parameters that a model's page was opened with.
@@ -214,11 +197,11 @@ fn model_page(front: &Front, model: &Target, opened: &Opened) -> Result<String, 
     let property = opened.property(model)?;
     let defect = opened.defect.and_then(Defect::numbered);
     let defect = defect.or_else(|| Defect::shown_by(model, property?));
-    let stop = opened.tour.filter(|number| tour::stop(*number).is_some());
+    let stop = opened.tour.and_then(|it| Some((it, tour::stop(it)?)));
     let trace = front.opened_trace(model, opened);
     let purpose = match (defect, stop, &trace) {
         (Some(defect), ..) => Purpose::Defect(defect),
-        (None, Some(number), _) => Purpose::Stop(number),
+        (None, Some((number, stop)), _) => Purpose::Stop(number, stop),
         (None, None, Some(trace)) => Purpose::Trace(opened.trace.as_deref(), trace),
         (None, None, None) => Purpose::Model(property),
     };
@@ -255,12 +238,11 @@ fn behind(
     if !is_steps(subpath) {
         return Err(Problem::nothing("stateright's Explorer has no such page."));
     }
-    let response = front.models.get(model, &format!("/{subpath}"))?;
-    if !response.status.is_success() {
-        let why = String::from_utf8_lossy(&response.body).into_owned();
-        return Err(Problem::new(response.status, why));
+    let (status, body) = front.models.get(model, &format!("/{subpath}"))?;
+    if !status.is_success() {
+        return Err(Problem::new(status, String::from_utf8_lossy(&body)));
     }
-    Ok(content("application/json", Body::Complete(response.body)))
+    Ok(content(JSON, body))
 }
 
 /// A run as its page shows it, or as a download.
@@ -268,12 +250,9 @@ fn view_of(trace: &Trace, view: &str) -> Result<Response, Failure> {
     let attachment = format!("attachment; filename=\"{}.{view}\"", trace.file_stem());
     let download = |response| with_header(response, header::CONTENT_DISPOSITION, &attachment);
     Ok(match view {
-        "view" => server::html(html::view(trace, &replay(trace)?).into_string()),
-        "html" => download(server::html(html::page(trace, &replay(trace)?))),
-        "trace" => download(content(
-            "text/plain; charset=utf-8",
-            Body::Complete(trace.to_string().into()),
-        )),
+        "view" => content(HTML, html::view(trace, &replay(trace)?).into_string()),
+        "html" => download(content(HTML, html::page(trace, &replay(trace)?))),
+        "trace" => download(content(TEXT, trace.to_string())),
         _ => return Err(Failure::unknown("view", view, ["view", "html", "trace"])),
     })
 }
@@ -291,59 +270,42 @@ fn is_steps(subpath: &str) -> bool {
         }
 }
 
-/// The shortest counterexample of a property, at its last step.
-fn at(front: &Front, model: &Target, property: &str) -> Result<Response, Problem> {
-    let property = model.property(property)?;
-    let key = address::counterexample(model, property);
-    search_once(front, key, || {
+/// The address of the shortest counterexample of a property.
+fn at(front: &Front, model: &Target, property: Id) -> Result<String, Failure> {
+    search_once(front, address::counterexample(model, property), || {
         let trace = counterexample(model, property)?;
         location(&trace, &counterexample::query(model, &trace), None)
     })
 }
 
-/// A defect that is reproduced on Kafka, at the last step of its trace.
-fn defect(front: &Front, number: &str) -> Result<Response, Problem> {
+/// The address of the trace of a defect that is reproduced on Kafka.
+fn defect(front: &Front, number: &str) -> Result<String, Problem> {
     let defect = number.parse().ok().and_then(Defect::numbered);
     let defect = defect.ok_or_else(|| Problem::nothing("There is no such defect."))?;
-    let query = format!("at={}&defect={}", defect.property.name(), defect.number);
-    let key = format!("/defect/{}", defect.number);
-    search_once(front, key, || {
-        location(&Example::Defect(defect).trace()?, &query, None)
-    })
+    let query = counterexample::defect_query(defect);
+    let search = || location(&Example::Defect(defect).trace()?, &query, None);
+    Ok(search_once(front, query.clone(), search)?)
 }
 
-/// Redirects to the location that `search` finds, and remembers that under `key`.
+/// The address that `search` finds, which is remembered under `key`.
 fn search_once(
     front: &Front,
     key: String,
     search: impl FnOnce() -> Result<String, Failure>,
-) -> Result<Response, Problem> {
-    let _turn = front
-        .searching
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner);
-    let found = || front.found.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(location) = found().get(&key) {
-        return Ok(redirect(location));
+) -> Result<String, Failure> {
+    let mut found = front.found.lock().unwrap_or_else(PoisonError::into_inner);
+    match found.entry(key) {
+        Entry::Occupied(known) => Ok(known.get().clone()),
+        Entry::Vacant(unknown) => Ok(unknown.insert(search()?).clone()),
     }
-    let location = search()?;
-    found().insert(key, location.clone());
-    Ok(redirect(&location))
 }
 
-/// Redirects to stateright's own Explorer, which needs its own port because its script requests absolute paths.
-fn stateright(front: &Front, model: &Target, opened: &Opened) -> Result<Response, Problem> {
-    let property = opened.property(model)?;
-    let url = front.actor_models.stateright_url(model, property);
-    Ok(redirect(&url?))
-}
-
-/// A stop of the tour, by its number.
-fn tour_stop(number: &str) -> Result<Response, Problem> {
+/// The address of a stop of the tour, by its number.
+fn tour_stop(number: &str) -> Result<String, Problem> {
     let number = number.parse().unwrap_or(0);
     let stop = tour::stop(number).ok_or_else(|| Problem::nothing("The tour has no such stop."))?;
-    let location = location(&stop.trace()?, &format!("tour={number}"), Some(stop.step));
-    Ok(redirect(&location?))
+    let query = format!("tour={number}");
+    Ok(location(&stop.trace()?, &query, Some(stop.step))?)
 }
 
 /// The query parameter that selects a step of a trace.
@@ -352,21 +314,17 @@ struct Step {
     step: Option<usize>,
 }
 
-/// A saved trace, at a step or at its end.
-fn trace(front: &Front, name: &str, Step { step }: &Step) -> Result<Response, Problem> {
+/// The address of a saved trace, at a step or at its end.
+fn trace(front: &Front, name: &str, Step { step }: &Step) -> Result<String, Problem> {
     let path = front.saved.path(name);
     let path = path.ok_or_else(|| Problem::nothing(format!("There is no trace `{name}`.")))?;
     let query = format!("trace={}", address::encode(name));
-    let location = location(&Trace::read(&path)?, &query, *step);
-    Ok(redirect(&location?))
+    Ok(location(&Trace::read(&path)?, &query, *step)?)
 }
 
 /// The address of a step of a trace; by default its last.
 fn location(trace: &Trace, query: &str, step: Option<usize>) -> Result<String, Failure> {
     let run = replay(trace).map_err(Failure::usage)?;
     let fragment = address::fragment(&run.choices, step);
-    Ok(format!(
-        "{}?{query}{fragment}",
-        address::page(&trace.target)
-    ))
+    Ok(address::page(&trace.target) + "?" + query + &fragment)
 }

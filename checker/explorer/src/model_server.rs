@@ -2,18 +2,17 @@
 //! fails, and can be terminated by an ill-timed client disconnect.
 
 use super::adapter::Adapter;
-use super::backend::{hidden_address, leave_working_directory};
+use super::backend::{self, hidden_address, leave_working_directory};
 use super::child::exit_with_parent;
 use super::presentation::Presentation;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::Target;
 use fencepost_model::output::print_text;
 use stateright::Model as _;
-use std::io::{self, Write};
-use std::net::{SocketAddr, TcpStream};
-use std::panic;
+use std::net::SocketAddr;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
+use std::{io, panic};
 
 /// The number of ports to try. Another process can take a port between its selection and the bind.
 const TRIES: usize = 8;
@@ -29,10 +28,8 @@ pub(crate) fn run(target: &Target) -> Result<Exit, Failure> {
     leave_working_directory().map_err(Failure::internal)?;
     // The server panics if its port is taken, which is expected.
     panic::set_hook(Box::new(|_| {}));
-    let started = start(
-        &Adapter::new(target.model(), target.title()),
-        hidden_address,
-    );
+    let model = Adapter::new(target.model(), target.title());
+    let started = start(&model, hidden_address);
     drop(panic::take_hook());
     let (address, server) = started?;
     print_text(&format!("{address}\n"))?;
@@ -68,21 +65,12 @@ fn listens(address: SocketAddr, server: &JoinHandle<()>, shown: &Adapter) -> boo
             return false;
         }
         // This fails if nothing is listening yet, or if an unrelated process is.
-        let _ = get(address);
+        let _ = backend::get(address, "/.states/", TIMEOUT);
         if shown.has_drawn() {
             return true;
         }
     }
     false
-}
-
-/// Requests the initial states, and waits for the response.
-fn get(address: SocketAddr) -> io::Result<()> {
-    let mut server = TcpStream::connect(address)?;
-    server.set_read_timeout(Some(TIMEOUT))?;
-    server.write_all(b"GET /.states/ HTTP/1.0\r\n\r\n")?;
-    io::copy(&mut server, &mut io::sink())?;
-    Ok(())
 }
 
 #[cfg(test)]

@@ -1,12 +1,11 @@
 //! A bounded pool of model server processes, one per open model. Idle ones are terminated.
 
-use crate::backend::{self, ModelResponse};
+use crate::backend::{self, Reply};
 use crate::child::Child;
 use fencepost_model::address::segments;
 use fencepost_model::exit::Failure;
 use fencepost_model::model::Target;
 use fencepost_spec::properties::Id;
-use http::Method;
 use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
 use std::process::Stdio;
@@ -36,8 +35,8 @@ struct Opened {
 /// A running server; the process ends when this is dropped, or when the program is gone.
 struct Process {
     address: SocketAddr,
-    /// The URL fragment that opens its counterexample, if it searched for one.
-    fragment: String,
+    /// The URL of its page, at the counterexample if it searched for one.
+    url: String,
     _child: Child,
 }
 
@@ -55,7 +54,7 @@ impl Models {
     ///
     /// # Errors
     /// [`Failure::Internal`] if the server does not start or does not respond.
-    pub(crate) fn get(&self, model: &Target, path: &str) -> Result<ModelResponse, Failure> {
+    pub(crate) fn get(&self, model: &Target, path: &str) -> Result<Reply, Failure> {
         Ok(self.request(&segments(model), path)?.0)
     }
 
@@ -76,27 +75,19 @@ impl Models {
 
     /// The response and the URL of the server that `serve-model` starts with these arguments. A process that has exited since its
     /// last request is restarted once.
-    fn request(
-        &self,
-        arguments: &[String],
-        path: &str,
-    ) -> Result<(ModelResponse, String), Failure> {
+    fn request(&self, arguments: &[String], path: &str) -> Result<(Reply, String), Failure> {
         match self.request_once(arguments, path) {
             Err(Failure::Internal(_)) => self.request_once(arguments, path),
             response => response,
         }
     }
 
-    fn request_once(
-        &self,
-        arguments: &[String],
-        path: &str,
-    ) -> Result<(ModelResponse, String), Failure> {
+    fn request_once(&self, arguments: &[String], path: &str) -> Result<(Reply, String), Failure> {
         let cell = self.cell(arguments);
         let response = match cell.get_or_init(|| Process::start(arguments)) {
-            Ok(process) => match backend::request(process.address, &Method::GET, path) {
-                Ok(response) => Ok((response, process.url())),
-                Err(error) => Err(internal("stateright's server", &error)),
+            Ok(process) => match backend::get(process.address, path, backend::TIMEOUT) {
+                Ok(response) => Ok((response, process.url.clone())),
+                Err(error) => Err(Failure::Internal(format!("stateright's server: {error}"))),
             },
             Err(Failure::Internal(why)) => Err(Failure::Internal(why.clone())),
             Err(failure) => Err(Failure::Usage(failure.to_string())),
@@ -142,8 +133,10 @@ impl Models {
 
 impl Process {
     fn start(arguments: &[String]) -> Result<Self, Failure> {
-        let (child, stdout) = Child::spawn("serve-model", arguments, Stdio::inherit())
-            .map_err(|error| internal("cannot start the model server process", &error))?;
+        let (child, stdout) =
+            Child::spawn("serve-model", arguments, Stdio::inherit()).map_err(|it| {
+                Failure::Internal(format!("cannot start the model server process: {it}"))
+            })?;
         let (sender, first_line) = mpsc::channel();
         thread::spawn(move || sender.send(BufReader::new(stdout).lines().next()));
         let first_line = first_line.recv_timeout(START_TIMEOUT).map_err(|_| {
@@ -158,16 +151,8 @@ impl Process {
         let (address, fragment) = line.split_at(line.find('#').unwrap_or(line.len()));
         Ok(Self {
             address: address.parse().map_err(|_| Failure::Usage(line.clone()))?,
-            fragment: fragment.to_owned(),
+            url: format!("http://{address}/{fragment}"),
             _child: child,
         })
     }
-
-    fn url(&self) -> String {
-        format!("http://{}/{}", self.address, self.fragment)
-    }
-}
-
-fn internal(what: &str, why: &dyn std::fmt::Display) -> Failure {
-    Failure::Internal(format!("{what}: {why}"))
 }

@@ -56,13 +56,9 @@ where
     fn actions(&self, state: &Self::State, actions: &mut Vec<Self::Action>) {
         let mut enabled = Vec::new();
         self.model.actions(&state.value, &mut enabled);
-        let has_immediate = enabled.iter().any(|action| {
-            self.part(action) == Part::Immediate
-                && self
-                    .model
-                    .next_state(&state.value, action.clone())
-                    .is_some()
-        });
+        let is_immediate = |action: &&M::Action| self.part(action) == Part::Immediate;
+        let take = |action: &M::Action| self.model.next_state(&state.value, action.clone());
+        let has_immediate = enabled.iter().filter(is_immediate).find_map(take).is_some();
         for value in enabled {
             let position = state.position.after(self.part(&value), has_immediate);
             actions.push(Numbered { position, value });

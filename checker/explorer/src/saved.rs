@@ -13,7 +13,6 @@ const MAX_ENTRIES: usize = 20_000;
 const MAX_TRACES: usize = 2_000;
 
 /// A folder with traces, at any depth.
-#[derive(Clone, Debug)]
 pub(crate) struct Saved {
     folder: PathBuf,
 }
@@ -26,13 +25,6 @@ pub(crate) struct Listed {
     pub file: Result<Trace, Failure>,
 }
 
-impl Listed {
-    fn new(name: String, path: PathBuf) -> Self {
-        let file = Trace::read(&path);
-        Self { name, file }
-    }
-}
-
 impl Saved {
     /// The traces under `folder`.
     pub(crate) fn new(folder: PathBuf) -> Self {
@@ -41,22 +33,23 @@ impl Saved {
 
     /// All traces, by name, or the built-in ones if the directory has none. Skips hidden directories, symlinks and build output.
     pub(crate) fn list(&self) -> Vec<Listed> {
+        let listed = |name: &str, path: &Path| Listed {
+            name: name.to_owned(),
+            file: Trace::read(path),
+        };
         let mut names = self.names();
         if names.is_empty() {
             // Their file names are unique.
-            let own = |name| Path::new(name).file_name().map(PathBuf::from);
-            let builtin = builtin_traces::names().into_iter();
-            return builtin
-                .filter_map(|name| Some(Listed::new(name.to_owned(), own(name)?)))
-                .collect();
+            let builtin = |name| Some(listed(name, Path::new(name).file_name()?.as_ref()));
+            return Vec::from_iter(builtin_traces::names().into_iter().filter_map(builtin));
         }
         names.sort();
         names.truncate(MAX_TRACES);
-        let listed = names.into_iter().map(|name| {
-            let path = self.folder.join(&name);
-            Listed::new(name, path)
-        });
-        listed.collect()
+        Vec::from_iter(
+            names
+                .iter()
+                .map(|name| listed(name, &self.folder.join(name))),
+        )
     }
 
     /// The file of a listed name, or the name itself for a built-in trace. `None` if the name escapes the directory or is not a

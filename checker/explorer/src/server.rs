@@ -18,6 +18,12 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause after a failed `accept`, which may have run out of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
+pub(crate) const HTML: &str = "text/html; charset=utf-8";
+pub(crate) const CSS: &str = "text/css; charset=utf-8";
+pub(crate) const SCRIPT: &str = "text/javascript; charset=utf-8";
+pub(crate) const TEXT: &str = "text/plain; charset=utf-8";
+pub(crate) const JSON: &str = "application/json";
+
 /// No page reads a request's body.
 pub(crate) type Request = http::Request<()>;
 pub(crate) type Response = http::Response<Body>;
@@ -29,6 +35,12 @@ pub(crate) enum Body {
 }
 
 type Writer = dyn FnOnce(&Client) -> io::Result<()>;
+
+impl<T: Into<Vec<u8>>> From<T> for Body {
+    fn from(bytes: T) -> Self {
+        Self::Complete(bytes.into())
+    }
+}
 
 /// The recipient of a streamed body.
 pub(crate) struct Client(TcpStream);
@@ -52,15 +64,11 @@ impl Client {
 }
 
 /// A successful response with this content type.
-pub(crate) fn content(kind: &'static str, body: Body) -> Response {
-    let mut response = Response::new(body);
+pub(crate) fn content(kind: &'static str, body: impl Into<Body>) -> Response {
+    let mut response = Response::new(body.into());
     let kind = HeaderValue::from_static(kind);
     response.headers_mut().insert(header::CONTENT_TYPE, kind);
     response
-}
-
-pub(crate) fn html(page: String) -> Response {
-    content("text/html; charset=utf-8", Body::Complete(page.into()))
 }
 
 /// A response without a body.
@@ -105,10 +113,8 @@ fn exchange(connection: TcpStream, respond: &dyn Fn(&Request) -> Response) -> io
     }
     // Closing with unread input would reset the connection, and the client could lose the response.
     client.0.shutdown(Shutdown::Write)?;
-    io::copy(
-        &mut (&client.0).take(MAX_HEAD_BYTES as u64),
-        &mut io::sink(),
-    )?;
+    let mut unread = client.0.take(MAX_HEAD_BYTES as u64);
+    io::copy(&mut unread, &mut io::sink())?;
     Ok(())
 }
 
@@ -185,7 +191,7 @@ mod tests {
 
     #[test]
     fn a_header_value_cannot_start_another_header() {
-        let response = with_header(html(String::new()), header::LOCATION, "/\r\nset-cookie: a");
+        let response = with_header(content(HTML, ""), header::LOCATION, "/\r\nset-cookie: a");
         assert_eq!(response.status(), StatusCode::INTERNAL_SERVER_ERROR);
         assert!(response.headers().is_empty());
     }

@@ -80,11 +80,9 @@ fn scenario_text(entry: &Entry, target: &Target, dropped: &[&str]) -> String {
     let with_rules = format!("{text}{SEPARATOR}rules: {}", target.rules.name());
     let text = [text, with_rules].into_iter().find(runs_under_rules);
     let text = text.unwrap_or_else(|| entry.word().to_owned());
-    let Some(name) = text
-        .strip_prefix("like: ")
-        .filter(|it| !it.contains(SEPARATOR))
-    else {
-        return text.replace(SEPARATOR, "\n");
+    let name = match text.strip_prefix("like: ") {
+        Some(name) if !name.contains(SEPARATOR) => name,
+        Some(_) | None => return text.replace(SEPARATOR, "\n"),
     };
     // A generated scenario is known only by its name.
     let listed = model::built_in(name).and_then(|it| Some(it.entry()?.file()));

@@ -9,4 +9,4 @@ mod verdict;
 pub(crate) mod worker;
 
 pub(crate) use form::{Form, MAX_SECONDS, MAX_STATES};
-pub(crate) use process::Searches;
+pub(crate) use process::events;

@@ -9,18 +9,15 @@ use serde_json::json;
 use std::io::{self, BufRead, BufReader, Write};
 use std::process::Stdio;
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
+use std::sync::{Mutex, MutexGuard, TryLockError};
 use std::thread;
 use std::time::Duration;
 
 /// How often a search looks whether its client has disconnected.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Runs one search at a time, because each uses every core.
-#[derive(Default)]
-pub(crate) struct Searches {
-    running: Arc<Mutex<()>>,
-}
+/// One search runs at a time, because each uses every core.
+static RUNNING: Mutex<()> = Mutex::new(());
 
 /// A line from the search's process.
 enum Event {
@@ -29,29 +26,26 @@ enum Event {
     Verdict(Option<io::Result<String>>),
 }
 
-impl Searches {
-    /// Any number of `{"progress": TEXT}`, then one `{"verdict": HTML}`. The search is killed if its client disconnects.
-    pub(crate) fn start(&self, form: Form) -> Body {
-        let running = Arc::clone(&self.running);
-        Body::Streamed(Box::new(move |client| {
-            let _running = wait_for_turn(&running, client)?;
-            let verdict = search(&form, client).unwrap_or_else(|error| {
-                let failure = Failure::Internal(format!("the search failed: {error}"));
-                verdict::error(&failure).into_string()
-            });
-            client.send(&format!("{}\n", json!({ "verdict": verdict })))
-        }))
-    }
+/// Any number of `{"progress": TEXT}`, then one `{"verdict": HTML}`. The search is killed if its client disconnects.
+pub(crate) fn events(form: Form) -> Body {
+    Body::Streamed(Box::new(move |client| {
+        let _running = wait_for_turn(client)?;
+        let verdict = search(&form, client).unwrap_or_else(|error| {
+            let failure = Failure::Internal(format!("the search failed: {error}"));
+            verdict::error(&failure).into_string()
+        });
+        client.send(&format!("{}\n", json!({ "verdict": verdict })))
+    }))
 }
 
 fn progress(client: &Client, text: &str) -> io::Result<()> {
     client.send(&format!("{}\n", json!({ "progress": text })))
 }
 
-fn wait_for_turn<'a>(running: &'a Mutex<()>, client: &Client) -> io::Result<MutexGuard<'a, ()>> {
+fn wait_for_turn(client: &Client) -> io::Result<MutexGuard<'static, ()>> {
     let mut is_waiting = false;
     loop {
-        match running.try_lock() {
+        match RUNNING.try_lock() {
             Ok(turn) => return Ok(turn),
             Err(TryLockError::Poisoned(turn)) => return Ok(turn.into_inner()),
             Err(TryLockError::WouldBlock) if is_waiting => client.check_connected()?,
@@ -67,9 +61,9 @@ fn wait_for_turn<'a>(running: &'a Mutex<()>, client: &Client) -> io::Result<Mute
 fn search(form: &Form, client: &Client) -> io::Result<String> {
     progress(client, "Searching")?;
     let (mut child, stdout) = Child::spawn("search-model", &[], Stdio::piped())?;
-    let stderr = child.take_stderr()?;
+    let stderr = child.process.stderr.take().expect("stderr is piped");
     let line = serde_json::to_string(form)? + "\n";
-    child.stdin().write_all(line.as_bytes())?;
+    child.stdin.write_all(line.as_bytes())?;
     let (verdicts, events) = mpsc::sync_channel(16);
     let reports = verdicts.clone();
     thread::spawn(move || {
@@ -84,7 +78,7 @@ fn search(form: &Form, client: &Client) -> io::Result<String> {
             Ok(Event::Progress(line)) => progress(client, &line)?,
             Ok(Event::Verdict(Some(line))) => return Ok(serde_json::from_str(&line?)?),
             Ok(Event::Verdict(None)) | Err(RecvTimeoutError::Disconnected) => {
-                let status = child.wait()?;
+                let status = child.process.wait()?;
                 return Err(io::Error::other(format!("its process ended with {status}")));
             }
             Err(RecvTimeoutError::Timeout) => {}

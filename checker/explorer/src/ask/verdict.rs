@@ -50,10 +50,8 @@ fn counterexample(form: &Form, finding: &Finding) -> Result<Markup, Failure> {
 fn steps(form: &Form, name: &str, trace: &Trace, replay: &Replay) -> Markup {
     let property = replay.violation(trace);
     let at = property.map(|id| format!("at={}&", id.name()));
-    let (page, fragment) = (
-        address::page(&trace.target),
-        address::fragment(&replay.choices, None),
-    );
+    let page = address::page(&trace.target);
+    let fragment = address::fragment(&replay.choices, None);
     html! {
         (html::summary(trace, replay).unwrap_or_default())
         p { a.open href={ (page) "?" (at.unwrap_or_default()) (searched(form)) (fragment) } {

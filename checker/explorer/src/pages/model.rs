@@ -2,7 +2,7 @@
 
 use super::{page, path_under, property};
 use crate::ask::Form;
-use crate::tour::{self, STOPS};
+use crate::tour::{STOPS, Stop};
 use fencepost_model::address;
 use fencepost_model::defects::Defect;
 use fencepost_model::export::html::legend;
@@ -22,8 +22,8 @@ pub(crate) enum Purpose<'a> {
     Trace(Option<&'a str>, &'a Trace),
     /// To show a defect that is reproduced on Kafka.
     Defect(&'static Defect),
-    /// To show a stop of the tour, by its number.
-    Stop(usize),
+    /// To show a stop of the tour, with its number.
+    Stop(usize, &'static Stop),
 }
 
 impl Purpose<'_> {
@@ -32,7 +32,7 @@ impl Purpose<'_> {
             Self::Model(property) => *property,
             Self::Trace(_, trace) => trace.violates(),
             Self::Defect(defect) => Some(defect.property),
-            Self::Stop(_) => None,
+            Self::Stop(..) => None,
         }
     }
 
@@ -44,7 +44,7 @@ impl Purpose<'_> {
         let name = match self {
             Self::Defect(defect) => Some(defect.summary().name),
             Self::Trace(name, _) => name.and_then(|it| it.rsplit('/').next()),
-            Self::Stop(number) => tour::stop(*number).map(|it| it.title),
+            Self::Stop(_, stop) => Some(stop.title),
             Self::Model(_) => None,
         };
         name.unwrap_or("Your scenario").to_owned()
@@ -87,7 +87,7 @@ fn help() -> Markup {
 fn head(model: &Target, purpose: &Purpose, searched: Option<&Form>) -> Markup {
     let changes = match purpose {
         Purpose::Trace(_, trace) => trace.subject().changed_rules(),
-        Purpose::Model(_) | Purpose::Defect(_) | Purpose::Stop(_) => model.changed_rules(),
+        Purpose::Model(_) | Purpose::Defect(_) | Purpose::Stop(..) => model.changed_rules(),
     };
     html! {
         header {
@@ -139,14 +139,14 @@ fn about(model: &Target, purpose: &Purpose) -> Markup {
             @if let Some(name) = name { " " a href={ "/trace/" (address::encode(name)) } { (name) } }
         } },
         Purpose::Defect(defect) => about_defect(model, defect),
-        Purpose::Stop(number) => guide(*number),
+        Purpose::Stop(number, stop) => guide(*number, stop),
     }
 }
 
 fn about_defect(model: &Target, defect: &Defect) -> Markup {
     let summary = defect.summary();
     // The symptom is that of the defect's first result.
-    let is_first = Defect::numbered(defect.number).is_some_and(|first| std::ptr::eq(first, defect));
+    let is_first = std::ptr::eq(summary.first_result(), defect);
     let text = if is_first {
         summary.symptom
     } else {
@@ -158,10 +158,7 @@ fn about_defect(model: &Target, defect: &Defect) -> Markup {
 }
 
 /// A stop of the tour, with links to the previous and next stops.
-fn guide(number: usize) -> Markup {
-    let Some(stop) = tour::stop(number) else {
-        return html! {};
-    };
+fn guide(number: usize, stop: &Stop) -> Markup {
     html! {
         p.about.guide {
             b { (number) ". " (stop.title) } " " (stop.description)

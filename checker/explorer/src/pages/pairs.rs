@@ -2,7 +2,6 @@
 
 use super::{page, property, rules};
 use fencepost_model::model::Target;
-use fencepost_model::select::Run;
 use fencepost_model::{address, program};
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::Fault;
@@ -73,35 +72,30 @@ fn square(squares: &[Square], faults: Faults) -> Markup {
 /// The run of a cast under rules.
 fn model(faults: Faults, (cast, rules): (ClientSet, RuleSet)) -> Option<Target> {
     let entry = built_in(&format!("{}.{faults}", cast.name()))?;
-    let run: Run = (entry, rules);
-    Some(run.into())
+    Some(Target::from((entry, rules)))
 }
 
 /// The violations that a fault pair causes and neither fault causes alone.
 fn violations(squares: &[Square]) -> Markup {
     let of_two = squares.iter().filter(|square| square.faults.count() == 2);
-    let news: Vec<_> = of_two
-        .flat_map(|it| it.news.iter().map(move |news| (it.faults, news)))
-        .collect();
     html! {
         section {
             h2 { "Violations that need both faults" }
             table {
                 thead { tr { th { "Run" } th { "Rules" } th { "Violates" } th { "Why" } } }
-                tbody { @for (faults, news) in news { (news_row(faults, news)) } }
+                tbody { @for square in of_two { @for news in &square.news { (news_row(square.faults, news)) } } }
             }
         }
     }
 }
 
 fn news_row(faults: Faults, news: &News) -> Markup {
-    let why = news
-        .breaks
-        .iter()
-        .find_map(|id| reasons::cause(news.combination(faults), news.rules, *id));
+    let combination = news.combination(faults);
+    let cause = |id: &_| reasons::cause(combination, news.rules, *id);
+    let why = news.breaks.iter().find_map(cause);
     html! {
         tr {
-            th scope="row" { (news.combination(faults).to_string()) }
+            th scope="row" { (combination) }
             td { (rules(news.rules)) }
             td.links { @if let Some(model) = model(faults, (news.cast, news.rules)) {
                 @for id in &news.breaks { (property(&model, *id)) }

@@ -1,7 +1,7 @@
 //! Error pages.
 
 use super::page;
-use crate::server::{self, Response};
+use crate::server::{HTML, Response, content};
 use fencepost_model::exit::{Exit, Failure};
 use http::StatusCode;
 use maud::html;
@@ -29,15 +29,8 @@ impl Problem {
 
     /// The error page for a URL that cannot be decoded.
     pub(crate) fn malformed(why: impl Display) -> Self {
-        Self::new(
-            StatusCode::BAD_REQUEST,
-            format!("The URL is malformed: {why}."),
-        )
-    }
-
-    /// An internal server error.
-    pub(crate) fn internal(why: impl Display) -> Self {
-        Self::new(StatusCode::INTERNAL_SERVER_ERROR, why.to_string())
+        let description = format!("The URL is malformed: {why}.");
+        Self::new(StatusCode::BAD_REQUEST, description)
     }
 
     pub(crate) fn into_response(self) -> Response {
@@ -51,7 +44,7 @@ impl Problem {
                 }
             }
         };
-        let mut response = server::html(page(title, &[], &body));
+        let mut response = content(HTML, page(title, &[], &body));
         *response.status_mut() = self.status;
         response
     }

@@ -30,7 +30,7 @@ pub(crate) fn start(saved: &[Listed]) -> String {
                     a href="#defects" { "Kafka defects" span.count { (SUMMARIES.len()) } }
                     a href="#scenarios" { "Scenarios" span.count { (SCENARIOS.len()) } }
                     a href="#properties" { "Properties" span.count { (PROPERTIES.len()) } }
-                    a href="/pairs" { "Pairs of faults" span.count { (pairs()) } }
+                    a href="/pairs" { "Pairs of faults" span.count { (Faults::every().subsets(2).len()) } }
                     a href="#mutants" { "Mutants" span.count { (MUTANTS.len()) } }
                     a href="#traces" { "Saved traces" span.count { (saved.len()) } }
                 }
@@ -46,11 +46,6 @@ pub(crate) fn start(saved: &[Listed]) -> String {
         }
     };
     page("Explorer", &["/assets/start.js"], &body)
-}
-
-/// How many pairs of faults there are.
-fn pairs() -> usize {
-    Faults::every().subsets(2).len()
 }
 
 fn tour() -> Markup {
@@ -82,16 +77,10 @@ fn defects() -> Markup {
 /// The filter also finds a defect by its number, and by the scenario, property and explanation of each result.
 fn defect_row(defect: &Summary) -> Markup {
     let mut aliases = format!("defect {} {}", defect.number, defect.argument());
-    for result in DEFECTS
-        .iter()
-        .filter(|result| result.number == defect.number)
-    {
+    for result in DEFECTS.iter().filter(|it| it.number == defect.number) {
+        let (scenario, property) = (result.scenario, label(result.property));
         let explanation = result.explanation.unwrap_or_default();
-        aliases += &format!(
-            " {} {} {explanation}",
-            result.scenario,
-            label(result.property)
-        );
+        aliases += &format!(" {scenario} {property} {explanation}");
     }
     html! {
         tr data-also=(aliases) {
@@ -106,14 +95,11 @@ fn defect_row(defect: &Summary) -> Markup {
 /// The causes of a scenario's known violations, each with its rule sets, unless the scenario's description is the cause.
 fn causes(entry: &Scenario) -> BTreeMap<String, Vec<&'static str>> {
     let mut causes: BTreeMap<String, Vec<_>> = BTreeMap::new();
-    for set in entry.rule_sets() {
-        let mut known = entry.known_violations(set).into_iter();
-        if let Some(cause) = known.find_map(|id| Cause::known(&Target::new(entry.clone(), set), id))
-        {
-            causes
-                .entry(cause.to_string())
-                .or_default()
-                .push(rules(set));
+    for (set, known) in &entry.runs {
+        let model = Target::new(entry.clone(), *set);
+        if let Some(cause) = known.iter().find_map(|id| Cause::known(&model, *id)) {
+            let sets = causes.entry(cause.to_string()).or_default();
+            sets.push(rules(*set));
         }
     }
     causes.retain(|cause, _| !entry.description.starts_with(cause));
@@ -121,15 +107,13 @@ fn causes(entry: &Scenario) -> BTreeMap<String, Vec<&'static str>> {
 }
 
 fn scenarios() -> Markup {
-    let stops: Vec<_> = STOPS
-        .iter()
-        .map(|stop| {
-            (
-                stop.trace().ok().map(|it| it.target.scenario.name),
-                stop.title,
-            )
-        })
-        .collect();
+    let mut stops: BTreeMap<String, Vec<_>> = BTreeMap::new();
+    for stop in &STOPS {
+        if let Ok(trace) = stop.trace() {
+            let titles = stops.entry(trace.target.scenario.name).or_default();
+            titles.push(stop.title);
+        }
+    }
     html! {
         details #scenarios {
             summary { h2 { "Scenarios" } }
@@ -147,39 +131,30 @@ fn scenarios() -> Markup {
 }
 
 /// A scenario's row can also be found by the titles of its tour stops.
-fn scenario_row(entry: &Scenario, stops: &[(Option<String>, &str)]) -> Markup {
-    let here = stops
-        .iter()
-        .filter(|(scenario, _)| scenario.as_ref() == Some(&entry.name));
-    let called: Vec<_> = here.map(|(_, title)| *title).collect();
+fn scenario_row(entry: &Scenario, stops: &BTreeMap<String, Vec<&str>>) -> Markup {
     let profile = match entry.profile {
         Profile::Default => "default",
         Profile::Nightly => "nightly",
         Profile::Named => "by name",
     };
     html! {
-        tr data-also=[(!called.is_empty()).then(|| called.join(" "))] {
+        tr data-also=[stops.get(&entry.name).map(|titles| titles.join(" "))] {
             th scope="row" { (entry.name) }
             td { (entry.description)
                 @for (cause, sets) in causes(entry) { div.dim { "Violation under " (sets.join(", ")) ": " (cause) "." } }
             }
             td.links {
-                @for (set, _) in &entry.runs {
+                @for (set, known) in &entry.runs {
                     @let model = Target::new(entry.clone(), *set);
                     div {
                         a.open href=(address::page(&model)) { (rules(*set)) }
-                        @for id in entry.known_violations(*set) { (property(&model, id)) }
+                        @for id in known { (property(&model, *id)) }
                     }
                 }
             }
             td.dim { (profile) }
         }
     }
-}
-
-/// The bug's issue numbers, by which users search for it.
-fn reported(reports: &[&str]) -> Markup {
-    html! { @if !reports.is_empty() { " (" (reports.join(", ")) ")" } }
 }
 
 fn properties() -> Markup {
@@ -197,23 +172,17 @@ fn properties() -> Markup {
 }
 
 fn property_row(row: &Row) -> Markup {
-    let runs = SCENARIOS.iter().flat_map(|entry| {
-        entry
-            .runs
-            .iter()
-            .map(move |(set, _)| (entry, *set, entry.known_violations(*set)))
-    });
     // A crowd is too large to search for a counterexample.
-    let broken = runs.filter(|(entry, _, broken)| {
-        broken.contains(&row.id) && !CROWDS.contains(&entry.name.as_str())
-    });
+    let searchable = SCENARIOS.iter().filter(|it| !CROWDS.contains(&&*it.name));
     html! {
         tr {
             th scope="row" { (label(row.id)) }
             td { (row.description) }
-            td { @for (entry, set, _) in broken {
-                @let model = Target::new(entry.clone(), set);
-                a.run href=(address::counterexample(&model, row.id)) { (entry.name) " " (rules(set)) } " "
+            td { @for entry in searchable {
+                @for (set, _) in entry.runs.iter().filter(|(_, known)| known.contains(&row.id)) {
+                    @let model = Target::new(entry.clone(), *set);
+                    a.run href=(address::counterexample(&model, row.id)) { (entry.name) " " (rules(*set)) } " "
+                }
             } }
         }
     }
@@ -237,7 +206,7 @@ fn mutant_row(mutant: &'static Mutant) -> Markup {
     html! {
         tr {
             th scope="row" { (mutant.id) }
-            td { (mutant.description) span.dim { (reported(mutant.references)) } }
+            td { (mutant.description) span.dim { @if !mutant.references.is_empty() { " (" (mutant.references.join(", ")) ")" } } }
             td.links { @for plan in &mutant.plans { (plan_row(mutant, plan)) } }
             td.dim { (mutant.bug) }
         }

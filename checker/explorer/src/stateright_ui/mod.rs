@@ -5,7 +5,7 @@ mod pane;
 mod proxy;
 mod status;
 
-use crate::adapter::{Adapter, Facts, label};
+use crate::adapter::{Adapter, label};
 use crate::backend;
 use crate::child::exit_with_parent;
 use crate::guard::guard;
@@ -15,13 +15,13 @@ use crate::presentation::{Presentation, Standalone};
 use crate::server;
 use exhibits::Exhibit;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::model::{AnyAction, Target};
+use fencepost_model::model::Target;
 use fencepost_model::output::print_text;
 use fencepost_model::traces::{Trace, replay_states};
 use fencepost_model::{actor_model, address};
-use fencepost_spec::actor_model::{ActorSystem, SystemAction, SystemState};
+use fencepost_spec::actor_model::ActorSystem;
 use fencepost_spec::properties::Id;
-use stateright::{Model, Path};
+use stateright::Model;
 use status::Status;
 use std::fmt::Debug;
 use std::hash::Hash;
@@ -94,7 +94,7 @@ impl Server {
         let status = Status::of_actors(actors.clone(), target, &exhibits);
         let (labelled, followed) = (actors.system().clone(), actors.clone());
         let unreduced = actor_model::without_reductions(target);
-        let page = Standalone {
+        let page = Standalone::<ActorSystem> {
             part: Box::new(move |action| match ActorSystem::model_action(action) {
                 None => Part::Signal,
                 Some(_) if ActorSystem::continues_step(action, granularity) => Part::Immediate,
@@ -103,13 +103,11 @@ impl Server {
             label: Box::new(move |action| {
                 Some(label(&labelled, &ActorSystem::model_action(action)?))
             }),
-            pane: Box::new(
-                move |path: &Path<SystemState, SystemAction>, step, diagram| {
-                    let actions = path.clone().into_actions();
-                    let replay = || actor_model::replay_path(&followed, &unreduced, &actions);
-                    pane::pane(&exhibits, &actions, replay, step, diagram)
-                },
-            ),
+            pane: Box::new(move |path, step, diagram| {
+                let actions = path.clone().into_actions();
+                let replay = || actor_model::replay_path(&followed, &unreduced, &actions);
+                pane::pane(&exhibits, &actions, replay, step, diagram)
+            }),
         };
         Self::start(listener, actors, page, status)
     }
@@ -121,10 +119,10 @@ impl Server {
         let choices = fencepost_model::traces::replay(&trace)?.choices;
         let exhibits = [Exhibit::new(&model, trace, choices)?];
         let status = Status::of_model(&target, &exhibits);
-        let page = Standalone {
+        let page = Standalone::<Adapter> {
             part: Box::new(|_| Part::Step),
             label: Box::new(|_| None),
-            pane: Box::new(move |path: &Path<Facts, AnyAction>, step, diagram| {
+            pane: Box::new(move |path, step, diagram| {
                 let actions = path.clone().into_actions();
                 let states = path.clone().into_states().into_iter().map(|it| it.state);
                 let replay = || Some(replay_states(&target, actions.clone(), states.collect()));

@@ -1,9 +1,9 @@
 //! Stands between the browser and stateright's server: it has our status, and appends our style and script to stateright's.
 
 use super::status::Status;
+use crate::backend;
 use crate::pages::Problem;
-use crate::server::{self, Body, Request, Response};
-use crate::{backend, server::content};
+use crate::server::{self, CSS, HTML, JSON, Request, Response, SCRIPT, TEXT, content};
 use fencepost_model::address;
 use fencepost_model::exit::Failure;
 use fencepost_model::export::html;
@@ -14,7 +14,6 @@ use std::sync::Arc;
 /// The Content Security Policy of stateright's page, which has inline scripts and evaluates its data bindings.
 const CONTENT: &str =
     "default-src 'self' 'unsafe-inline' 'unsafe-eval' data:; frame-ancestors 'none'";
-const JSON: &str = "application/json";
 
 /// `backend` is the address of stateright's server, whose responses have no content type.
 pub(super) fn respond(
@@ -28,12 +27,7 @@ pub(super) fn respond(
             status.run_to_completion();
             return Ok(server::empty(StatusCode::OK));
         }
-        (&Method::GET, "/.status") => {
-            return Ok(content(
-                JSON,
-                Body::Complete(status.json().to_string().into()),
-            ));
-        }
+        (&Method::GET, "/.status") => return Ok(content(JSON, status.json().to_string())),
         (&Method::GET, _) => {}
         _ => {
             return Err(Problem::new(
@@ -42,24 +36,21 @@ pub(super) fn respond(
             ));
         }
     }
-    let mut forwarded = backend::request(backend, &Method::GET, path)
+    let (code, mut body) = backend::get(backend, path, backend::TIMEOUT)
         .map_err(|error| Failure::Internal(format!("stateright's server: {error}")))?;
     let (kind, addition) = match path {
-        _ if !forwarded.status.is_success() => ("text/plain; charset=utf-8", String::new()),
-        "/" => ("text/html; charset=utf-8", String::new()),
-        "/app.css" => ("text/css; charset=utf-8", style()),
-        "/app.js" => ("text/javascript; charset=utf-8", script(status)),
-        library if library.ends_with(".js") => ("text/javascript; charset=utf-8", String::new()),
+        _ if !code.is_success() => (TEXT, String::new()),
+        "/" => (HTML, String::new()),
+        "/app.css" => (CSS, style()),
+        "/app.js" => (SCRIPT, script(status)),
+        library if library.ends_with(".js") => (SCRIPT, String::new()),
         _ => (JSON, String::new()),
     };
-    forwarded.body.extend(addition.bytes());
-    let mut response = content(kind, Body::Complete(forwarded.body));
-    *response.status_mut() = forwarded.status;
-    Ok(server::with_header(
-        response,
-        header::CONTENT_SECURITY_POLICY,
-        CONTENT,
-    ))
+    body.extend(addition.bytes());
+    let mut response = content(kind, body);
+    *response.status_mut() = code;
+    let policy = header::CONTENT_SECURITY_POLICY;
+    Ok(server::with_header(response, policy, CONTENT))
 }
 
 /// The style of our pages is nested in one element, so that it leaves the rest of stateright's page alone.
