@@ -236,19 +236,3 @@ impl Defect {
         DEFECTS.iter().position(is_shown).unwrap_or(usize::MAX)
     }
 }
-
-impl fmt::Display for Defect {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let summary = self.summary();
-        if !summary.is_reproduced() {
-            return write!(f, "Known defect: {summary}.");
-        }
-        let Summary { number, name, .. } = summary;
-        let ticket = summary.ticket.map(|it| format!(", {it}"));
-        let ticket = ticket.unwrap_or_default();
-        write!(
-            f,
-            "Reproduced on Kafka 4.4.0: {name} (defect {number}{ticket})."
-        )
-    }
-}

@@ -32,6 +32,19 @@ fn unwrapped(text: &str) -> String {
     Vec::from_iter(text.split_whitespace()).join(" ")
 }
 
+/// The sentence after the cause names the defect, and exactly one of the two cites its ticket.
+fn assert_named(defect: &Defect, text: &str) {
+    let (name, number) = (defect.summary().name, defect.number);
+    let sentence = format!("Reproduced on Kafka 4.4.0: {name} (defect {number}");
+    let (before, after) = text.split_once(&sentence).expect(text);
+    let (_, cause) = before.rsplit_once("Cause: ").expect(text);
+    let ending = match defect.summary().ticket {
+        Some(ticket) if !cause.contains(ticket) => format!(", {ticket})."),
+        Some(_) | None => ").".to_owned(),
+    };
+    assert!(after.starts_with(&ending), "{defect:?}: {text}");
+}
+
 /// Runs the documented command, and returns the path of its trace.
 fn shown_by_the_model(defect: &Defect, folder: &Path) -> String {
     let folder_name = folder.to_str().expect("a UTF-8 path");
@@ -56,10 +69,7 @@ fn shown_by_the_model(defect: &Defect, folder: &Path) -> String {
             defect.number
         );
     }
-    assert!(
-        unwrapped(&text).contains(&defect.to_string()),
-        "{defect}: {text}"
-    );
+    assert_named(defect, &unwrapped(&text));
     let saved = crate::support::saved_traces(folder).into_iter();
     let mut saved = saved.map(|path| path.display().to_string());
     let prefix = format!("/{}_", defect.property.name());

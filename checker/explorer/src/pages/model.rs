@@ -152,9 +152,7 @@ fn about_defect(model: &Target, defect: &Defect) -> Markup {
     } else {
         model.description()
     };
-    html! {
-        p.about { b { (summary.name) } " (defect " (summary.number) ", reproduced on Kafka 4.4.0). " (text) }
-    }
+    html! { p.about { b { (summary.name) ". " } (text) } }
 }
 
 /// A stop of the tour, with links to the previous and next stops.

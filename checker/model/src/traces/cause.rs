@@ -4,7 +4,7 @@ use super::changes::{NeededChanges, holds_without_changes};
 use super::file::Trace;
 use super::known_defects::{defect_in, has_known_cause, under_kafkas_rules, waiver_of};
 use super::run::Run;
-use crate::defects::Defect;
+use crate::defects::{Defect, Summary};
 use crate::model::{Mutant, Target};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::overflow;
@@ -153,7 +153,7 @@ impl Cause {
 
     /// The sentences that follow the cause: the defect's name, and the part that the other changes play.
     pub fn notes(&self) -> Vec<String> {
-        let mut notes = Vec::from_iter(self.defect.map(ToString::to_string));
+        let mut notes = Vec::from_iter(self.defect.map(|it| self.naming(it.summary())));
         for change in &self.also_harmful {
             notes.push(format!("The rule change {change} alone violates it too."));
         }
@@ -161,6 +161,20 @@ impl Cause {
             notes.push(format!("It is violated in the same way without {changes}."));
         }
         notes
+    }
+
+    /// The sentence that names a defect. It has the ticket only if the cause does not cite that already.
+    fn naming(&self, defect: &Summary) -> String {
+        let (name, number) = (defect.name, defect.number);
+        let ticket = defect.ticket.filter(|it| !self.to_string().contains(it));
+        match (defect.is_reproduced(), ticket) {
+            (true, Some(ticket)) => {
+                format!("Reproduced on Kafka 4.4.0: {name} (defect {number}, {ticket}).")
+            }
+            (true, None) => format!("Reproduced on Kafka 4.4.0: {name} (defect {number})."),
+            (false, Some(ticket)) => format!("Known defect: {name} ({ticket})."),
+            (false, None) => format!("Known defect: {name}."),
+        }
     }
 
     /// A defect in the words of the target's scenario if that is about it, and otherwise in those of the catalogue.
