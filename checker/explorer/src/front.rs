@@ -38,6 +38,8 @@ struct Front {
     trace: Option<Trace>,
     /// The redirect target of each counterexample that was found. Its lock admits one search at a time.
     found: Mutex<HashMap<String, String>>,
+    /// Admits one search of "Ask the model" at a time, because each uses every core.
+    asking: Arc<Mutex<()>>,
 }
 
 /// Listens on a loopback address.
@@ -76,6 +78,7 @@ pub(crate) fn serve(
         saved: Saved::new(args.traces.clone().unwrap_or_else(|| ".".into())),
         trace,
         found: Mutex::default(),
+        asking: Arc::default(),
     };
     thread::scope(|scope| {
         scope.spawn(|| front.models.end_idle());
@@ -132,7 +135,7 @@ fn route(front: &Front, request: &Request) -> Result<Response, Problem> {
         }
         ["ask"] => page(pages::ask(&parameters(request)?)),
         ["ask", "events"] => {
-            let events = ask::events(parameters(request)?);
+            let events = ask::events(parameters(request)?, Arc::clone(&front.asking));
             Ok(content("application/x-ndjson", events))
         }
         ["ask", scenario, rules, mutant] => {

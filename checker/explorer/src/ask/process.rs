@@ -9,15 +9,12 @@ use serde_json::json;
 use std::io::{self, BufRead, BufReader, Write};
 use std::process::Stdio;
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::sync::{Mutex, MutexGuard, TryLockError};
+use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 use std::thread;
 use std::time::Duration;
 
 /// How often a search looks whether its client has disconnected.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-
-/// One search runs at a time, because each uses every core.
-static RUNNING: Mutex<()> = Mutex::new(());
 
 /// A line from the search's process.
 enum Event {
@@ -27,9 +24,10 @@ enum Event {
 }
 
 /// Any number of `{"progress": TEXT}`, then one `{"verdict": HTML}`. The search is killed if its client disconnects.
-pub(crate) fn events(form: Form) -> Body {
+/// It waits until it holds `running`.
+pub(crate) fn events(form: Form, running: Arc<Mutex<()>>) -> Body {
     Body::Streamed(Box::new(move |client| {
-        let _running = wait_for_turn(client)?;
+        let _running = wait_for_turn(&running, client)?;
         let verdict = search(&form, client).unwrap_or_else(|error| {
             let failure = Failure::Internal(format!("the search failed: {error}"));
             verdict::error(&failure).into_string()
@@ -42,10 +40,10 @@ fn progress(client: &Client, text: &str) -> io::Result<()> {
     client.send(&format!("{}\n", json!({ "progress": text })))
 }
 
-fn wait_for_turn(client: &Client) -> io::Result<MutexGuard<'static, ()>> {
+fn wait_for_turn<'a>(running: &'a Mutex<()>, client: &Client) -> io::Result<MutexGuard<'a, ()>> {
     let mut is_waiting = false;
     loop {
-        match RUNNING.try_lock() {
+        match running.try_lock() {
             Ok(turn) => return Ok(turn),
             Err(TryLockError::Poisoned(turn)) => return Ok(turn.into_inner()),
             Err(TryLockError::WouldBlock) if is_waiting => client.check_connected()?,

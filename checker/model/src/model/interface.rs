@@ -64,8 +64,10 @@ pub trait Model:
                  search for the response or for `P0's abort is requested` instead",
             );
         }
-        (is_merged && condition.may_need_response_in_flight())
-            .then_some("a producer receives a response in the step that sends it")
+        if is_merged && condition.may_need_response_in_flight() {
+            return Some("a producer receives a response in the step that sends it");
+        }
+        None
     }
 
     /// Whether a step causes one of the known violations. The protocol model removes its causes by scenario lines instead.

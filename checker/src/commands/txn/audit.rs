@@ -127,7 +127,8 @@ fn compare_live(cluster: &mut Cluster, partitions: &[TopicPartition], report: &m
     for mut conflict in conflicts {
         let first = conflict.finding.written.first_offset.get();
         let offset = stable.get(&partitions[conflict.partition]);
-        match offset.filter(|_| may_hang(&conflict)) {
+        match offset {
+            _ if !may_hang(&conflict) => {}
             Some(Ok(offset)) if *offset == first => conflict.confirm_open(),
             // It has ended, or an older transaction hides whether it has.
             Some(Ok(_)) => continue,

@@ -27,9 +27,9 @@ impl Interaction {
     pub(super) fn of((entry, rules): &Run, changed: bool, met: &FaultInteraction) -> Option<Self> {
         let known = found::recorded(FaultCombination::of(entry)?, *rules);
         let states = met.mattered;
-        let expected = match known.filter(|_| !changed) {
-            Some(known) => known.meet,
-            None => states > 0,
+        let expected = match known {
+            Some(known) if !changed => known.meet,
+            Some(_) | None => states > 0,
         };
         let actions = met.way.iter().flat_map(|path| &path.actions);
         Some(Self {
