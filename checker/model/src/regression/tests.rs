@@ -168,6 +168,23 @@ fn each_of_two_independently_harmful_changes_is_named() {
 }
 
 #[test]
+fn a_change_is_blamed_only_for_an_invariant_that_holds_without_it() {
+    let blame = |invariant: &str| {
+        let scenario = format!(
+            "P: id 0, 2 transactions, send p0;faults: resent-request 1;resend: end_txn;\
+             rule: end_txn.epoch_rule=at_most;invariant: mine: {invariant}"
+        );
+        let (_, searched) = compare(&scenario, "tv2");
+        let mut violated = searched.violated().into_iter();
+        let id = violated.find(|it| it.is_invariant()).expect("a violation");
+        cause(&searched, id).blame
+    };
+    // Two transactions write four records under any rules, but the change has a shorter way.
+    assert!(matches!(blame("p0 log end <= 3"), Blame::Unchanged));
+    assert!(matches!(blame("not S2 is violated"), Blame::Change(_)));
+}
+
+#[test]
 fn a_renamed_scenario_keeps_its_known_cause() {
     let (comparison, _) = compare(
         "like: leaderless;scenario: mine;faults: operator-marker 1",

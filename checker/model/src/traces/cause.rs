@@ -1,6 +1,6 @@
 //! Why a trace violates a property. The trace alone decides that, so every command and page names the same cause.
 
-use super::changes::{NeededChanges, holds_without_changes};
+use super::changes::{NeededChanges, is_violated_without_changes};
 use super::file::Trace;
 use super::known_defects::{defect_in, has_known_cause, under_kafkas_rules, waiver_of};
 use super::run::Run;
@@ -102,13 +102,21 @@ impl Cause {
             None => None,
         };
         if let Some(known) = known
-            && !holds_without_changes(run, property)
+            && is_violated_without_changes(run, property) != Some(false)
         {
             let text = format!("Either {}, or this known one: {}", needed.text, known.text);
             cause = Self {
                 blame: Blame::Either(needed.text.clone(), suspect),
                 ..Self::new(&text, &known.references)
             };
+        }
+        // A scenario's own invariant has no known cause to compare with, and a change may only shorten its counterexample.
+        if property.is_invariant() && is_violated_without_changes(run, property) == Some(true) {
+            let text = format!(
+                "Not {}, since other steps violate it without that",
+                needed.text
+            );
+            cause = Self::new(&text, &[]);
         }
         cause.harmless = needed.others;
         cause.also_harmful = needed.also_harmful;

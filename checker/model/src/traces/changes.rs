@@ -78,29 +78,38 @@ impl NeededChanges {
     }
 }
 
-/// Whether the unchanged rules keep the property when they get only the faults that this run has. A known cause that the run seems
-/// to need cannot explain it then. False if a small search does not decide that.
-pub(super) fn holds_without_changes(run: &Run, property: Id) -> bool {
-    let Some(faults) = run.faults() else {
-        return false;
-    };
-    let target = run.trace.target.with_changes(None, &[]).with_faults(faults);
+/// Whether the unchanged rules violate the property when they get only the faults that this run has. If they do not, a known cause
+/// that the run seems to need cannot explain it. `None` if a small search does not decide that.
+pub(super) fn is_violated_without_changes(run: &Run, property: Id) -> Option<bool> {
+    let unchanged = run.trace.target.with_changes(None, &[]);
+    let target = unchanged.with_faults(run.faults()?);
     let AnyModel::Protocol(system) = target.model() else {
-        return false;
+        return None;
     };
     let options = Options {
         threads: 1,
         max_states: Some(MAX_STATES),
         ..Options::default()
     };
-    if target.fair {
+    let (is_violated, incomplete) = if target.fair {
         let outcome = protocol::cycles(&system, &options);
         let mut lassos = outcome.violations.iter();
-        return outcome.incomplete.is_none() && lassos.all(|it| it.property != property.name());
+        (
+            lassos.any(|it| it.property == property.name()),
+            outcome.incomplete,
+        )
+    } else {
+        let outcome = protocol::search(&system, &options);
+        let mut hits = outcome.violations.iter();
+        (
+            hits.any(|it| it.name == property.name()),
+            outcome.incomplete,
+        )
+    };
+    if !is_violated && incomplete.is_some() {
+        return None;
     }
-    let outcome = protocol::search(&system, &options);
-    let mut hits = outcome.violations.iter();
-    outcome.incomplete.is_none() && hits.all(|it| it.name != property.name())
+    Some(is_violated)
 }
 
 /// Whether the setting repairs a known defect, or removes the scenario's known cause.
