@@ -33,7 +33,8 @@ pub(super) fn timeline(world: Option<&System>, trace: &Trace, replay: &Replay) -
     let lane = |actor: &Actor| actors.iter().take_while(|other| **other != actor).count();
     let is_terminal = violation.is_some_and(|id| id.row().kind == Kind::Liveness);
     let mark = match trace.differences.is_empty() {
-        true => "◆ defect",
+        true if trace.target.changed_rules().is_empty() => "◆ defect",
+        true => "◆ cause",
         false => "≠ divergence",
     };
     html! {

@@ -165,7 +165,7 @@ pub(super) fn changed_decision(run: &Evidence<'_>) -> Option<Harm> {
             "The open transaction gets no markers, so any record that it writes can block read_committed consumers."
         }
         (TransactionState::Empty, _) => {
-            "The coordinator acts on a transaction that the producer has not begun."
+            "The coordinator acts on a transaction whose start its log does not have."
         }
         _ => {
             "A transaction that was already decided is decided again. Its new markers can end the producer's next transaction, or give this one another outcome."

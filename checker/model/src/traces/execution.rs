@@ -4,7 +4,6 @@ use crate::harm::{Harm, History};
 use crate::model::Model;
 use crate::notation::{Event, Meaning, Row};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::message::Message;
 use fencepost_spec::properties::{Id, Place, evidence};
 use fencepost_spec::scenario::Invariant;
 use fencepost_spec::system::Actors;
@@ -81,12 +80,11 @@ impl Execution {
         }
         let mut steps: Vec<_> = actions.iter().enumerate().map(step).collect();
         draw_responses_once(&mut steps);
-        if let Some(actors) = M::actors(last) {
-            mark_responses_in_flight(&mut steps, &actors.network);
-        }
+        let actors = Vec::from_iter(states.iter().filter_map(M::actors).cloned());
+        mark_undelivered_responses(&mut steps, &actors);
         Self {
             steps,
-            actors: states.iter().filter_map(M::actors).cloned().collect(),
+            actors,
             harms: Vec::new(),
             setting: model.setting(),
             invariants: model.invariants().to_vec(),
@@ -233,13 +231,24 @@ fn draw_responses_once(steps: &mut [Step]) {
 }
 
 /// Otherwise a producer would seem to ignore a response that has not reached it.
-fn mark_responses_in_flight(steps: &mut [Step], network: &[Message]) {
-    for row in steps.iter_mut().flat_map(|step| &mut step.event.effects) {
-        if let Meaning::Response(response) = row.meaning
-            && response.is_awaited
-            && network.contains(&response.message)
-        {
-            row.text += " (still in flight)";
+fn mark_undelivered_responses(steps: &mut [Step], states: &[Actors]) {
+    let faults = Vec::from_iter(steps.iter().map(|step| step.is_fault));
+    for (at, step) in steps.iter_mut().enumerate() {
+        for row in &mut step.event.effects {
+            let Meaning::Response(response) = row.meaning else {
+                continue;
+            };
+            let is_gone_after = |step: &usize| {
+                let state = states.get(step + 1);
+                state.is_none_or(|it| !it.network.contains(&response.message))
+            };
+            match (at..faults.len()).find(is_gone_after) {
+                _ if !response.is_awaited => {}
+                None => row.text += " (still in flight)",
+                // A fault has discarded it.
+                Some(end) if end > at && faults[end] => row.text += " (not received)",
+                Some(_) => {}
+            }
         }
     }
 }

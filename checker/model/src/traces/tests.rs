@@ -155,6 +155,14 @@ fn the_harm_names_the_records_and_the_chart_follows_their_transaction() {
 }
 
 #[test]
+fn a_response_that_a_fault_discards_is_not_drawn_as_received() {
+    let defects = crate::names::defects("reused-sequence").expect("a defect");
+    let run = replay(&defects[0].trace().expect("a trace")).expect("a replay");
+    let steps = text::brief(&run.execution, None);
+    assert!(steps.contains("p0 -> P: OK (not received)"), "{steps}");
+}
+
+#[test]
 fn every_mutant_and_known_violation_has_its_mechanism() {
     let mut missing = BTreeSet::new();
     for mutant in MUTANTS
