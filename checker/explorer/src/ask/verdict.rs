@@ -28,6 +28,7 @@ pub(super) fn of_check(form: &Form, verdict: &Verdict) -> Result<Markup, Failure
             Status::NotAsDeclared => h2.violated { "Not as the scenario declares, under " (rules) },
             Status::Inconclusive => h2 { "Inconclusive under " (rules) },
         }
+        (skipped_rule_sets(&verdict.targets))
         pre.conclusion { (verdict.conclusion.trim()) }
         @for finding in &verdict.findings { (counterexample(form, finding)?) }
         pre.details { (verdict.details.trim()) }
@@ -79,6 +80,7 @@ pub(super) fn of_find(form: &Form, targets: &[Target], plan: &Plan, outcome: &Ou
         } @else {
             h2 { "Inconclusive under " (rules(targets)) }
         }
+        (skipped_rule_sets(targets))
         @if !details.is_empty() { pre.details { (details.trim()) } }
         (initial_states(form, targets))
     }
@@ -86,6 +88,17 @@ pub(super) fn of_find(form: &Form, targets: &[Target], plan: &Plan, outcome: &Ou
 
 fn rules(targets: &[Target]) -> String {
     targets.iter().map(Target::rules_label).unique().join(", ")
+}
+
+/// The form always selects a rule set, which a pasted `rules` line does not override.
+fn skipped_rule_sets(targets: &[Target]) -> Markup {
+    let named = targets.iter().filter(|it| it.has_line("rules"));
+    let named = named.flat_map(|it| it.scenario.rule_sets());
+    let skipped = named.filter(|rules| targets.iter().all(|it| it.rules != *rules));
+    let skipped = skipped.map(|rules| rules.name()).unique().join(", ");
+    html! { @if !skipped.is_empty() {
+        p.warning { "The scenario also names " (skipped) ". Select that under \"Rule set\" to search it." }
+    } }
 }
 
 /// The query parameter by which a model's page leads back to this form.

@@ -68,6 +68,15 @@ mod tests {
     }
 
     #[test]
+    fn the_page_says_which_of_a_scenarios_rule_sets_it_has_not_searched() {
+        for condition in ["", "P Done"] {
+            let page = verdict("rules: tv1, tv2\nP: send p0", "", condition);
+            assert!(page.contains("also names tv1."), "{page}");
+            assert!(!verdict("rules: tv2\nP: send p0", "", condition).contains("also names"));
+        }
+    }
+
+    #[test]
     fn the_page_explains_why_no_value_equals_minus_one() {
         let page = verdict("P: send p0", "", "id 0 NextProducerId = -1");
         assert!(page.contains("`id 0 NextProducerId is unset`"), "{page}");

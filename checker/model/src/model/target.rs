@@ -111,7 +111,7 @@ impl Target {
     pub fn with_settings(&self, settings: &[Setting]) -> Result<Self, Failure> {
         if self.entry().is_none() && !settings.is_empty() {
             return Err(Failure::Usage(format!(
-                "--rule applies to the protocol model, but scenario `{}` belongs to the {} model",
+                "rule changes apply to the protocol model, but scenario `{}` belongs to the {} model",
                 self.scenario.name,
                 self.scenario.kind.name()
             )));
@@ -207,7 +207,7 @@ impl Target {
     }
 
     /// Whether its scenario's file has a line with this key.
-    pub(crate) fn has_line(&self, key: &str) -> bool {
+    pub fn has_line(&self, key: &str) -> bool {
         self.scenario.entry().is_some_and(|it| it.has_line(key))
     }
 

@@ -210,6 +210,8 @@ fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
             "Kafka transactions".to_owned()
         }
         true => "Transactions".to_owned(),
+        // The Explorer passes the text of a scenario file as its name.
+        false if names[0].contains('\n') => "This scenario".to_owned(),
         false => names.join(", "),
     };
     subject.extend(args.rules.variant().map(|name| format!(" under {name}")));
