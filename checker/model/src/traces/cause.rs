@@ -113,7 +113,7 @@ impl Cause {
         // A scenario's own invariant has no known cause to compare with, and a change may only shorten its counterexample.
         if property.is_invariant() && is_violated_without_changes(run, property) == Some(true) {
             let text = format!(
-                "Not {}, since other steps violate it without that",
+                "Not the change {}: other steps violate the invariant without it",
                 needed.text
             );
             cause = Self::new(&text, &[]);
