@@ -181,7 +181,10 @@ fn a_change_is_blamed_only_for_an_invariant_that_holds_without_it() {
     };
     // Two transactions write four records under any rules, but the change has a shorter way.
     assert!(matches!(blame("p0 log end <= 3"), Blame::Unchanged));
-    assert!(matches!(blame("not S2 is violated"), Blame::Change(_)));
+    assert!(matches!(
+        blame("not P gets INVALID_PRODUCER_EPOCH"),
+        Blame::Change(_)
+    ));
 }
 
 #[test]
