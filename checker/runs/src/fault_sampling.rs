@@ -320,7 +320,7 @@ mod tests {
                 .expect("the model has at most 64 properties");
             injected.count() > AT_ONCE
         });
-        assert!(exceeding.count() > 50);
+        assert_eq!(exceeding.take(51).count(), 51);
     }
 
     #[test]
