@@ -19,5 +19,5 @@ fn main() -> ExitCode {
     let fault = *fault.expect("a listed fault");
     fault::INITIAL.set(fault).expect("set only here");
     let command = ["fencepost", "conform"].map(str::to_owned).into_iter();
-    execute(&Arguments::parse_from(command.chain(env::args().skip(2)))).expect("a verdict")
+    execute(&Arguments::parse_from(command.chain(env::args().skip(2))))
 }
