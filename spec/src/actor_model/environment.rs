@@ -3,7 +3,7 @@
 use super::history::History;
 use super::node::Node;
 use super::packet::{Packet, Timer};
-use super::state::{SystemState, compact, in_flight};
+use super::state::{SystemState, compact, drop_copy, in_flight};
 use super::topology::Topology;
 use crate::actors::{Address, Input};
 use crate::properties::terminal;
@@ -40,7 +40,7 @@ pub(super) fn actions(model: &Actors, state: &SystemState, actions: &mut Vec<Sys
     }
     let (topology, system) = (&model.cfg, &model.cfg.model);
     model.actions(state, actions);
-    for action in system.candidates_of_actors(state) {
+    for action in system.candidates_in(state) {
         if let Some(actor) = topology.injected_into(&action) {
             actions.push(ActorModelAction::Timeout(topology.id(actor), Timer(action)));
         }
@@ -56,22 +56,23 @@ pub(super) fn step(
 ) -> Option<SystemState> {
     let system = &model.cfg.model;
     let mut next = deliver(model, last, action)?;
-    // The step is enabled only if its signals are accepted.
-    let completed = match next_signal(&next) {
-        Some(signal) => Some(after_signals(model, &next, &signal)?),
-        None => None,
-    };
-    // To an invariant, a step and its signals are one step. The history carries the result to the state after the last signal.
-    if system.has_invariants()
-        && let Some(own) = protocol_action(action)
-    {
-        let end = completed.as_ref().unwrap_or(&next);
-        let mut after = compact(end);
-        system.monitor_invariants(&compact(last), Some((&own, &sent(last, end))), &mut after);
-        next.history.of_invariants = after.ghost_history;
-        next.history.violated_by_steps |= after.ghost_violated;
+    let signal = next_signal(&next);
+    if let Some(own) = protocol_action(action) {
+        // The step is enabled only if its signals are accepted.
+        let completed = match &signal {
+            Some(signal) => Some(after_signals(model, &next, signal)?),
+            None => None,
+        };
+        // To an invariant, a step and its signals are one step. The history carries the result to the state after the last signal.
+        if system.has_invariants() {
+            let end = completed.as_ref().unwrap_or(&next);
+            let mut after = compact(end);
+            system.monitor_invariants(&compact(last), Some((&own, &sent(last, end))), &mut after);
+            next.history.of_invariants = after.ghost_history;
+            next.history.violated_by_steps |= after.ghost_violated;
+        }
     }
-    if completed.is_none() {
+    if signal.is_none() {
         evaluate(system, &mut next);
     }
     Some(next)
@@ -180,22 +181,23 @@ fn handle(
 /// Drops the alternative deliveries of one copy of a message, except the one that has been `taken`.
 fn withdraw(
     model: &Actors,
-    state: SystemState,
+    mut state: SystemState,
     src: Id,
     message: Message,
     taken: Option<&Input>,
 ) -> Option<SystemState> {
-    let deliveries = model.cfg.deliveries(message).into_iter();
-    let mut others = deliveries.filter(|(_, content)| Some(content) != taken);
-    others.try_fold(state, |state, (to, content)| {
+    for (to, content) in model.cfg.deliveries(message) {
+        if Some(&content) == taken {
+            continue;
+        }
         let envelope = Envelope {
             src,
             dst: model.cfg.id(to),
             msg: Packet(content),
         };
-        in_flight(&state).find(|(sent, _)| **sent == envelope)?;
-        model.next_state(&state, ActorModelAction::Drop(envelope))
-    })
+        drop_copy(&mut state, &envelope)?;
+    }
+    Some(state)
 }
 
 /// Checks a response as its client receives it.

@@ -30,6 +30,19 @@ pub(super) fn in_flight(state: &SystemState) -> impl Iterator<Item = (&Envelope<
         .map(|(envelope, copies)| (envelope, *copies))
 }
 
+/// stateright's action `Drop`, which would copy the whole state. `None` if the envelope is not in flight.
+pub(super) fn drop_copy(state: &mut SystemState, envelope: &Envelope<Packet>) -> Option<()> {
+    let Network::UnorderedNonDuplicating(envelopes) = &mut state.network else {
+        unreachable!("the model has no other network");
+    };
+    let copies = envelopes.get_mut(envelope)?;
+    *copies -= 1;
+    if *copies == 0 {
+        envelopes.remove(envelope);
+    }
+    Some(())
+}
+
 /// A copy of the state as the compact system stores it, for display, comparison and a scenario's invariants.
 pub(super) fn compact(state: &SystemState) -> State {
     let mut network = List::from_iter(state.network().copied());

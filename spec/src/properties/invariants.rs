@@ -61,7 +61,6 @@ impl System {
     }
 
     /// The invariants of one subject that `state` violates.
-    #[inline]
     pub fn violated_by(&self, state: &State, subject: Subject) -> u32 {
         self.violated_in(&state.world, subject)
     }

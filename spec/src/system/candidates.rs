@@ -3,7 +3,7 @@
 //! Checkpoints number the candidates, so their order must stay.
 
 use super::routing::is_to_coordinator_role;
-use super::{PauseOrder, State, System, World};
+use super::{Actors, PauseOrder, State, System, World};
 use crate::actors::Actor;
 use crate::actors::coordinator::{Coordinator, Role};
 use crate::protocol::action::Action;
@@ -88,13 +88,16 @@ impl System {
     }
 
     /// Adds the candidates of one source.
-    #[inline]
     pub fn offer(&self, state: &State, source: Source, actions: &mut Vec<Action>) {
         self.offer_in(&state.world, &state.pause_order, source, actions);
     }
 
     /// The candidates of another model that has these actors, without the steps of paused threads.
-    pub fn candidates_of_actors(&self, world: &impl World) -> Vec<Action> {
+    pub fn candidates_of_actors(&self, world: &Actors) -> Vec<Action> {
+        self.candidates_in(world)
+    }
+
+    pub(crate) fn candidates_in(&self, world: &impl World) -> Vec<Action> {
         let (network, mut actions) = (Vec::from_iter(world.network().copied()), Vec::new());
         self.collect_candidates(&network, &mut actions, |source, actions| {
             self.offer_in(world, &PauseOrder::default(), source, actions);

@@ -18,6 +18,27 @@ impl State {
     }
 }
 
+/// For `#[serde(with)]` on a [`State`] inside another model's state. That crate then calls the functions above instead of compiling
+/// its own copy of them.
+pub mod embedded {
+    use super::State;
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    /// Writes the state's encoding as one field.
+    pub fn serialize<S: Serializer>(state: &State, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut bytes = Vec::new();
+        state.encode(&mut bytes);
+        serializer.serialize_bytes(&bytes)
+    }
+
+    /// Reads such a field.
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<State, D::Error> {
+        let bytes = <&[u8]>::deserialize(deserializer)?;
+        State::decode(bytes).ok_or_else(|| D::Error::custom("not a state"))
+    }
+}
+
 /// Appends the encoding of a value.
 pub fn put(value: &impl Serialize, bytes: &mut Vec<u8>) {
     postcard::to_extend(value, bytes).expect("memory is writable");

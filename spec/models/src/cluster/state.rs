@@ -86,8 +86,7 @@ impl State {
 
     /// Decodes exactly one state.
     pub fn decode(mut bytes: &[u8]) -> Option<Self> {
-        let mut state: Self = encoding::take(&mut bytes)?;
-        state.seal();
+        let state = encoding::take(&mut bytes)?;
         bytes.is_empty().then_some(state)
     }
 

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct State {
     /// The actors' in-memory state and the network, which includes held responses.
+    #[serde(with = "encoding::embedded")]
     pub world: system::State,
     /// The journal.
     pub journal: Journal,
@@ -33,8 +34,7 @@ impl State {
 
     /// Decodes exactly one state; `None` if the bytes are invalid or have trailing data.
     pub fn decode(mut bytes: &[u8]) -> Option<Self> {
-        let mut state: Self = encoding::take(&mut bytes)?;
-        state.world.seal();
+        let state = encoding::take(&mut bytes)?;
         bytes.is_empty().then_some(state)
     }
 }
