@@ -45,6 +45,11 @@ pub struct Arguments {
 pub(crate) enum Command {
     #[command(flatten)]
     Model(fencepost_model::args::Command),
+    /// Prove atomicity, fencing and exactly-once offsets for systems of any size. Needs z3.
+    #[command(after_help = "Example:\n  fencepost prove --mutant M19b\n\n\
+        The solver is `z3` on the PATH, or the program that the variable Z3 names.\n\
+        Exit codes: 0 proved, 1 a step breaks the induction, a refinement or a theorem, 2 no solver or no result.")]
+    Prove(Prove),
     #[command(flatten)]
     Explorer(fencepost_explorer::Command),
     /// Find a model trace that explains a recording or Kafka tool output.
@@ -200,6 +205,17 @@ pub(crate) struct Validate {
     /// no timestamps or keys, so this also accepts a broker that loses them.
     #[arg(long)]
     pub allow_expiry: bool,
+}
+
+/// `fencepost prove`.
+#[derive(Debug, Args)]
+pub(crate) struct Prove {
+    /// Enable this mutant, and show the step that breaks the proof.
+    #[arg(long, value_name = "ID")]
+    pub mutant: Option<String>,
+    /// Print an execution that violates a theorem without this assumption. Needs no solver.
+    #[arg(long, value_name = "ASSUMPTION", conflicts_with = "mutant")]
+    pub without: Option<String>,
 }
 
 #[cfg(test)]

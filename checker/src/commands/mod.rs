@@ -18,6 +18,7 @@ mod conform_scenarios;
 mod conform_scope;
 mod conform_summary;
 mod man;
+mod prove;
 mod record;
 mod replay;
 mod replay_broker;
@@ -33,8 +34,6 @@ mod validate;
 use crate::args::{Arguments, Command};
 use crate::open_files;
 use fencepost_explorer::Command as ExplorerCommand;
-use fencepost_model::args::Command as ModelCommand;
-use fencepost_model::commands::prove;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::interrupt::LongWork;
 use fencepost_model::progress::Heartbeat;
@@ -46,6 +45,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     // These can take more than a few seconds to reach their verdict.
     let _work = match &arguments.command {
         Command::Model(_)
+        | Command::Prove(_)
         | Command::Explain(_)
         | Command::Replay(_)
         | Command::Validate(_)
@@ -65,10 +65,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         _ => None,
     };
     match &arguments.command {
-        Command::Model(ModelCommand::Prove(args)) => {
-            prove::run(args, arguments.output, Some(fencepost_refinement::check))
-        }
         Command::Model(command) => fencepost_model::commands::run(command, arguments.output),
+        Command::Prove(args) => prove::run(args, arguments.output),
         Command::Explorer(command) => fencepost_explorer::run(command, json),
         Command::Explain(args) => fencepost_incident::explain(args, json, progress),
         Command::Answers(args) => answers::run(args, json),

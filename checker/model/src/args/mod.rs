@@ -34,9 +34,6 @@ pub enum Command {
     /// Model-check scenarios against every property, within their bounds.
     #[command(after_help = example("check leaderless --rules tv2"))]
     Check(Check),
-    /// Prove atomicity, fencing and exactly-once offsets for systems of any size. Needs z3.
-    #[command(after_help = format!("{}\n\n{PROVE_HELP}", example("prove --mutant M19b")))]
-    Prove(Prove),
     /// List the scenarios and their bounds, or print one as a file.
     #[command(after_help = example("scenarios timer-once"))]
     Scenarios(Scenarios),
@@ -139,21 +136,6 @@ impl RulesArg {
 
 const FIND_HELP: &str = "\
 Exit codes: 0 found, 1 not found. If the search was inconclusive, `incomplete` in --json gives the reasons.";
-
-const PROVE_HELP: &str =
-    "The solver is `z3` on the PATH, or the program that the variable Z3 names.
-Exit codes: 0 proved, 1 a step breaks the induction, a refinement or a theorem, 2 no solver or no result.";
-
-/// `fencepost prove`.
-#[derive(Debug, Args)]
-pub struct Prove {
-    /// Enable this mutant, and show the step that breaks the proof.
-    #[arg(long, value_name = "ID")]
-    pub mutant: Option<String>,
-    /// Print an execution that violates a theorem without this assumption. Needs no solver.
-    #[arg(long, value_name = "ASSUMPTION", conflicts_with = "mutant")]
-    pub without: Option<String>,
-}
 
 /// `fencepost scenarios`.
 #[derive(Debug, Args)]

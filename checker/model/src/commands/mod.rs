@@ -6,8 +6,6 @@ mod export;
 pub mod find;
 mod mutants;
 mod properties;
-#[doc(hidden)]
-pub mod prove;
 pub mod replay;
 mod rules;
 mod scenarios;
@@ -32,7 +30,6 @@ pub fn run(command: &Command, output: OutputOptions) -> Result<Exit, Failure> {
         Command::Find(args) => find::run(args, json, progress),
         Command::Properties(args) => properties::run(args, json),
         Command::Mutants(args) => mutants::run(args, json, progress),
-        Command::Prove(args) => prove::run(args, output, None),
         Command::Table(args) => table::run(args, json),
         Command::Coverage(args) => coverage::run(args, json, progress),
         Command::Export(args) => export::run(args),

@@ -1,12 +1,13 @@
 //! `fencepost prove`: runs the solver on the abstract protocol, then checks that the model and production code refine it.
 
-use crate::args::{OutputOptions, Prove};
-use crate::exit::{Exit, Failure};
-use crate::numbers::{count, seconds, several};
-use crate::output::{bold, print_report, print_result};
-use crate::progress::Pace;
-use crate::{interrupt, parallel, program};
+use crate::args::Prove;
 use fencepost_junit::{Case, Verdict as CaseVerdict};
+use fencepost_model::args::OutputOptions;
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::numbers::{count, seconds, several};
+use fencepost_model::output::{bold, print_report, print_result};
+use fencepost_model::progress::Pace;
+use fencepost_model::{interrupt, parallel};
 use fencepost_proof::induction::{self, Counterexample, Induction, Solver};
 use fencepost_proof::refinement::{self, Mismatch, PROPERTIES, Production, Refinement};
 use fencepost_proof::{Protocol, Statement, Version, assumptions, necessity};
@@ -39,7 +40,7 @@ struct Report {
     tv2: Proof,
     /// Absent after a failure under TV2.
     tv1: Option<Proof>,
-    /// Empty with a mutant, after another failure, and in `fencepost-model`.
+    /// Empty with a mutant, and after another failure.
     production: Vec<Production>,
     seconds: f64,
 }
@@ -104,12 +105,7 @@ impl Proof {
     }
 }
 
-/// Runs the command. A binary that has the production code passes its check.
-pub fn run(
-    args: &Prove,
-    output: OutputOptions,
-    check_production: Option<fn() -> Vec<Production>>,
-) -> Result<Exit, Failure> {
+pub(super) fn run(args: &Prove, output: OutputOptions) -> Result<Exit, Failure> {
     let OutputOptions { json, progress } = output;
     if let Some(name) = &args.without {
         return print_violation(name, json);
@@ -121,9 +117,10 @@ pub fn run(
     let tv1 = (tv2.verdict() == Verdict::Proved).then(|| prove(Version::Tv1));
     let tv1 = tv1.transpose()?;
     let mut verdict = tv1.as_ref().unwrap_or(&tv2).verdict();
-    let check_production =
-        check_production.filter(|_| mutant.is_none() && verdict == Verdict::Proved);
-    let production = check_production.map_or_else(Vec::new, |check| check());
+    let mut production = Vec::new();
+    if mutant.is_none() && verdict == Verdict::Proved {
+        production = fencepost_refinement::check();
+    }
     if production.iter().any(|it| it.failure.is_some()) {
         verdict = Verdict::NotRefined;
     }
@@ -230,10 +227,9 @@ fn lines(report: &Report, mutant: Option<&Mutant>) -> Vec<String> {
         lines.push("\nTheorems:".to_owned());
         let theorems = report.tv2.theorems.iter();
         lines.extend(theorems.map(|it| format!("  {:<4}{}", it.name, it.description)));
-        lines.push(format!(
-            "\nAssumptions (`{} prove --without NAME` shows why each is needed):",
-            program::name()
-        ));
+        lines.push(
+            "\nAssumptions (`fencepost prove --without NAME` shows why each is needed):".to_owned(),
+        );
         for (name, text) in assumptions::NAMES.into_iter().zip(assumptions::ASSUMPTIONS) {
             let only = assumptions::only_version(name);
             let only = only.map_or_else(String::new, |it| format!("{} only: ", title(it)));
@@ -247,9 +243,6 @@ fn lines(report: &Report, mutant: Option<&Mutant>) -> Vec<String> {
     }
     lines.extend((!report.production.is_empty()).then(String::new));
     lines.extend(report.production.iter().map(production_text));
-    if report.verdict == Verdict::Proved && report.production.is_empty() && mutant.is_none() {
-        lines.push("Production code: not checked, because this binary has none. `fencepost prove` checks it.".to_owned());
-    }
     if report.verdict == Verdict::Proved {
         lines.push("Only checked within bounds: that the production partition follows under TV1 (`conform`), and that the connection fence gives `request-order` (`check connections-retry`).".to_owned());
     }
@@ -330,9 +323,9 @@ fn refinement_lines(report: &Proof, mutant: Option<&str>) -> Vec<String> {
         lines.extend(shown.map(|(number, line)| format!("  {number:>3} {line}")));
         lines.push(mismatch_text(&failure.mismatch, "the model"));
         lines.extend(mutant.map(|mutant| {
-            let (program, scenario) = (program::name(), &last.scenario);
+            let scenario = &last.scenario;
             let rules = report.version.rule_set().name();
-            format!("See the model's violations:  {program} check {scenario} --rules {rules} --mutant {mutant}")
+            format!("See the model's violations:  fencepost check {scenario} --rules {rules} --mutant {mutant}")
         }));
         return lines;
     }
@@ -400,7 +393,7 @@ fn mismatch_text(mismatch: &Mismatch, subject: &str) -> String {
             )
         }
         Mismatch::Property { property } => {
-            let property = crate::output::property_names([property]);
+            let property = fencepost_model::output::property_names([property]);
             format!("the model violates {property}, although the abstract protocol does not.")
         }
     }
