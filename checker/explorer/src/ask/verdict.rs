@@ -11,13 +11,13 @@ use fencepost_model::plan::condition::Plan;
 use fencepost_model::reachability::Outcome;
 use fencepost_model::traces::{Replay, Trace, replay, text};
 use itertools::Itertools;
-use maud::{Markup, html};
+use maud::{Html, html};
 
-pub(super) fn error(failure: &Failure) -> Markup {
+pub(super) fn error(failure: &Failure) -> Html {
     html! { pre.error role="alert" { (abbreviated(&failure.to_string())) } }
 }
 
-pub(super) fn of_check(form: &Form, verdict: &Verdict) -> Result<Markup, Failure> {
+pub(super) fn of_check(form: &Form, verdict: &Verdict) -> Result<Html, Failure> {
     let rules = rules(&verdict.targets);
     let findings = verdict.findings.iter().sorted_by_key(|it| it.property);
     let violated = findings.map(|it| it.trace.target.labels([it.property.name()]));
@@ -36,7 +36,7 @@ pub(super) fn of_check(form: &Form, verdict: &Verdict) -> Result<Markup, Failure
     })
 }
 
-fn counterexample(form: &Form, finding: &Finding) -> Result<Markup, Failure> {
+fn counterexample(form: &Form, finding: &Finding) -> Result<Html, Failure> {
     let (trace, replay) = (&finding.trace, replay(&finding.trace)?);
     Ok(html! {
         section.finding {
@@ -48,7 +48,7 @@ fn counterexample(form: &Form, finding: &Finding) -> Result<Markup, Failure> {
 }
 
 /// What a trace shows, a link to its page, and its key steps.
-fn steps(form: &Form, name: &str, trace: &Trace, replay: &Replay) -> Markup {
+fn steps(form: &Form, name: &str, trace: &Trace, replay: &Replay) -> Html {
     let property = replay.violation(trace);
     let at = property.map(|id| format!("at={}&", id.name()));
     let page = address::page(&trace.target);
@@ -62,7 +62,7 @@ fn steps(form: &Form, name: &str, trace: &Trace, replay: &Replay) -> Markup {
     }
 }
 
-pub(super) fn of_find(form: &Form, targets: &[Target], plan: &Plan, outcome: &Outcome) -> Markup {
+pub(super) fn of_find(form: &Form, targets: &[Target], plan: &Plan, outcome: &Outcome) -> Html {
     let (report, mut details) = (&outcome.report, find::caveats(plan, outcome));
     if outcome.found.is_none() {
         details.insert_str(0, &find::describe(report, None, false));
@@ -91,7 +91,7 @@ fn rules(targets: &[Target]) -> String {
 }
 
 /// The form always selects a rule set, which a pasted `rules` line does not override.
-fn skipped_rule_sets(targets: &[Target]) -> Markup {
+fn skipped_rule_sets(targets: &[Target]) -> Html {
     let named = targets.iter().filter(|it| it.has_line("rules"));
     let named = named.flat_map(|it| it.scenario.rule_sets());
     let skipped = named.filter(|rules| targets.iter().all(|it| it.rules != *rules));
@@ -106,7 +106,7 @@ fn searched(form: &Form) -> String {
     format!("searched={}", address::encode(&form.query()))
 }
 
-fn initial_states(form: &Form, targets: &[Target]) -> Markup {
+fn initial_states(form: &Form, targets: &[Target]) -> Html {
     html! { @for target in targets {
         p { a.initial href={ (address::page(target)) "?" (searched(form)) } {
             "Step through this model from its initial state, under " (target.rules_label())

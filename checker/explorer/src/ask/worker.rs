@@ -9,7 +9,7 @@ use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::print_verbatim;
 use fencepost_model::plan::condition::{Plan, Scope};
 use fencepost_model::reachability::find;
-use maud::Markup;
+use maud::Html;
 use serde_json::Value;
 use std::io;
 
@@ -25,7 +25,7 @@ pub(crate) fn run() -> Result<Exit, Failure> {
     Ok(Exit::AsExpected)
 }
 
-fn evaluate(form: &Form) -> Result<Markup, Failure> {
+fn evaluate(form: &Form) -> Result<Html, Failure> {
     let args = form.arguments()?;
     let Some(condition) = form.condition()? else {
         return verdict::of_check(form, &Verdict::of(&args)?);

@@ -6,7 +6,7 @@ use fencepost_model::args::RulesArg;
 use fencepost_model::model::MUTANTS;
 use fencepost_spec::condition::EXAMPLES;
 use fencepost_spec::rules::Rule;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// A rule with more values than this, such as a cell of a decision table, must be typed.
 const MAX_LISTED_VALUES: usize = 12;
@@ -40,7 +40,7 @@ pub(crate) fn ask(form: &Form) -> String {
     page("Ask the model", &["/assets/ask.js"], &body)
 }
 
-fn model(form: &Form) -> Markup {
+fn model(form: &Form) -> Html {
     let (rules, rule_sets) = (Rule::all(), RulesArg::names());
     // The rule set determines these two.
     let rules = rules.filter(|it| !matches!(it.key, "transaction_version" | "upgrade"));
@@ -73,7 +73,7 @@ fn model(form: &Form) -> Markup {
     }
 }
 
-fn values(rule: &Rule) -> Markup {
+fn values(rule: &Rule) -> Html {
     let values = rule.choices();
     html! {
         @if values.len() <= MAX_LISTED_VALUES {
@@ -82,7 +82,7 @@ fn values(rule: &Rule) -> Markup {
     }
 }
 
-fn condition(form: &Form) -> Markup {
+fn condition(form: &Form) -> Html {
     html! {
         label {
             "Condition" small { "Finds a state that satisfies it. Leave it empty to check every property." }

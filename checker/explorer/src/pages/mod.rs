@@ -16,10 +16,10 @@ use fencepost_model::address;
 use fencepost_model::model::Target;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{CROWDS, RuleSet};
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 
 /// A page with its head.
-fn page(title: &str, scripts: &[&str], body: &Markup) -> String {
+fn page(title: &str, scripts: &[&str], body: &Html) -> String {
     let markup = html! {
         (DOCTYPE)
         html lang="en" {
@@ -61,7 +61,7 @@ fn label(id: Id) -> String {
 }
 
 /// A violated property, with a link to its shortest counterexample if a search can find one.
-fn property(model: &Target, id: Id) -> Markup {
+fn property(model: &Target, id: Id) -> Html {
     html! {
         @if CROWDS.contains(&model.scenario.name.as_str()) {
             span.broken title="Too large to search for a counterexample" { (label(id)) }

@@ -9,7 +9,7 @@ use fencepost_model::export::html::legend;
 use fencepost_model::model::Target;
 use fencepost_model::traces::Trace;
 use fencepost_spec::properties::Id;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Order matters: the second uses the first.
 const SCRIPTS: [&str; 2] = ["/assets/page.js", "/assets/model.js"];
@@ -68,7 +68,7 @@ pub(crate) fn model(model: &Target, purpose: &Purpose, searched: Option<&Form>) 
 }
 
 /// Help for the keyboard shortcuts and the names used in steps.
-fn help() -> Markup {
+fn help() -> Html {
     html! {
         dt { "← → or k j" } dd { "previous step, next step" }
         dt { "Home End" } dd { "first state, last state" }
@@ -84,7 +84,7 @@ fn help() -> Markup {
     }
 }
 
-fn head(model: &Target, purpose: &Purpose, searched: Option<&Form>) -> Markup {
+fn head(model: &Target, purpose: &Purpose, searched: Option<&Form>) -> Html {
     let changes = match purpose {
         Purpose::Trace(_, trace) => trace.subject().changed_rules(),
         Purpose::Model(_) | Purpose::Defect(_) | Purpose::Stop(..) => model.changed_rules(),
@@ -107,7 +107,7 @@ fn head(model: &Target, purpose: &Purpose, searched: Option<&Form>) -> Markup {
 }
 
 /// Links to the run as a file, and to the same model in the search form and in stateright's own Explorer.
-fn tools(model: &Target, violated: Option<Id>, searched: Option<&Form>) -> Markup {
+fn tools(model: &Target, violated: Option<Id>, searched: Option<&Form>) -> Html {
     let stateright = path_under("/stateright", model);
     let form = match searched {
         Some(form) => format!("/ask?{}", form.query()),
@@ -128,7 +128,7 @@ fn tools(model: &Target, violated: Option<Id>, searched: Option<&Form>) -> Marku
     }
 }
 
-fn about(model: &Target, purpose: &Purpose) -> Markup {
+fn about(model: &Target, purpose: &Purpose) -> Html {
     match purpose {
         Purpose::Model(property) => html! { p.about {
             @if let Some(id) = property { b { (model.labels([id.name()])) ". " } }
@@ -143,7 +143,7 @@ fn about(model: &Target, purpose: &Purpose) -> Markup {
     }
 }
 
-fn about_defect(model: &Target, defect: &Defect) -> Markup {
+fn about_defect(model: &Target, defect: &Defect) -> Html {
     let summary = defect.summary();
     // The symptom is that of the defect's first result.
     let is_first = std::ptr::eq(summary.first_result(), defect);
@@ -156,7 +156,7 @@ fn about_defect(model: &Target, defect: &Defect) -> Markup {
 }
 
 /// A stop of the tour, with links to the previous and next stops.
-fn guide(number: usize, stop: &Stop) -> Markup {
+fn guide(number: usize, stop: &Stop) -> Html {
     html! {
         p.about.guide {
             b { (number) ". " (stop.title) } " " (stop.description)

@@ -7,7 +7,7 @@ use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::system::Fault;
 use fencepost_spec_models::scenarios::built_in;
 use fencepost_spec_models::scenarios::pairs::{APART, ClientSet, Faults, News, Square, reasons};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The page.
 pub(crate) fn pairs() -> String {
@@ -52,7 +52,7 @@ pub(crate) fn pairs() -> String {
     page("Pairs of faults", &[], &body)
 }
 
-fn square(squares: &[Square], faults: Faults) -> Markup {
+fn square(squares: &[Square], faults: Faults) -> Html {
     let Some(square) = squares.iter().find(|it| it.faults == faults) else {
         return html! { td {} };
     };
@@ -76,7 +76,7 @@ fn model(faults: Faults, (cast, rules): (ClientSet, RuleSet)) -> Option<Target> 
 }
 
 /// The violations that a fault pair causes and neither fault causes alone.
-fn violations(squares: &[Square]) -> Markup {
+fn violations(squares: &[Square]) -> Html {
     let of_two = squares.iter().filter(|square| square.faults.count() == 2);
     html! {
         section {
@@ -89,7 +89,7 @@ fn violations(squares: &[Square]) -> Markup {
     }
 }
 
-fn news_row(faults: Faults, news: &News) -> Markup {
+fn news_row(faults: Faults, news: &News) -> Html {
     let combination = news.combination(faults);
     let cause = |id: &_| reasons::cause(combination, news.rules, *id);
     let why = news.breaks.iter().find_map(cause);

@@ -12,7 +12,7 @@ use fencepost_spec::properties::{PROPERTIES, Row};
 use fencepost_spec::scenario::{CROWDS, Profile, overflow};
 use fencepost_spec_models::scenarios::pairs::Faults;
 use fencepost_spec_models::trace_file::Expect;
-use maud::{Markup, html};
+use maud::{Html, html};
 use std::collections::BTreeMap;
 
 /// The page.
@@ -48,7 +48,7 @@ pub(crate) fn start(saved: &[Listed]) -> String {
     page("Explorer", &["/assets/start.js"], &body)
 }
 
-fn tour() -> Markup {
+fn tour() -> Html {
     html! {
         nav.tour aria-label="The tour" {
             b { "New here? A tour in " (STOPS.len()) " stops:" }
@@ -59,7 +59,7 @@ fn tour() -> Markup {
     }
 }
 
-fn defects() -> Markup {
+fn defects() -> Html {
     html! {
         details #defects open {
             summary { h2 { "Defects reproduced on Apache Kafka 4.4.0" } }
@@ -75,7 +75,7 @@ fn defects() -> Markup {
 }
 
 /// The filter also finds a defect by its number, and by the scenario, property and explanation of each result.
-fn defect_row(defect: &Summary) -> Markup {
+fn defect_row(defect: &Summary) -> Html {
     let mut aliases = format!("defect {} {}", defect.number, defect.argument());
     for result in DEFECTS.iter().filter(|it| it.number == defect.number) {
         let (scenario, property) = (result.scenario, label(result.property));
@@ -106,7 +106,7 @@ fn causes(entry: &Scenario) -> BTreeMap<String, Vec<&'static str>> {
     causes
 }
 
-fn scenarios() -> Markup {
+fn scenarios() -> Html {
     let mut stops: BTreeMap<String, Vec<_>> = BTreeMap::new();
     for stop in &STOPS {
         if let Ok(trace) = stop.trace() {
@@ -131,7 +131,7 @@ fn scenarios() -> Markup {
 }
 
 /// A scenario's row can also be found by the titles of its tour stops.
-fn scenario_row(entry: &Scenario, stops: &BTreeMap<String, Vec<&str>>) -> Markup {
+fn scenario_row(entry: &Scenario, stops: &BTreeMap<String, Vec<&str>>) -> Html {
     let profile = match entry.profile {
         Profile::Default => "default",
         Profile::Nightly => "nightly",
@@ -157,7 +157,7 @@ fn scenario_row(entry: &Scenario, stops: &BTreeMap<String, Vec<&str>>) -> Markup
     }
 }
 
-fn properties() -> Markup {
+fn properties() -> Html {
     html! {
         details #properties {
             summary { h2 { "Properties" } }
@@ -171,7 +171,7 @@ fn properties() -> Markup {
     }
 }
 
-fn property_row(row: &Row) -> Markup {
+fn property_row(row: &Row) -> Html {
     // A crowd is too large to search for a counterexample.
     let searchable = SCENARIOS.iter().filter(|it| !CROWDS.contains(&&*it.name));
     html! {
@@ -188,7 +188,7 @@ fn property_row(row: &Row) -> Markup {
     }
 }
 
-fn mutants() -> Markup {
+fn mutants() -> Html {
     html! {
         details #mutants {
             summary { h2 { "Mutants" } }
@@ -202,7 +202,7 @@ fn mutants() -> Markup {
     }
 }
 
-fn mutant_row(mutant: &'static Mutant) -> Markup {
+fn mutant_row(mutant: &'static Mutant) -> Html {
     html! {
         tr {
             th scope="row" { (mutant.id) }
@@ -213,7 +213,7 @@ fn mutant_row(mutant: &'static Mutant) -> Markup {
     }
 }
 
-fn plan_row(mutant: &'static Mutant, plan: &MutantPlan) -> Markup {
+fn plan_row(mutant: &'static Mutant, plan: &MutantPlan) -> Html {
     let Ok(model) = plan.target(mutant) else {
         return html! { div { (plan.scenario) } };
     };
@@ -235,7 +235,7 @@ fn plan_row(mutant: &'static Mutant, plan: &MutantPlan) -> Markup {
     }
 }
 
-fn traces(saved: &[Listed]) -> Markup {
+fn traces(saved: &[Listed]) -> Html {
     html! {
         details #traces {
             summary { h2 { "Saved traces" } }
@@ -253,7 +253,7 @@ fn traces(saved: &[Listed]) -> Markup {
     }
 }
 
-fn trace_row(listed: &Listed) -> Markup {
+fn trace_row(listed: &Listed) -> Html {
     let (folder, own) = listed.name.rsplit_once('/').unwrap_or(("", &listed.name));
     let name = own.trim_end_matches(".trace");
     html! {
@@ -277,7 +277,7 @@ fn trace_row(listed: &Listed) -> Markup {
     }
 }
 
-fn shows(expect: &Expect) -> Markup {
+fn shows(expect: &Expect) -> Html {
     html! {
         @match expect {
             Expect::Holds => span.dim { "holds" },

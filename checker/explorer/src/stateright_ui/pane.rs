@@ -7,7 +7,7 @@ use fencepost_model::output::property_name;
 use fencepost_model::traces::{Replay, Trace};
 use fencepost_spec::properties::Id;
 use itertools::Itertools;
-use maud::{PreEscaped, html};
+use maud::{Html, html};
 
 /// A property as the page lists it.
 pub(super) fn name(target: &Target, id: Id) -> String {
@@ -42,7 +42,7 @@ fn markup(trace: &Trace, replay: &Replay, step: usize, diagram: &str) -> String 
                 section.state { (html::state(trace, replay)) }
             }
             p.caption { "The path up to step " (step) ". In the list, a row with “+” belongs to the step above it." }
-            div.diagram { div { (PreEscaped(diagram)) } }
+            div.diagram { div { (Html::from_already_escaped(diagram.to_owned())) } }
         }
     };
     pane.into_string()

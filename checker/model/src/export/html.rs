@@ -7,7 +7,7 @@ use super::variables::variables;
 use crate::exit::Failure;
 use crate::model::Model;
 use crate::traces::{Difference, Execution, Replay, Trace, producer_ids, replay, write};
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use std::path::Path;
 
 /// The style and the script that [`view`] needs.
@@ -15,7 +15,7 @@ pub const STYLE: &str = include_str!("page.css");
 pub const SCRIPT: &str = include_str!("page.js");
 
 /// What a run shows: its divergence, or else the violated property with its cause and harm. `None` if it has neither.
-pub fn summary(trace: &Trace, replay: &Replay) -> Option<Markup> {
+pub fn summary(trace: &Trace, replay: &Replay) -> Option<Html> {
     if !trace.differences.is_empty() {
         return Some(divergence(trace));
     }
@@ -35,7 +35,7 @@ pub fn summary(trace: &Trace, replay: &Replay) -> Option<Markup> {
     })
 }
 
-fn divergence(trace: &Trace) -> Markup {
+fn divergence(trace: &Trace) -> Html {
     html! {
         table.differences {
             caption { "Step " (trace.lines.len()) " on both sides. The chart and the drawing show the model." }
@@ -48,7 +48,7 @@ fn divergence(trace: &Trace) -> Markup {
 }
 
 /// The background of a counterexample's [`summary`].
-fn details(trace: &Trace, replay: &Replay) -> Option<Markup> {
+fn details(trace: &Trace, replay: &Replay) -> Option<Html> {
     let (run, id) = (&replay.execution, replay.violation(trace)?);
     Some(html! {
         @if let Some(mechanism) = replay.cause.as_ref().and_then(|cause| cause.mechanism) { p { b { "Why: " } (mechanism) } }
@@ -58,7 +58,7 @@ fn details(trace: &Trace, replay: &Replay) -> Option<Markup> {
 }
 
 /// A table of the transaction log's entries; `None` unless one of them has several producer IDs.
-fn producer_ids(run: &Execution) -> Option<Markup> {
+fn producer_ids(run: &Execution) -> Option<Html> {
     let history = producer_ids::history(run);
     (!history.is_empty()).then(|| {
         html! {
@@ -73,7 +73,7 @@ fn producer_ids(run: &Execution) -> Option<Markup> {
     })
 }
 
-fn references(names: &[&str]) -> Markup {
+fn references(names: &[&str]) -> Html {
     html! { @if !names.is_empty() {
         " (" @for (at, name) in names.iter().enumerate() {
             @if at > 0 { ", " }
@@ -85,7 +85,7 @@ fn references(names: &[&str]) -> Markup {
 }
 
 /// A run's explanation, its chart, and its state at the selected step, which is the last until [`SCRIPT`] selects another.
-pub fn view(trace: &Trace, replay: &Replay) -> Markup {
+pub fn view(trace: &Trace, replay: &Replay) -> Html {
     let model = trace.target.model();
     let (world, steps) = (model.system(), trace.lines.len());
     html! {
@@ -117,7 +117,7 @@ pub fn view(trace: &Trace, replay: &Replay) -> Markup {
 }
 
 /// The drawing of a run's last state, which needs [`STYLE`] and no script.
-pub fn state(trace: &Trace, replay: &Replay) -> Markup {
+pub fn state(trace: &Trace, replay: &Replay) -> Html {
     html! {
         (drawing::of_last_state(&trace.target.model(), trace, replay))
         @if let Some(table) = producer_ids(&replay.execution) { (table) }
@@ -148,7 +148,7 @@ pub fn page(trace: &Trace, replay: &Replay) -> String {
                 meta name="viewport" content="width=device-width,initial-scale=1";
                 title { (title) " · Fencepost" }
                 link rel="icon" href="data:,";
-                style { (PreEscaped(STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) }
             }
             body.model.exported {
                 header {
@@ -160,7 +160,7 @@ pub fn page(trace: &Trace, replay: &Replay) -> String {
                     }
                 }
                 main { (view(trace, replay)) }
-                script { (PreEscaped(SCRIPT)) }
+                script { (Html::from_already_escaped_const(SCRIPT)) }
             }
         }
     };

@@ -4,7 +4,7 @@ use fencepost_spec::properties::commit_requested;
 use fencepost_spec::system::{Actors, System};
 use fencepost_spec::types::{ProducerIndex, TransactionResult};
 use fencepost_spec::view::{Kind, Object};
-use maud::{Markup, html};
+use maud::{Html, html};
 use std::fmt;
 
 /// The number of transaction colours in `page.css`.
@@ -41,7 +41,7 @@ impl Label {
     }
 
     /// The short name on its colour.
-    pub(super) fn badge(self, title: &str) -> Markup {
+    pub(super) fn badge(self, title: &str) -> Html {
         html! { b.badge data-colour=(self.colour()) title=(title) { (self) } }
     }
 }

@@ -10,10 +10,10 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{Message, RequestKind};
 use fencepost_spec::properties::Kind;
 use fencepost_spec::system::{Actors, System};
-use maud::{Markup, html};
+use maud::{Html, html};
 use std::collections::BTreeSet;
 
-pub(super) fn timeline(world: Option<&System>, trace: &Trace, replay: &Replay) -> Markup {
+pub(super) fn timeline(world: Option<&System>, trace: &Trace, replay: &Replay) -> Html {
     let (run, violation) = (&replay.execution, replay.violation(trace));
     let sent = Vec::from_iter((0..run.steps.len()).map(|at| delayed_since(world, run, at)));
     let mut key = BTreeSet::from_iter(key_steps(run, violation));

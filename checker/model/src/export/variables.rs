@@ -5,12 +5,12 @@ use crate::grouping::grouped;
 use crate::traces::Execution;
 use fencepost_spec::trace::Fact;
 use itertools::Itertools;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The actor whose facts are the messages in flight, each with its number of copies.
 const NETWORK: &str = "network";
 
-pub(super) fn variables(run: &Execution) -> Markup {
+pub(super) fn variables(run: &Execution) -> Html {
     let facts = run.states.iter().flatten();
     let actors = grouped(facts.map(|it| (&*it.actor, &*it.field)).unique());
     let values = |actor: &str, field: &str| {

@@ -2,7 +2,7 @@
 
 use fencepost_chaos::{Report, Run, Verdict};
 use itertools::Itertools;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 
 use super::{chart, report};
 use crate::args::Chaos;
@@ -50,7 +50,7 @@ pub(super) fn error(message: &str, args: &Chaos) -> String {
     page("Nothing was checked", "inconclusive", &body)
 }
 
-fn page(title: &str, class: &str, body: &Markup) -> String {
+fn page(title: &str, class: &str, body: &Html) -> String {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -59,7 +59,7 @@ fn page(title: &str, class: &str, body: &Markup) -> String {
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'";
                 title { "fencepost chaos: " (title) }
-                style { (PreEscaped(include_str!("report.css"))) }
+                style { (Html::from_already_escaped_const(include_str!("report.css"))) }
             }
             body { h1 class=(class) { (title) } (body) }
         }
@@ -75,7 +75,7 @@ fn coordinates(run: &Run) -> (&str, &str, &str) {
     (kind, request, position)
 }
 
-fn matrix(result: &Report) -> Markup {
+fn matrix(result: &Report) -> Html {
     const REQUESTS: [&str; 9] = [
         "",
         "InitProducerId",
@@ -109,7 +109,7 @@ fn matrix(result: &Report) -> Markup {
     }
 }
 
-fn badge(index: usize, run: &Run, position: &str) -> Markup {
+fn badge(index: usize, run: &Run, position: &str) -> Html {
     html! {
         a class=(report::status(run.status)) href=[report::is_notable(run).then(|| format!("#run-{index}"))]
             title=(run.reason.as_deref().unwrap_or(run.description)) {
@@ -119,7 +119,7 @@ fn badge(index: usize, run: &Run, position: &str) -> Markup {
     }
 }
 
-fn section(index: usize, run: &Run, args: &Chaos) -> Markup {
+fn section(index: usize, run: &Run, args: &Chaos) -> Html {
     let (status, id) = (report::status(run.status), format!("run-{index}"));
     html! {
         section id=(id) {
@@ -139,7 +139,7 @@ fn section(index: usize, run: &Run, args: &Chaos) -> Markup {
             @if let Some(rate) = report::rate(run) { p { (rate) } }
             pre { (report::replay(run, args)) }
             @if !run.events.is_empty() {
-                details { summary { "All requests" } div.scroll { (PreEscaped(chart::svg(run, &id))) } }
+                details { summary { "All requests" } div.scroll { (Html::from_already_escaped(chart::svg(run, &id))) } }
             }
             @for (instance, log) in (1..).zip(&run.logs).filter(|it| !it.1.is_empty()) {
                 details { summary { "End of the log of app " (instance) } pre { (log) } }

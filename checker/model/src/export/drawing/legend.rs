@@ -1,10 +1,10 @@
 //! The key to the drawing's symbols.
 
 use crate::export::palette::Label;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// What the drawing's symbols mean. It needs [`STYLE`](crate::export::html::STYLE).
-pub fn legend() -> Markup {
+pub fn legend() -> Html {
     let cell = |class: &str, text: &str| html! { span class={ "cell " (class) } data-colour=(Label(0).colour()) { (text) } };
     let fate = |class: &str, text: &str| html! { b class={ "fate " (class) } { (text) } };
     let rows = [

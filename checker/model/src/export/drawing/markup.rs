@@ -6,7 +6,7 @@ use fencepost_spec::properties::Id;
 use fencepost_spec::types::ProducerId;
 use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use fencepost_spec::view::Object;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 pub(super) const SECTIONS: usize = 3;
 
@@ -21,7 +21,7 @@ pub(super) struct Frame<'a> {
 }
 
 impl Frame<'_> {
-    pub(super) fn sections(&self) -> [Markup; SECTIONS] {
+    pub(super) fn sections(&self) -> [Html; SECTIONS] {
         let scene = self.scene;
         let applications = html! {
             section.applications {
@@ -46,7 +46,7 @@ impl Frame<'_> {
             .filter(move |mark| Some(mark.object) == object)
     }
 
-    fn status(&self, status: &Status, class: &str) -> Markup {
+    fn status(&self, status: &Status, class: &str) -> Html {
         html! {
             p class=(class) data-object=(status.object) {
                 b { (status.title) } " "
@@ -55,7 +55,7 @@ impl Frame<'_> {
         }
     }
 
-    fn transaction(&self, transaction: &Transaction) -> Markup {
+    fn transaction(&self, transaction: &Transaction) -> Html {
         let Transaction { told, writes, .. } = transaction;
         let own = || self.marks_of(Some(transaction.object));
         let of_writes = writes.iter().flat_map(|write| self.marks_of(write.object));
@@ -85,7 +85,7 @@ impl Frame<'_> {
         }
     }
 
-    fn log(&self, log: &Log) -> Markup {
+    fn log(&self, log: &Log) -> Html {
         let bounds = |at: usize| {
             html! {
                 @if let Some((position, text)) = &log.stable && *position == at { li.bound.stable { span { (text) } } }
@@ -122,7 +122,7 @@ impl Frame<'_> {
         }
     }
 
-    fn cell(&self, cell: &Cell) -> Markup {
+    fn cell(&self, cell: &Cell) -> Html {
         let shape = match cell.shape {
             Shape::Record => "record",
             Shape::Marker(Commit) => "marker commit",
@@ -169,7 +169,7 @@ fn emphasis<'a>(marks: impl Iterator<Item = &'a Mark>) -> &'static str {
     }
 }
 
-fn flags<'a>(marks: impl Iterator<Item = &'a Mark>) -> Markup {
+fn flags<'a>(marks: impl Iterator<Item = &'a Mark>) -> Html {
     html! {
         @for mark in marks {
             " " span.flag.wrong.aside[mark.is_aside] data-property=(mark.property.name()) {
@@ -180,7 +180,7 @@ fn flags<'a>(marks: impl Iterator<Item = &'a Mark>) -> Markup {
 }
 
 /// An arrow for each producer ID that moves to another place between two entries.
-fn moves(old: &Places, new: &Places) -> Markup {
+fn moves(old: &Places, new: &Places) -> Html {
     let [old, new] =
         [old, new].map(|places| places.each_ref().map(|it| it.as_ref().map(|(id, _)| *id)));
     let y = |place: usize| 10 + 20 * place;

@@ -27,12 +27,12 @@ use fencepost_spec_models::{
 };
 use marks::marks;
 use markup::Frame;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use scene::Scene;
 use storage::Storage;
 
 /// Every state of a run. Each section is drawn once for all the consecutive steps in which it stays the same.
-pub(super) fn of_run(model: &AnyModel, trace: &Trace, replay: &Replay) -> Markup {
+pub(super) fn of_run(model: &AnyModel, trace: &Trace, replay: &Replay) -> Html {
     let mut scenes = Vec::from_iter(replay.states.iter().map(|state| scene(model, state)));
     for at in 0..scenes.len() {
         let (earlier, rest) = scenes.split_at_mut(at);
@@ -47,14 +47,14 @@ pub(super) fn of_run(model: &AnyModel, trace: &Trace, replay: &Replay) -> Markup
             producer_ids: &producer_ids,
         }
         .sections()
-        .map(Markup::into_string)
+        .map(Html::into_string)
     }));
     html! {
         div.drawing {
             @for section in 0..markup::SECTIONS {
                 @let versions = Vec::from_iter(frames.iter().map(|frame| &frame[section]));
                 @for (from, to, version) in spans(&versions) {
-                    div data-from=(from) data-to=(to) hidden[to + 1 < frames.len()] { (PreEscaped(version)) }
+                    div data-from=(from) data-to=(to) hidden[to + 1 < frames.len()] { (Html::from_already_escaped(version.to_string())) }
                 }
             }
         }
@@ -62,7 +62,7 @@ pub(super) fn of_run(model: &AnyModel, trace: &Trace, replay: &Replay) -> Markup
 }
 
 /// The last state of a run.
-pub(super) fn of_last_state(model: &AnyModel, trace: &Trace, replay: &Replay) -> Markup {
+pub(super) fn of_last_state(model: &AnyModel, trace: &Trace, replay: &Replay) -> Html {
     let at = replay.states.len() - 1;
     let scene = scene(model, &replay.states[at]);
     let frame = Frame {
