@@ -289,7 +289,6 @@ fn the_model_binary_depends_on_no_implementation_crate() {
             "-junit",
             "-model",
             "-model-cli",
-            "-proof",
             "-runs",
             "-search",
             "-spec",
