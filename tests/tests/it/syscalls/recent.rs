@@ -27,14 +27,7 @@ struct Recent {
 }
 
 impl Recent {
-    /// `None` if the data directory's file system has no recent batches.
-    fn start(write_first: impl FnOnce(Fixture)) -> Option<Self> {
-        let broker = restartable(&["--set", "fsync=never"]);
-        if RealDisk::read_only(broker.data()).watch("format").is_none() {
-            let line = "SKIPPED: recent batches need TMPDIR on ext4 or XFS, without noatime";
-            writeln!(io::stderr(), "{line}").unwrap();
-            return None;
-        }
+    fn start(broker: Serve, write_first: impl FnOnce(Fixture)) -> Self {
         let client = Fixture(broker.address());
         client.topic("t", 1);
         client.topic("filler", 2);
@@ -52,7 +45,7 @@ impl Recent {
             client.send(9, &requests::produce_value("filler", 1, &value(0)));
         }
         recent.segment = eventually(|| recent.find_segment());
-        Some(recent)
+        recent
     }
 
     fn find_segment(&self) -> Option<PathBuf> {
@@ -67,6 +60,14 @@ impl Recent {
     fn accessed(&self) -> (i64, i64) {
         let metadata = fs::metadata(&self.segment).unwrap();
         (metadata.atime(), metadata.atime_nsec())
+    }
+
+    /// Only an ordinary read changes the segment's access time.
+    fn source_since(&self, accessed: (i64, i64)) -> Source {
+        if self.accessed() == accessed {
+            return Source::Recent;
+        }
+        Source::OrdinaryRead
     }
 
     /// Begins a response with all records, lets `interfere` act while the client is not reading, and then reads it.
@@ -101,73 +102,96 @@ fn values(response: &FetchResponse) -> Vec<String> {
     records.map(|it| text(it.unwrap().value.unwrap())).collect()
 }
 
-#[test]
-fn recent_records_and_their_aborted_transactions_arrive_without_an_ordinary_read() {
-    let mut producers = Vec::new();
-    let abort_two = |client: Fixture| {
-        let at = TopicPartition::new("t", 0);
-        // The records of b come first, although a has the lower producer ID and the earlier marker.
-        client.init("a");
-        producers.extend(["b", "a"].map(|id| client.begin(id, &at).id));
-        // Each new producer aborts the open transaction.
-        client.init("a");
-        client.init("b");
-        assert_eq!(client.markers(&at), [false, false]);
-    };
-    let Some(recent) = Recent::start(abort_two) else {
-        return;
-    };
-    let accessed = recent.accessed();
-    for version in [4, 11, 12] {
-        for (first, count) in [(0, 1), (3, 2), (0, RECORDS)] {
-            let request = fetch(4 + first, (count * (VALUE_BYTES + 1_000)) as i32);
-            let received = values(&recent.client.send(version, &request));
-            assert!(received.into_iter().eq((first..first + count).map(value)));
+/// Where the broker took a test's batches from.
+#[derive(PartialEq)]
+enum Source {
+    Recent,
+    OrdinaryRead,
+}
+
+/// Runs `test` on new brokers until it meets recent batches. On a busy machine, a broker may rightly read them instead: they are
+/// older than 30 seconds by then, or their write made the kernel load the file system's metadata.
+fn until_recent(test: impl Fn(Serve) -> Source) {
+    for _ in 0..5 {
+        let broker = restartable(&["--set", "fsync=never"]);
+        if RealDisk::read_only(broker.data()).watch("format").is_none() {
+            let line = "SKIPPED: recent batches need TMPDIR on ext4 or XFS, without noatime";
+            writeln!(io::stderr(), "{line}").unwrap();
+            return;
+        }
+        if test(broker) == Source::Recent {
+            return;
         }
     }
-    // The first limit takes only the small batches, which the broker copies.
-    for max_bytes in [10_000, 1 << 20] {
-        let request = fetch(0, max_bytes).with_isolation_level(1);
-        let response = recent.client.send(12, &request);
-        let aborted = &response.responses[0].partitions[0].aborted_transactions;
-        let aborted = aborted.iter().flatten().map(|it| it.producer_id.0);
-        assert_eq!(Vec::from_iter(aborted), producers, "in order of appearance");
-    }
-    assert_eq!(recent.accessed(), accessed);
+    panic!("no broker sent the batches as recent ones");
+}
+
+#[test]
+fn recent_records_and_their_aborted_transactions_arrive_without_an_ordinary_read() {
+    until_recent(|broker| {
+        let mut producers = Vec::new();
+        let recent = Recent::start(broker, |client| {
+            let at = TopicPartition::new("t", 0);
+            // The records of b come first, although a has the lower producer ID and the earlier marker.
+            client.init("a");
+            producers.extend(["b", "a"].map(|id| client.begin(id, &at).id));
+            // Each new producer aborts the open transaction.
+            client.init("a");
+            client.init("b");
+            assert_eq!(client.markers(&at), [false, false]);
+        });
+        let accessed = recent.accessed();
+        for version in [4, 11, 12] {
+            for (first, count) in [(0, 1), (3, 2), (0, RECORDS)] {
+                let request = fetch(4 + first, (count * (VALUE_BYTES + 1_000)) as i32);
+                let received = values(&recent.client.send(version, &request));
+                assert!(received.into_iter().eq((first..first + count).map(value)));
+            }
+        }
+        // The first limit takes only the small batches, which the broker copies.
+        for max_bytes in [10_000, 1 << 20] {
+            let request = fetch(0, max_bytes).with_isolation_level(1);
+            let response = recent.client.send(12, &request);
+            let aborted = &response.responses[0].partitions[0].aborted_transactions;
+            let aborted = aborted.iter().flatten().map(|it| it.producer_id.0);
+            assert_eq!(Vec::from_iter(aborted), producers, "in order of appearance");
+        }
+        recent.source_since(accessed)
+    });
 }
 
 #[test]
 fn a_response_is_completed_after_a_harmless_change_to_its_file() {
-    let Some(recent) = Recent::start(|_| {}) else {
-        return;
-    };
-    // The first byte of offset 0 is zero already.
-    let response = recent.fetch_slowly(|file| file.write_all_at(&[0], 0).unwrap());
-    assert!(
-        values(&response.unwrap())
-            .into_iter()
-            .eq((0..RECORDS).map(value))
-    );
+    until_recent(|broker| {
+        let recent = Recent::start(broker, |_| {});
+        let accessed = recent.accessed();
+        // The first byte of offset 0 is zero already.
+        let response = recent.fetch_slowly(|file| file.write_all_at(&[0], 0).unwrap());
+        let received = values(&response.unwrap());
+        assert!(received.into_iter().eq((0..RECORDS).map(value)));
+        recent.source_since(accessed)
+    });
 }
 
 #[test]
 fn a_batch_that_is_corrupted_during_a_response_is_not_served() {
-    let Some(recent) = Recent::start(|_| {}) else {
-        return;
-    };
-    let corrupt_last = |file: &File| {
-        let end = file.metadata().unwrap().len();
-        file.write_all_at(b"x", end - 100).unwrap();
-    };
-    // A broker that is short of CPU time begins only after the corruption, and stops before it.
-    if let Some(response) = recent.fetch_slowly(corrupt_last) {
-        assert!(
-            values(&response)
-                .into_iter()
-                .eq((0..RECORDS - 1).map(value))
-        );
-    }
-    let again = recent.client.send(11, &fetch(RECORDS - 1, i32::MAX));
-    let error = again.responses[0].partitions[0].error_code;
-    assert_eq!(error, ResponseError::CorruptMessage.code());
+    until_recent(|broker| {
+        let recent = Recent::start(broker, |_| {});
+        let response = recent.fetch_slowly(|file| {
+            let end = file.metadata().unwrap().len();
+            file.write_all_at(b"x", end - 100).unwrap();
+        });
+        let again = recent.client.send(11, &fetch(RECORDS - 1, i32::MAX));
+        let error = again.responses[0].partitions[0].error_code;
+        assert_eq!(error, ResponseError::CorruptMessage.code());
+        let Some(response) = response else {
+            return Source::Recent;
+        };
+        // A read before the corruption has copied every batch, and one after it stops before the last.
+        let received = values(&response);
+        let count = received.len();
+        assert!(count >= RECORDS - 1, "{count} records");
+        assert!(received.into_iter().eq((0..count).map(value)));
+        Source::OrdinaryRead
+    });
 }
