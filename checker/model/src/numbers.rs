@@ -1,6 +1,6 @@
 //! Human-readable number formatting.
 
-use std::time::{Duration, UNIX_EPOCH};
+use jiff::Timestamp;
 
 /// A count: `1,234`, `56,789`, `8.5 million`.
 pub fn count(n: u64) -> String {
@@ -33,14 +33,11 @@ pub fn several(n: usize, what: &str) -> String {
 
 /// Formats a timestamp to the second; `None` if it is implausible for a log.
 pub fn utc(ms: i64) -> Option<String> {
-    const YEAR_10000: i64 = 253_402_300_800;
-    let seconds = ms.div_euclid(1000);
-    if !(1..YEAR_10000).contains(&seconds) {
+    let time = Timestamp::from_millisecond(ms).ok()?;
+    if time.as_second() < 1 {
         return None;
     }
-    let time = UNIX_EPOCH + Duration::from_secs(seconds.unsigned_abs());
-    let text = humantime::format_rfc3339_seconds(time).to_string();
-    Some(text.replace('T', " ").replace('Z', " UTC"))
+    Some(time.strftime("%F %T UTC").to_string())
 }
 
 #[cfg(test)]

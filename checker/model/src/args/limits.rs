@@ -3,6 +3,7 @@
 use super::help;
 use bytesize::ByteSize;
 use clap::Args;
+use jiff::{Span, SpanRelativeTo};
 use std::time::Duration;
 
 /// The bounds of a search. A run that meets one is incomplete, never "holds".
@@ -54,10 +55,16 @@ pub(super) fn size(text: &str) -> Result<u64, String> {
 /// A duration of at least one second. A number without a unit counts seconds.
 pub fn time(text: &str) -> Result<Duration, String> {
     let seconds = text.parse().map(Duration::from_secs);
-    match seconds.or_else(|_| humantime::parse_duration(text)) {
+    match seconds.or_else(|_| time_with_units(text)) {
         Ok(time) if time.as_secs() > 0 => Ok(time),
         _ => Err("expected a time of at least a second, as in 90s, 5m or 1h".to_owned()),
     }
+}
+
+fn time_with_units(text: &str) -> Result<Duration, jiff::Error> {
+    let span: Span = text.parse()?;
+    let signed = span.to_duration(SpanRelativeTo::days_are_24_hours())?;
+    signed.try_into()
 }
 
 #[cfg(test)]
@@ -78,6 +85,7 @@ mod tests {
         assert_eq!(time("1h"), Ok(Duration::from_secs(3_600)));
         assert_eq!(time("90"), Ok(Duration::from_secs(90)));
         assert_eq!(time("1h30m"), Ok(Duration::from_secs(5_400)));
+        assert_eq!(time("1w 2days 3min"), Ok(Duration::from_secs(777_780)));
         for invalid in ["soon", "", "0", "0s", "500ms", "-1s", "9999999999999999h"] {
             assert!(time(invalid).is_err(), "{invalid}");
         }
