@@ -5,6 +5,7 @@
 
 use super::{Granularity, Scenario};
 use crate::condition::{Compiled, Condition, Fact, Order, ParseError, Term, Test, events};
+use crate::protocol::fault::Fault;
 use crate::protocol::property_id::Id;
 use crate::spelling::is_same_name;
 use std::fmt;
@@ -205,7 +206,7 @@ impl Scenario {
         self.invariants.iter().find(|it| it.id() == id)
     }
 
-    /// Adds an invariant, and turns off the reductions that could hide its violation.
+    /// Adds an invariant, and turns off the reductions that could change its verdict.
     pub(crate) fn add_invariant(&mut self, invariant: Invariant) {
         let condition = invariant.condition();
         if condition.names_immediate_step()
@@ -213,7 +214,13 @@ impl Scenario {
         {
             self.granularity = Granularity::E0;
         }
-        self.blocking &= !condition.names_retriable_error();
+        // A held InitProducerId that starts a fence returns to the network, as its sender's retry. Nobody would retry a late copy, or
+        // the request of a crashed producer, so it would bump the epoch once too often.
+        let may_lose_sender =
+            self.budgets.has(Fault::ResendRequest) || self.budgets.has(Fault::ProducerCrash);
+        if condition.names_retriable_error() || may_lose_sender {
+            self.blocking = false;
+        }
         self.prune &= !condition.reads_messages();
         self.invariants.push(invariant);
     }

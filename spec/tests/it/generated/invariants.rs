@@ -256,7 +256,11 @@ fn agree_on_random_paths(seed: u64, scenarios: u64) {
     let (checked, violated) = (AtomicUsize::new(0), AtomicUsize::new(0));
     for_all(seed, scenarios, |text| {
         // The naive evaluator sees only responses that travel over the network.
-        let entry = text.with("answers: in steps").expect("a scenario");
+        // The first invariant takes a bit of the history, so the second's bits have an offset.
+        let first = "answers: in steps;invariant: first: ever P Unstarted or P0 Open";
+        let Some(entry) = text.with(first) else {
+            return Ok(());
+        };
         let mut random = Random::new(seed, Fingerprint::of(&text.to_string()).bits() as u64);
         let (rules, _) = *pick(&mut random, &entry.runs);
         let world = System::of(&entry, rules);
@@ -275,10 +279,7 @@ fn agree_on_random_paths(seed: u64, scenarios: u64) {
             };
             let formula = Formula::generate(&mut facts, depth);
             let denied = formula.text(&mut random);
-            // The first takes a bit of the history, so the second's bits have an offset.
-            let lines = format!(
-                "answers: in steps;invariant: first: ever P Unstarted or P0 Open;invariant: own: not ({denied})"
-            );
+            let lines = format!("{first};invariant: own: not ({denied})");
             let Some(own) = text
                 .with(&lines)
                 .filter(|_| !denied.contains(['<', '=', '>']))
@@ -320,6 +321,7 @@ fn every_search_gives_the_naive_verdict_both_ways() {
         "P: send p0, send p1;faults: producer-crash 1",
         "P: send p0;Q: send p0, after crash of P;faults: producer-crash 1;rules: tv1",
         "P: send p0;faults: timer 1",
+        "P: send p0;faults: resent-request 1;rules: tv1",
     ];
     let compared = scenarios
         .map(|text| compare(text, 5_000, 1).expect(text))
