@@ -114,10 +114,11 @@ pub fn waiver(scenario: &Scenario, property: Id) -> Option<&'static str> {
         );
     }
     let pipelines = |it: &Workload| it.transactional_id.is_none() && it.max_in_flight > 1;
-    let may_lose_batch = scenario.pace.replica_behind && has(Fault::FailOver);
+    let may_lose_batch =
+        scenario.pace.replica_behind && has(Fault::FailOver) || has(Fault::RejectedRequest);
     if matches!(property, S6 | S7) && may_lose_batch && scenario.workloads.iter().any(pipelines) {
         return Some(
-            "a new leader without state for an idempotent producer accepts its second batch before its first (KAFKA-14359)",
+            "a leader without state for an idempotent producer accepts its second batch before its first (KAFKA-14359)",
         );
     }
     let recovers = [Fault::Restart, Fault::FailOver, Fault::Promotion]
