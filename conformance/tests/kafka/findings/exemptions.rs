@@ -182,8 +182,15 @@ fn expiry(mut p: Client<'_>) {
 
     p.kafka.skip(Duration::from_secs(41));
     p.wait_for_state("TRANSACTIONAL_ID_NOT_FOUND");
-    assert_eq!([p.produce(0), p.commit_offset(1)], [MAPPING; 2]);
-    assert_coordinator_errors(&mut p, MAPPING, [MAPPING; 2]);
+    if p.kafka.is_kafka() {
+        assert_eq!([p.produce(0), p.commit_offset(1)], [MAPPING; 2]);
+        assert_coordinator_errors(&mut p, MAPPING, [MAPPING; 2]);
+    } else {
+        // Fencepost retains the ID, so that its idle producer can continue.
+        p.begin();
+        ok(p.produce(0));
+        p.complete(Commit);
+    }
 
     wait_until("the producer state to expire", || {
         p.kafka

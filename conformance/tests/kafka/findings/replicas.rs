@@ -23,6 +23,8 @@ pub(super) const PROPERTIES: &[(&str, &str)] = &[
     ("log.cleaner.delete.retention.ms", "100"),
     ("log.cleaner.min.cleanable.ratio", "0"),
     ("log.cleaner.dedupe.buffer.size", "4194304"),
+    // Only Fencepost has this setting. It retains expired transactional IDs in a quarter of these bytes.
+    ("max.client.state.bytes", "131072"),
 ];
 
 pub(super) const EXPERIMENTS: &[Experiment] = experiments! {
@@ -105,13 +107,18 @@ fn compacted_tombstone(mut p: Client<'_>, fault: bool) -> String {
     p.open_transaction();
     let replication = fault.then(|| stop_replication(kafka));
     p.successor();
-    p.wait_for_state("TRANSACTIONAL_ID_NOT_FOUND");
-    let mut filler = Client {
+    let unrelated = |id: String| Client {
         name: 'R',
-        id: "filler".to_owned(),
+        id,
         producer: Producer::NONE,
         ..p.clone()
     };
+    // Fencepost writes a tombstone only when it needs the memory. This ID expires next, and takes all of it.
+    if kafka.is_cluster() {
+        ok(unrelated("x".repeat(16 << 10)).init());
+    }
+    p.wait_for_state("TRANSACTIONAL_ID_NOT_FOUND");
+    let mut filler = unrelated("filler".to_owned());
     wait_until("the compaction of the tombstone", || {
         ok(filler.init());
         // Fencepost serves this topic from memory. The filler shows that a checkpoint has written the earlier records.
