@@ -218,8 +218,9 @@ pub(crate) fn a_run_with_long_outages_is_accepted(rng: &mut Rng) -> Result<bool,
     }
     let text = lines(&events);
     let report = validate(&text, is_tv2, rng.u8(..8) == 0);
-    // About one recording in 200 loses so many responses that `validate` stops at its limit, and says so.
-    let is_at_limit = report.code == 2 && report.mentions("have an unknown outcome");
+    // About one recording in 200 loses so many responses that `validate` stops at one of its limits, and says so.
+    let limits = ["have an unknown outcome", "the search exceeded"];
+    let is_at_limit = report.code == 2 && limits.iter().any(|it| report.mentions(it));
     report.require(
         report.code == 0 || is_at_limit || !report.has("/judged"),
         "no alarm",
