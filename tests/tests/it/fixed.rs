@@ -32,6 +32,13 @@ fn the_default_profile_violates_only_what_is_waived() {
 }
 
 #[test]
+fn a_waived_violation_that_a_fix_removes_is_not_expected() {
+    let scenario = "alone.stranger.late-callback";
+    let output = fencepost(&["check", scenario, "--rules", "tv2-fixed"]);
+    assert_eq!(code(&output), 0, "{}", stderr(&output));
+}
+
+#[test]
 fn a_reverted_fix_fails_with_a_trace_that_replays() {
     let traces = tempfile::tempdir().expect("a directory");
     let directory = traces.path().to_str().expect("a UTF-8 path");

@@ -356,6 +356,11 @@ pub(super) fn on_trunk(scenario: &str) -> Option<&'static [Id]> {
     }
 }
 
+/// Whether `tv2-fixed` removes a violation of TV2 although it is waived, because it also needs a defect that is repaired.
+pub(super) fn is_repaired_despite_waiver(scenario: &str, property: Id) -> bool {
+    scenario == "alone.stranger.late-callback" && property == L4
+}
+
 /// The cause of the known violations of the built-in scenario that `entry` extends, or of which it is a copy.
 pub fn cause(entry: &Entry, rules: RuleSet) -> Option<Cause> {
     let is_copy =

@@ -1,7 +1,7 @@
 //! Scenarios that a user writes, or derives from another with `like:`, `--rule` or `--rules`.
 
 use super::fixes::{self, waiver};
-use super::known_violations::{on_fencepost, on_trunk};
+use super::known_violations::{is_repaired_despite_waiver, on_fencepost, on_trunk};
 use super::lookup::built_in;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{Entry, Purpose, RuleSet, SEPARATOR, TRUNK, TV2_FIXED, Variant};
@@ -54,7 +54,9 @@ fn fix(draft: &mut Entry) {
     let tv2 = draft.runs.iter().filter(|(set, _)| *set == RuleSet::Tv2);
     let known = tv2.flat_map(|(_, ids)| ids).copied();
     let scenario = draft.scenario(RuleSet::Tv2);
-    let waived = known.filter(|id| waiver(&scenario, *id).is_some());
+    let name = draft.origin().unwrap_or(&draft.name);
+    let waived = known
+        .filter(|id| waiver(&scenario, *id).is_some() && !is_repaired_despite_waiver(name, *id));
     let runs = vec![(RuleSet::Tv2, waived.collect())];
     draft.select(Variant::Fixed, fixes::settings(Variant::Fixed), runs);
 }
