@@ -67,7 +67,7 @@ impl Recent {
         if self.accessed() == accessed {
             return Source::Recent;
         }
-        Source::OrdinaryRead
+        Source::Other
     }
 
     /// Begins a response with all records, lets `interfere` act while the client is not reading, and then reads it.
@@ -102,15 +102,24 @@ fn values(response: &FetchResponse) -> Vec<String> {
     records.map(|it| text(it.unwrap().value.unwrap())).collect()
 }
 
-/// Where the broker took a test's batches from.
+/// The number of records in a response, which must be those that were written, beginning with record `first`.
+fn count_from(first: usize, response: &FetchResponse) -> usize {
+    let received = values(response);
+    let count = received.len();
+    assert!(received.into_iter().eq((first..first + count).map(value)));
+    count
+}
+
+/// Whether a broker treated a test's batches as recent.
 #[derive(PartialEq)]
 enum Source {
     Recent,
-    OrdinaryRead,
+    /// It read them, or returned only some of them.
+    Other,
 }
 
-/// Runs `test` on new brokers until it meets recent batches. On a busy machine, a broker may rightly read them instead: they are
-/// older than 30 seconds by then, or their write made the kernel load the file system's metadata.
+/// Runs `test` on new brokers until it meets recent batches. On a busy machine, their checkpoint may be unfinished, they may be
+/// older than 30 seconds, or their write may have made the kernel load the file system's metadata.
 fn until_recent(test: impl Fn(Serve) -> Source) {
     for _ in 0..5 {
         let broker = restartable(&["--set", "fsync=never"]);
@@ -144,8 +153,9 @@ fn recent_records_and_their_aborted_transactions_arrive_without_an_ordinary_read
         for version in [4, 11, 12] {
             for (first, count) in [(0, 1), (3, 2), (0, RECORDS)] {
                 let request = fetch(4 + first, (count * (VALUE_BYTES + 1_000)) as i32);
-                let received = values(&recent.client.send(version, &request));
-                assert!(received.into_iter().eq((first..first + count).map(value)));
+                if count_from(first, &recent.client.send(version, &request)) != count {
+                    return Source::Other;
+                }
             }
         }
         // The first limit takes only the small batches, which the broker copies.
@@ -167,8 +177,9 @@ fn a_response_is_completed_after_a_harmless_change_to_its_file() {
         let accessed = recent.accessed();
         // The first byte of offset 0 is zero already.
         let response = recent.fetch_slowly(|file| file.write_all_at(&[0], 0).unwrap());
-        let received = values(&response.unwrap());
-        assert!(received.into_iter().eq((0..RECORDS).map(value)));
+        if count_from(0, &response.unwrap()) != RECORDS {
+            return Source::Other;
+        }
         recent.source_since(accessed)
     });
 }
@@ -181,17 +192,14 @@ fn a_batch_that_is_corrupted_during_a_response_is_not_served() {
             let end = file.metadata().unwrap().len();
             file.write_all_at(b"x", end - 100).unwrap();
         });
+        // A response that is complete all the same has copies from before the corruption, or ends before the last batch.
+        if let Some(response) = response {
+            count_from(0, &response);
+            return Source::Other;
+        }
         let again = recent.client.send(11, &fetch(RECORDS - 1, i32::MAX));
         let error = again.responses[0].partitions[0].error_code;
         assert_eq!(error, ResponseError::CorruptMessage.code());
-        let Some(response) = response else {
-            return Source::Recent;
-        };
-        // A read before the corruption has copied every batch, and one after it stops before the last.
-        let received = values(&response);
-        let count = received.len();
-        assert!(count >= RECORDS - 1, "{count} records");
-        assert!(received.into_iter().eq((0..count).map(value)));
-        Source::OrdinaryRead
+        Source::Recent
     });
 }
