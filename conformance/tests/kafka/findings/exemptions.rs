@@ -62,9 +62,18 @@ fn writes_after_timeout(p: &mut Client<'_>) -> [String; 3] {
     [p.produce(1), elsewhere.produce(0), p.commit_offset(1)]
 }
 
+/// The error of a TV2 commit after a timeout. Fencepost's lets the producer abort and continue (KAFKA-20785).
+fn late_commit_error(p: &Client<'_>) -> &'static str {
+    if p.kafka.is_kafka() {
+        return STATE;
+    }
+    "TRANSACTION_ABORTABLE"
+}
+
 fn timeout(mut p: Client<'_>) {
     assert_eq!(writes_after_timeout(&mut p), [EPOCH; 3]);
-    assert_coordinator_errors(&mut p, FENCED, [STATE, "NONE"]);
+    let tv2_errors = [late_commit_error(&p), "NONE"];
+    assert_coordinator_errors(&mut p, FENCED, tv2_errors);
 }
 
 fn rotation(mut p: Client<'_>) {
@@ -81,7 +90,8 @@ fn rotation(mut p: Client<'_>) {
     } else {
         (EPOCH, FENCED)
     };
-    assert_coordinator_errors(&mut p, tv1_error, [STATE, "NONE"]);
+    let tv2_errors = [late_commit_error(&p), "NONE"];
+    assert_coordinator_errors(&mut p, tv1_error, tv2_errors);
     // Kafka takes an EndTxn v5 after a TV1 fence for a retry, as in `zombie_abort`.
     let v5_errors = if p.kafka.is_kafka() {
         [STATE, "NONE"]

@@ -1,5 +1,5 @@
 //! Runs the experiments on Fencepost. Each outcome ends the
-//! experiment's line on the page. Raft, shards and retained IDs require these changes to the experiments:
+//! experiment's line on the page. Its design requires these changes to the experiments:
 //!
 //! | Experiments | On Fencepost |
 //! |---|---|
@@ -8,6 +8,7 @@
 //! | `compacted_marker`, `compacted_tombstone` | One voter lags during the compaction, and then receives the leadership. It catches up from the uncompacted journal; one that is further behind would get a snapshot (`fencepost check cluster-snapshot`) |
 //! | `unclean_election` | One voter lags, and the leader stops. The voter that has the marker wins the election |
 //! | `duplicate_marker` | The experiment does not wait for the second marker, because a shard discards a message that others have overtaken |
+//! | `s7_timeout`, `s7_rotation` | A TV2 commit after the timeout gets TRANSACTION_ABORTABLE |
 //! | `s7_expiry` | The producer of the expired ID continues |
 //! | `leaderless` | The transaction completes only when the partition has a leader again |
 
