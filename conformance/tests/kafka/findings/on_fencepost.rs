@@ -1,5 +1,5 @@
 //! Runs the experiments on Fencepost. Each outcome ends the
-//! experiment's line on the page. Its design requires these changes to the experiments:
+//! experiment's line on the page. Fencepost's design requires these changes to the experiments:
 //!
 //! | Experiments | On Fencepost |
 //! |---|---|
