@@ -115,17 +115,15 @@ fn a_late_txn_offset_commit_clears_the_next_guard_unless_tv2_is_fixed() {
 
 /// KAFKA-14359.
 #[test]
-fn an_overtaken_first_batch_is_a_waived_violation() {
+fn a_first_batch_is_overtaken_unless_tv2_is_fixed() {
     for faults in [
         "replication: in steps;faults: partition-fail-over 1",
         "faults: rejected-request 1",
     ] {
         let scenario = format!("P: no id, send p0, send p0, 2 in flight;{faults}");
         assert_eq!(violated(&scenario, Tv2), ["S6", "S7"]);
-        let scenario = world(&scenario, Tv2).scenario;
-        for id in [Id::S6, Id::S7] {
-            assert!(waiver(&scenario, id).is_some(), "{faults}");
-        }
+        let fixed = format!("{scenario};rules: tv2-fixed");
+        assert_eq!(violated(&fixed, Tv2), [""; 0], "{faults}");
     }
 }
 

@@ -10,7 +10,7 @@ use fencepost_spec_models::scenarios::Edit;
 use fencepost_spec_models::scenarios::named;
 
 /// The line that reverts each fix, a scenario, and the violations that return there.
-const REVERTED: [(&str, &str, &[&str]); 9] = [
+const REVERTED: [(&str, &str, &[&str]); 10] = [
     (
         "rule: markers.drop_leaderless=on",
         "leaderless",
@@ -43,6 +43,11 @@ const REVERTED: [(&str, &str, &[&str]); 9] = [
         "rule: repair.batches_stay_in_window=off",
         "idempotent-window;P: 2 in flight, send p0, send p0, send p0, send p0, send p0, send p0;faults: broker-restart 0",
         &["S7"],
+    ),
+    (
+        "rule: repair.first_batch_goes_first=off",
+        "idempotent-window;P: no id, send p0, send p0, 2 in flight;faults: broker-restart 0, rejected-request 1",
+        &["S6", "S7"],
     ),
 ];
 

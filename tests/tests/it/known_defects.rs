@@ -274,6 +274,15 @@ fn our_column_holds_in_every_row_and_needs_our_repairs() {
 }
 
 #[test]
+fn an_idempotent_producers_overtaken_batch_is_named_under_both_versions() {
+    let scenario = "P: no id, send p0, send p0, 2 in flight;faults: rejected-request 1";
+    for rules in ["tv1", "tv2"] {
+        let text = run(&["check", scenario, "--rules", rules], 1);
+        assert!(text.contains("known defect Overtaken batch"), "{text}");
+    }
+}
+
+#[test]
 fn a_profile_opens_with_a_table_that_claims_only_what_its_runs_show() {
     let _cores = cpu::reserve(1);
     let upgrade = run(&["check", "--rules", "upgrade"], 0);

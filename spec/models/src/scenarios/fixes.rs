@@ -49,6 +49,8 @@ const FIXES: &[&str] = &[
     "repair.last_bump_can_be_retried=on",
     // A delayed InitProducerId must not abort a prepared transaction. It arrives on an older connection than the last one did.
     "repair.two_phase_init_fence=on",
+    // KAFKA-14359: a leader without state for an idempotent producer must not accept its second batch before its first.
+    "repair.first_batch_goes_first=on",
     // The rest matter only with a fault inside a broker.
     "later.load_waits_for_high_watermark=on",
     "repair.timeout_rechecks_transaction=on",
@@ -114,13 +116,6 @@ pub fn waiver(scenario: &Scenario, property: Id) -> Option<&'static str> {
         );
     }
     let pipelines = |it: &Workload| it.transactional_id.is_none() && it.max_in_flight > 1;
-    let may_lose_batch =
-        scenario.pace.replica_behind && has(Fault::FailOver) || has(Fault::RejectedRequest);
-    if matches!(property, S6 | S7) && may_lose_batch && scenario.workloads.iter().any(pipelines) {
-        return Some(
-            "a leader without state for an idempotent producer accepts its second batch before its first (KAFKA-14359)",
-        );
-    }
     let recovers = [Fault::Restart, Fault::FailOver, Fault::Promotion]
         .into_iter()
         .any(has);
