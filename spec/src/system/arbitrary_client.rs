@@ -4,7 +4,6 @@ use super::{System, World};
 use crate::actors::coordinator::{Role, TransactionMetadata};
 use crate::protocol::action::Action;
 use crate::protocol::message::*;
-use crate::protocol::short_list::ShortList;
 use crate::protocol::types::*;
 
 /// Not a producer of any scenario.
@@ -39,16 +38,12 @@ impl System {
                     messages.extend(self.transaction_requests(id, identity));
                 }
             }
-            messages.sort_short();
-            messages.dedup();
-            actions.extend(
-                messages
-                    .into_iter()
-                    .map(|message| Action::ArbitraryRequest {
-                        message,
-                        broker: Some(coordinator.broker),
-                    }),
-            );
+            actions.extend(sorted_and_distinct(messages).into_iter().map(|message| {
+                Action::ArbitraryRequest {
+                    message,
+                    broker: Some(coordinator.broker),
+                }
+            }));
         }
         for partition in state.partitions() {
             for (id, logged) in (0..).map(TransactionalId).zip(&state.log().committed) {
@@ -176,6 +171,17 @@ impl System {
         }
         messages
     }
+}
+
+/// There are hundreds of requests, which is too many for [`ShortList`](crate::types::ShortList).
+fn sorted_and_distinct(messages: Vec<Message>) -> Vec<Message> {
+    let mut sorted = Vec::with_capacity(messages.len());
+    for message in messages {
+        if let Err(at) = sorted.binary_search(&message) {
+            sorted.insert(at, message);
+        }
+    }
+    sorted
 }
 
 /// A producer ID that was never issued.
