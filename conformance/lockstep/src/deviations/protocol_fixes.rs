@@ -3,6 +3,7 @@
 use crate::Deviation;
 use fencepost::protocol_fixes::ProtocolFixes;
 use fencepost_spec::rules::{ProtocolRules, Setting};
+use std::sync::LazyLock;
 
 type Switch = fn(&mut ProtocolFixes) -> &mut bool;
 
@@ -48,8 +49,11 @@ const SWITCHES: &[(&str, Switch)] = &[
 /// Gives the model the fixes that the broker has.
 #[doc(hidden)]
 pub fn enable_default_fixes(rules: &mut ProtocolRules) {
-    for fix in Deviation::default_fixes() {
-        rules.set(&fix.setting());
+    // `validate` calls this in its search.
+    static FIXES: LazyLock<Vec<Setting>> =
+        LazyLock::new(|| Vec::from_iter(Deviation::default_fixes().map(|fix| fix.setting())));
+    for fix in FIXES.iter() {
+        rules.set(fix);
     }
 }
 
