@@ -179,6 +179,7 @@ fn column<'a>(rows: &'a Value, field: &str) -> Vec<&'a Value> {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn application_workloads_commit_and_the_offered_rate_is_kept() {
     let Some(report) = brief("--load bulk,transform,visible,floor --rate 5 --samples 1") else {
         return;
@@ -230,6 +231,7 @@ fn the_light_client_commits_over_tls_and_under_acls() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_baseline_is_measured_in_turn_with_light_record_clients_and_neighbours() {
     let baseline = program().to_str().expect("a UTF-8 path");
     let flags = "--load commits,records,neighbours --client light --producers 1 --partitions 1 --fsync never --seconds 1 \

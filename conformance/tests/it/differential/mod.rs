@@ -53,6 +53,7 @@ fn responses_match_apache_kafka() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn authorization_matches_apache_kafka() {
     compare(SECURED, "DIFFERENTIAL_SECURED_KAFKA", true);
 }

@@ -55,11 +55,15 @@ fn compare_runs(entry: Option<&Entry>, states: u64) -> Result<(), String> {
     sets.try_for_each(|(set, _)| compare(&System::of(entry, *set), states))
 }
 
+fn compare_built_in(states: u64) {
+    for entry in CATALOGUE.iter() {
+        assert_eq!(compare_runs(Some(entry), states), Ok(()), "{}", entry.name);
+    }
+}
+
 #[test]
 fn on_the_built_in_scenarios() {
-    for entry in CATALOGUE.iter() {
-        assert_eq!(compare_runs(Some(entry), 10_000), Ok(()), "{}", entry.name);
-    }
+    compare_built_in(3_000);
 }
 
 #[test]
@@ -82,6 +86,7 @@ fn on_generated_scenarios() {
 #[test]
 #[ignore = "takes minutes"]
 fn on_many_scenarios() {
+    compare_built_in(10_000);
     let (seed, cases) = nightly(2_000);
     for_all(seed, cases, |text| {
         compare_runs(text.entry().as_ref(), 10_000)

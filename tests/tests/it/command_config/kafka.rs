@@ -64,6 +64,7 @@ struct Listeners {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn the_tools_work_against_a_secured_kafka() {
     let _cores = cpu::reserve(1);
     let server = expand(SERVER);
