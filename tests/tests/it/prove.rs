@@ -113,6 +113,7 @@ fn the_systems_solver_agrees() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn mutants_break_the_induction_at_the_action_that_they_change() {
     let _cores = cpu::reserve(1);
     let Some(z3) = pinned_z3() else { return };
