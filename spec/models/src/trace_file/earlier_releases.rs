@@ -47,6 +47,10 @@ impl TraceFile {
                 self.scenario.is_on_fencepost(),
                 "repair.connection_fence=off",
             ),
+            (
+                pipelines && self.scenario.is_fixed(),
+                "repair.first_batch_goes_first=off",
+            ),
         ];
         let own = self.scenario.settings();
         let is_set = |rule: &str| own.iter().any(|it| rule.starts_with(it.rule.key));
@@ -181,5 +185,11 @@ mod tests {
             settings(&scenario, &format!("P give_up at=0\n{}", produce(1, 0, 2))),
             ["client.drain_before_bump=off", "client.error_latch=off"]
         );
+    }
+
+    #[test]
+    fn a_batch_may_overtake_the_first_in_an_earlier_trace_of_tv2_fixed() {
+        let text = include_str!("overtaken_batch.trace");
+        assert!(TraceFile::read(text).expect("a trace").is_as_expected());
     }
 }
