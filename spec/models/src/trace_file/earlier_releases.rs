@@ -2,6 +2,7 @@
 
 use super::{Expect, TraceFile};
 use fencepost_spec::rules::Setting;
+use fencepost_spec::system::Fault;
 
 impl TraceFile {
     /// This trace with the rules that its release implied, if only they make it replay as it expects.
@@ -11,7 +12,7 @@ impl TraceFile {
         }
         let of_producer = self.implied_rules();
         let with_broker = [of_producer.clone(), self.without_former_options()].concat();
-        let mut candidates = vec![of_producer, with_broker];
+        let mut candidates = vec![Vec::new(), of_producer, with_broker];
         for rule in self.former_behaviour() {
             let extended = candidates.iter().map(|rules| [rules, &[rule][..]].concat());
             candidates.extend(Vec::from_iter(extended));
@@ -31,25 +32,47 @@ impl TraceFile {
     fn former_behaviour(&self) -> Vec<&'static str> {
         let scenario = self.system().scenario;
         let pipelines = scenario.workloads.iter().any(|it| it.max_in_flight > 1);
+        let two_phase = scenario.workloads.iter().any(|it| it.two_phase);
+        let has = |fault| scenario.budgets.has(fault);
+        let has_operator = has(Fault::OperatorMarker) || has(Fault::ArbitraryClient);
+        let (is_ours, is_fixed) = (self.scenario.is_on_fencepost(), self.scenario.is_fixed());
         let rules = [
             (pipelines, "allow.reordered_responses=on"),
-            (
-                scenario.workloads.iter().any(|it| it.two_phase),
-                "assume.one_database_decision=on",
-            ),
+            (two_phase, "assume.one_database_decision=on"),
             (scenario.has_takeover(), "allow.commit_after_recovery=on"),
             (
                 scenario.offsets && scenario.ids > 1,
                 "group.offsets_in_log_order=off",
             ),
             // The fence did not stop InitProducerId.
+            (is_ours, "repair.connection_fence=off"),
+            // `tv2-fixed` and `fencepost` have gained these repairs.
+            (is_fixed, "repair.last_bump_can_be_retried=off"),
+            (is_fixed && two_phase, "repair.two_phase_init_fence=off"),
+            (is_fixed && pipelines, "repair.batches_stay_in_window=off"),
             (
-                self.scenario.is_on_fencepost(),
-                "repair.connection_fence=off",
+                (is_fixed || is_ours) && pipelines,
+                "repair.first_batch_goes_first=off",
             ),
             (
-                pipelines && self.scenario.is_fixed(),
-                "repair.first_batch_goes_first=off",
+                is_ours && scenario.pace.apply_lag,
+                "repair.append_applies_record=off",
+            ),
+            (
+                is_ours && scenario.offsets,
+                "repair.append_applies_marker=off",
+            ),
+            (
+                is_ours && has(Fault::Compaction),
+                "repair.cleaner_keeps_last_entry=off",
+            ),
+            (
+                is_ours && has_operator,
+                "repair.operator_marker_asks_coordinator=off",
+            ),
+            (
+                is_ours && has_operator,
+                "repair.operator_marker_keeps_epochs=off",
             ),
         ];
         let own = self.scenario.settings();
@@ -187,9 +210,35 @@ mod tests {
         );
     }
 
+    /// Earlier binaries saved these.
     #[test]
-    fn a_batch_may_overtake_the_first_in_an_earlier_trace_of_tv2_fixed() {
-        let text = include_str!("overtaken_batch.trace");
-        assert!(TraceFile::read(text).expect("a trace").is_as_expected());
+    fn a_saved_trace_replays_with_the_rules_that_have_changed_since() {
+        for (text, rules) in [
+            (
+                include_str!("earlier/arbitrary_marker.trace"),
+                "repair.operator_marker_keeps_epochs=off",
+            ),
+            (
+                include_str!("earlier/operator_abort.trace"),
+                "repair.operator_marker_asks_coordinator=off",
+            ),
+            (
+                include_str!("earlier/overtaken_batch.trace"),
+                "repair.first_batch_goes_first=off",
+            ),
+            (
+                include_str!("earlier/reordered_responses.trace"),
+                "allow.reordered_responses=on",
+            ),
+            (
+                include_str!("earlier/retry_outside_window.trace"),
+                "allow.reordered_responses=on repair.batches_stay_in_window=off",
+            ),
+        ] {
+            let trace = TraceFile::read(text).expect(rules);
+            assert!(trace.is_as_expected(), "{rules}");
+            let settings = trace.scenario.settings().iter().map(Setting::to_string);
+            assert_eq!(Vec::from_iter(settings).join(" "), rules);
+        }
     }
 }
