@@ -3,6 +3,7 @@
 use super::args::Explore;
 use super::ask::{self, Form};
 use super::counterexample::{self, counterexample};
+use super::found::Found;
 use super::guard::guard;
 use super::models::Models;
 use super::pages::{self, Problem, Purpose};
@@ -22,10 +23,9 @@ use percent_encoding::percent_decode_str;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use signal_hook::consts::SIGINT;
-use std::collections::hash_map::{Entry, HashMap};
 use std::net::{TcpListener, ToSocketAddrs};
 use std::panic::{self, AssertUnwindSafe};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
@@ -36,8 +36,7 @@ struct Front {
     saved: Saved,
     /// The trace that the command line named. The page of its model describes it.
     trace: Option<Trace>,
-    /// The redirect target of each counterexample that was found. Its lock admits one search at a time.
-    found: Mutex<HashMap<String, String>>,
+    found: Found,
     /// Admits one search of "Ask the model" at a time, because each uses every core.
     asking: Arc<Mutex<()>>,
 }
@@ -77,7 +76,7 @@ pub(crate) fn serve(
         actor_models: Models::new(args.models.into(), Duration::MAX),
         saved: Saved::new(args.traces.clone().unwrap_or_else(|| ".".into())),
         trace,
-        found: Mutex::default(),
+        found: Found::default(),
         asking: Arc::default(),
     };
     thread::scope(|scope| {
@@ -275,7 +274,8 @@ fn is_steps(subpath: &str) -> bool {
 
 /// The address of the shortest counterexample of a property.
 fn at(front: &Front, model: &Target, property: Id) -> Result<String, Failure> {
-    search_once(front, address::counterexample(model, property), || {
+    let key = address::counterexample(model, property);
+    front.found.get_or_search(key, || {
         let trace = counterexample(model, property)?;
         location(&trace, &counterexample::query(model, &trace), None)
     })
@@ -287,20 +287,7 @@ fn defect(front: &Front, number: &str) -> Result<String, Problem> {
     let defect = defect.ok_or_else(|| Problem::nothing("There is no such defect."))?;
     let query = counterexample::defect_query(defect);
     let search = || location(&Example::Defect(defect).trace()?, &query, None);
-    Ok(search_once(front, query.clone(), search)?)
-}
-
-/// The address that `search` finds, which is remembered under `key`.
-fn search_once(
-    front: &Front,
-    key: String,
-    search: impl FnOnce() -> Result<String, Failure>,
-) -> Result<String, Failure> {
-    let mut found = front.found.lock().unwrap_or_else(PoisonError::into_inner);
-    match found.entry(key) {
-        Entry::Occupied(known) => Ok(known.get().clone()),
-        Entry::Vacant(unknown) => Ok(unknown.insert(search()?).clone()),
-    }
+    Ok(front.found.get_or_search(query.clone(), search)?)
 }
 
 /// The address of a stop of the tour, by its number.

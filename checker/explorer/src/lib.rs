@@ -11,6 +11,7 @@ mod backend;
 mod child;
 mod counterexample;
 mod explore;
+mod found;
 mod front;
 mod guard;
 mod model_server;
