@@ -308,6 +308,7 @@ fn dump_log_segments_agrees() {
 
 /// A tombstone and an abort marker, in batches with a delete horizon.
 #[test]
+#[ignore = "long"]
 fn dump_log_segments_reads_what_compaction_has_left() {
     let Some(classpath) = classpath().filter(|_| has_java()) else {
         skip();
@@ -378,6 +379,7 @@ fn follow(log: &[RecordBatch]) -> (ProducerStates, Vec<String>) {
 }
 
 #[test]
+#[ignore = "long"]
 fn dump_log_segments_decodes_the_state_topics() {
     let Some(classpath) = classpath().filter(|_| has_java()) else {
         skip();

@@ -78,6 +78,7 @@ fn default_runs(small: bool) -> impl Iterator<Item = (String, ActorSystem, Vec<I
 }
 
 #[test]
+#[ignore = "long"]
 fn small_default_runs_have_the_same_verdicts() {
     let (mut runs, mut with_violations, mut eager) = (0, 0, 0);
     for (name, system, expected) in default_runs(true) {

@@ -29,6 +29,7 @@ fn search(model: &Shards, state: &State, visited: &mut HashMap<Fingerprint, bool
 }
 
 #[test]
+#[ignore = "long"]
 fn every_property_holds_and_no_run_has_a_cycle() {
     let mut table = String::new();
     for entry in CATALOGUE {

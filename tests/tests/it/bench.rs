@@ -34,6 +34,7 @@ fn measured(load: &[&str]) -> Option<Value> {
 }
 
 #[test]
+#[ignore = "long"]
 fn record_throughput_and_restart_time_are_measured() {
     let load = [
         "--load",
@@ -198,6 +199,7 @@ fn application_workloads_commit_and_the_offered_rate_is_kept() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_backlog_and_the_floor_of_several_producers_are_measured() {
     let flags =
         "--load floor,backlog --producers 4 --fsync never --seconds 2 --samples 1 --warm-up 1s";

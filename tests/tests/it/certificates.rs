@@ -355,6 +355,7 @@ fn kafkas(handshakes: &[(String, Handshake)]) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "long"]
 fn we_accept_the_certificates_that_kafka_accepts_and_no_others() {
     let _cores = cpu::reserve(1);
     let has_openssl = Command::new("openssl")

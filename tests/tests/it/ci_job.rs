@@ -21,6 +21,7 @@ fn script(page: &str) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_documented_job_passes_and_writes_its_reports() {
     let _cores = cpu::reserve(1);
     let page = fs::read_to_string(root().join("docs/guides/test-conformance-in-ci.md"))

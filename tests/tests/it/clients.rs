@@ -93,6 +93,7 @@ fn our_own_broker_serves_unmodified_clients() {
 
 /// The version decides which theorems apply. TV2 shows in the epoch: the step's two commits each bump it.
 #[test]
+#[ignore = "long"]
 fn the_manual_lists_each_clients_transaction_version() {
     let _cores = cpu::reserve(1);
     let page = std::fs::read_to_string(root().join("docs/reference/compatibility.md")).unwrap();
@@ -123,6 +124,7 @@ fn the_manual_lists_each_clients_transaction_version() {
 
 /// The broker has no other listener, and authorizes only this user.
 #[test]
+#[ignore = "long"]
 fn every_client_commits_over_sasl_ssl() {
     let _cores = cpu::reserve(1);
     let stores = root().join("impl/tls/tests/stores").display().to_string();

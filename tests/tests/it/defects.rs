@@ -144,6 +144,7 @@ fn cause(defect: &Defect) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn every_defect_goes_through_the_model_the_explorer_and_the_implementation() {
     let _cores = cpu::reserve(1);
     // The README's defect also opens on the actors.

@@ -54,6 +54,7 @@ fn the_manual_has_the_entries_that_follow_from_the_list() {
 
 /// The catalogue's claim, which `check` prints, and the developers' page.
 #[test]
+#[ignore = "long"]
 fn our_rules_have_a_defect_of_kafka_only_if_the_catalogue_says_so() {
     let _cores = cpu::reserve(1);
     let page = findings();

@@ -5,6 +5,7 @@ use fencepost_tests::cpu;
 use crate::support::{code, fencepost, json, stderr};
 
 #[test]
+#[ignore = "long"]
 fn the_default_profile_violates_only_what_is_waived() {
     let _cores = cpu::reserve(1);
     let output = fencepost(&["check", "--rules", "tv2-fixed", "--json"]);

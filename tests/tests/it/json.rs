@@ -253,6 +253,7 @@ fn conform_compares_every_state_that_check_reaches_under_the_same_rules() {
 }
 
 #[test]
+#[ignore = "long"]
 fn conform_compares_the_coordinator_for_every_input_in_its_first_shard() {
     let _cores = cpu::reserve(2);
     let output = fencepost(&["conform", "--rules", "tv2", "--shard", "1/100", "--json"]);

@@ -92,6 +92,7 @@ impl Drop for Broker<'_> {
 
 #[test]
 #[rustfmt::skip]
+#[ignore = "long"]
 fn kafkas_tools_manage_users_acls_and_configs_across_a_crash() {
     let _cores = cpu::reserve(1);
     if let Err(missing) = install("kafka-tools") {

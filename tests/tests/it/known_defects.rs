@@ -254,7 +254,8 @@ fn a_named_scenario_says_what_held_and_claims_no_more() {
 }
 
 #[test]
-fn our_column_holds_in_every_row_and_needs_our_repairs() {
+#[ignore = "long"]
+fn our_column_holds_in_every_row() {
     let _cores = cpu::reserve(1);
     let text = run(&["check", "--rules", "fencepost"], 0);
     for row in PROPERTIES {
@@ -264,6 +265,10 @@ fn our_column_holds_in_every_row_and_needs_our_repairs() {
     for limit in ["Sender race", "fsync=never"] {
         assert!(text.contains(limit), "{text}");
     }
+}
+
+#[test]
+fn our_column_needs_our_repairs() {
     // The scenario also has a client's defect, which must not excuse the lost commit.
     let rule = "--rule=repair.first_batch_goes_first=off";
     let text = run(

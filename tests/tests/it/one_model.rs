@@ -83,6 +83,7 @@ fn our_rules_repair_what_our_broker_repairs_by_default() {
 
 /// checker/search/README.md quotes this rate.
 #[test]
+#[ignore = "long"]
 fn default_walks_find_a_violation_in_most_runs_that_have_one() {
     let _cores = cpu::reserve(1);
     let (mut total, mut missed) = (0, Vec::new());

@@ -61,6 +61,7 @@ fn a_default_scenario_lacks_a_variant_only_if_it_is_large() {
 }
 
 #[test]
+#[ignore = "long"]
 fn check_and_conform_select_the_variants_by_default_and_by_one_word() {
     let _cores = cpu::reserve(1);
     for command in ["check", "conform"] {
@@ -147,6 +148,7 @@ fn rows_compared_at_overflow(entry: &Entry, rules: RuleSet, follow: Follow) -> B
 }
 
 #[test]
+#[ignore = "long"]
 fn every_decision_table_row_is_compared_at_the_overflow() {
     let _cores = cpu::reserve(1);
     let mut missing = tables::printed();

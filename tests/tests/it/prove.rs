@@ -59,6 +59,7 @@ fn a_solver_that_times_out_is_reported_as_such() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_theorems_are_proved_and_every_default_scenario_refines_the_protocol() {
     let _cores = cpu::reserve(1);
     let Some(z3) = pinned_z3() else { return };
@@ -160,6 +161,7 @@ fn a_failed_induction_shows_the_step_and_a_reachable_violation() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_rule_that_the_abstract_protocol_does_not_read_breaks_the_refinement() {
     let _cores = cpu::reserve(1);
     let Some(z3) = pinned_z3() else { return };

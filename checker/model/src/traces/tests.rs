@@ -70,6 +70,7 @@ pub(crate) fn random_counterexamples(is_wanted: fn(&Target) -> bool) -> Vec<(Id,
 }
 
 #[test]
+#[ignore = "long"]
 fn every_violation_in_a_random_run_has_a_harm() {
     let (mut unexplained, mut models) = (String::new(), BTreeSet::new());
     for (id, trace) in random_counterexamples(|_| true) {

@@ -245,6 +245,7 @@ fn replace(connection: &mut Connection, topics: &[&str], changes: &[Change<'_>])
 }
 
 #[test]
+#[ignore = "long"]
 fn topic_and_config_requests_get_kafkas_responses() {
     let _permit = Permit::wait();
     let Some(kafka) = started(KafkaServer::start_with_defaults(&SETTINGS)) else {

@@ -57,6 +57,7 @@ fn with_context(events: &[Event], rejection: &Rejection) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_internal_recording_of_every_case_validates() {
     for level in [TransactionVersion::V2, TransactionVersion::V1] {
         for cases in [Level::Full, Level::Admin, Level::TwoPhase, Level::Fault] {

@@ -153,6 +153,7 @@ fn assert_all_restore(disk: &SimDisk, history: &[Topics]) {
 }
 
 #[test]
+#[ignore = "long"]
 fn no_failure_harms_a_generation_of_several_shards() {
     let (mut source, disk, history) = sharded_generations(&[1], 2);
     check_backup(&mut source, &disk, &history);

@@ -104,7 +104,7 @@ fn run_limited(half: usize, cases: usize) -> String {
     let output = Command::new("sh")
         .args(["-c", &limited])
         .arg(env::current_exe().unwrap())
-        .arg("--nocapture")
+        .args(["--ignored", "--nocapture"])
         .env("FENCEPOST_COST_HALF", half.to_string())
         .output()
         .unwrap();
@@ -115,6 +115,7 @@ fn run_limited(half: usize, cases: usize) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_largest_requests_fit_in_bounded_memory() {
     let cases = env::var("FENCEPOST_COST_CASES").map_or(3, |it| it.parse().unwrap());
     let Ok(half) = env::var("FENCEPOST_COST_HALF").map(|it| it.parse().unwrap()) else {

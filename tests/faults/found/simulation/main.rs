@@ -2,7 +2,7 @@
 //! columns, followed by the violation.
 //!
 //! `FAULT=NAME,NAME` selects faults, and prints their whole violations. `SEEDS=N` limits the search, and `FENCEPOST_PERCENT`
-//! shortens it for survivors. `--ignored fresh` measures what the seeds of `.ci/run` find without `seeds.txt`.
+//! shortens it for survivors. `--ignored fresh` measures what the routine seeds find without `seeds.txt`.
 
 use std::env;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -85,7 +85,7 @@ fn shard_faults_are_found_with_followers() {
     });
 }
 
-/// A new bug has no recorded seed. `FIRST_SEED` moves the ranges of `.ci/run`.
+/// A new bug has no recorded seed. `FIRST_SEED` moves the ranges of `.ci/run` and `.ci/nightly long`.
 #[test]
 #[ignore = "a measurement"]
 fn fresh_seeds_find_a_share() {

@@ -63,6 +63,7 @@ fn many_generated_questions_have_one_verdict() {
 
 /// These are too rare for a quick round to draw: two livelocks, a late callback, and records that a crash loses.
 #[test]
+#[ignore = "long"]
 fn rare_questions_have_one_verdict() {
     let _cores = cpu::reserve(1);
     let (explorer, mut random) = (Explorer::start(&[]), Rng::with_seed(1));

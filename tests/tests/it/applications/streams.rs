@@ -11,6 +11,7 @@ use crate::applications::topic::PARTITIONS;
 use crate::applications::workload::{COLD_WORDS, HOT_WORDS, Words};
 
 #[test]
+#[ignore = "long"]
 fn restores_from_a_compacted_zstd_changelog() {
     let _cores = cpu::reserve(1);
     restores_from_a_compacted_changelog("zstd", Compression::Zstd);

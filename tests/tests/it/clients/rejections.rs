@@ -265,6 +265,7 @@ fn no_client_keeps_committing_the_offset_of_a_revoked_partition() {
 }
 
 #[test]
+#[ignore = "long"]
 fn every_client_resumes_after_its_id_has_expired_and_stops_after_it_is_deleted() {
     let _cores = cpu::reserve(1);
     concurrently(&CLIENTS.each_ref(), 3, |client| {

@@ -102,7 +102,8 @@ fn every_client_passes_every_step_when_it_bootstraps_from_a_follower() {
 }
 
 #[test]
-fn the_conformance_suite_passes() {
+#[ignore = "long"]
+fn the_conformance_suite_passes_through_a_follower() {
     let _cores = cpu::reserve(1);
     for version in ["1", "2"] {
         let cluster = Cluster::start(

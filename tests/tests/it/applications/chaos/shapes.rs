@@ -22,6 +22,7 @@ fn assert_score(options: &str) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_sample_of_generated_applications_gets_the_right_verdicts() {
     let _cores = cpu::reserve(1);
     assert_score("--quick --jobs 7");

@@ -116,6 +116,7 @@ fn a_held_request_appears_where_the_broker_received_it() {
 }
 
 #[test]
+#[ignore = "long"]
 fn advice_follows_from_the_requests() {
     let _cores = cpu::reserve(1);
     #[rustfmt::skip]
