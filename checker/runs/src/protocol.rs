@@ -38,7 +38,7 @@ pub fn search_with(model: &System, checks: Checks<Instrumented>, options: &Optio
 
 #[inline(never)]
 pub fn cycles(model: &System, options: &Options) -> LivenessOutcome<State, Action> {
-    crate::cycles::lassos(model, options)
+    crate::cached::lassos(model, options)
 }
 
 #[inline(never)]

@@ -213,11 +213,7 @@ impl<M: SearchModel> Search<'_, M> {
     }
 
     fn bound(&mut self) -> Option<Reason> {
-        let violated = self.hits.violated();
-        let wanted = self.options.stop_when;
-        if (wanted != 0 && violated & wanted == wanted)
-            || (self.options.stop_at_first && violated != 0)
-        {
+        if self.options.stops_at(self.hits.violated()) {
             return Some(Reason::Stopped);
         }
         let progress = Progress {

@@ -31,6 +31,14 @@ pub struct Options {
     pub progress: Option<ProgressFn>,
 }
 
+impl Options {
+    /// Whether a search that has violated these properties, by bit, is asked to stop.
+    pub(crate) fn stops_at(&self, violated: u64) -> bool {
+        let wanted = self.stop_when;
+        (wanted != 0 && violated & wanted == wanted) || (self.stop_at_first && violated != 0)
+    }
+}
+
 impl Default for Options {
     fn default() -> Self {
         Self {

@@ -51,10 +51,7 @@ pub fn run_simulation<M: SearchModel>(
     for walk in 0..simulation.walks {
         let random = Random::new(simulation.seed, walk);
         walker.walk(random, simulation.steps);
-        let violated = walker.hits.violated();
-        let wanted = options.stop_when;
-        if (wanted != 0 && violated & wanted == wanted) || (options.stop_at_first && violated != 0)
-        {
+        if options.stops_at(walker.hits.violated()) {
             incomplete = Reason::Stopped;
             break;
         }

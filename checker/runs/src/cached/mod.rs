@@ -10,6 +10,7 @@
 mod effect;
 mod indexed;
 mod interner;
+mod lassos;
 mod lists;
 mod memo;
 mod messages;
@@ -20,13 +21,15 @@ use crate::instrumented::Instrumented;
 use fencepost_search::{
     Checks, Options, Outcome, Spill, Storage, StorageError, Trace, run_bfs, run_bfs_within,
 };
-use fencepost_spec::system::{NAMES, State};
+use fencepost_spec::system::{Action, NAMES, State};
 use indexed::{Indexed, Tables};
 use interner::Id;
 use stateright::Model;
 use std::cell::{RefCell, RefMut};
 use thread::ThreadCache;
 use thread_local::ThreadLocal;
+
+pub(crate) use lassos::lassos;
 
 /// The nodes that one thread's cache may have: some tens of megabytes.
 const CAPACITY: usize = 1 << 21;
@@ -122,11 +125,7 @@ impl<'a> Cached<'a> {
             u64::from(it.thread().violated(&it.model.world, &state.ids) & it.checked)
         };
         let terminal = |it: &Cached<'_>, state: &Indexed| {
-            let violated = it
-                .model
-                .world
-                .violated_terminally(it.thread().decode(&state.ids));
-            u64::from(violated & it.checked)
+            u64::from(it.thread().violated_terminally(&it.model.world, &state.ids) & it.checked)
         };
         let checks = Checks::new(NAMES.iter().copied(), violated, terminal)
             .expect("a bit mask of properties has 32 bits")
@@ -147,7 +146,11 @@ impl<'a> Cached<'a> {
     }
 
     fn decoded(&self, outcome: Outcome<Indexed, Id>) -> Found {
-        outcome.map_traces(|trace| Trace {
+        outcome.map_traces(|trace| self.decode(trace))
+    }
+
+    fn decode(&self, trace: Trace<Indexed, Id>) -> Trace<State, Action> {
+        Trace {
             actions: Vec::from_iter(trace.actions.iter().map(|it| self.thread().action(*it))),
             states: Vec::from_iter(
                 trace
@@ -155,7 +158,7 @@ impl<'a> Cached<'a> {
                     .iter()
                     .map(|it| self.thread().decode(&it.ids).clone()),
             ),
-        })
+        }
     }
 }
 

@@ -322,7 +322,7 @@ impl ThreadCache {
                     Subject::Logs => 0,
                     Subject::Producers => 1,
                     Subject::Coordinators => 2,
-                    Subject::Message(id) => 4 + id as usize,
+                    Subject::Message(id) => 5 + id as usize,
                 };
                 let compute = move |this: &mut Self| {
                     let subject = match subject {
@@ -341,6 +341,12 @@ impl ThreadCache {
         }
         let compute = |this: &mut Self| system.violated_invariants(&this.state);
         built_in | self.cached(Question::Violated, root(state, 3), state, compute)
+    }
+
+    /// The properties that the state violates if a run stays in it.
+    pub(super) fn violated_terminally(&mut self, system: &System, state: &[Id]) -> u32 {
+        let compute = |this: &mut Self| system.violated_terminally(&this.state);
+        self.cached(Question::Violated, root(state, 4), state, compute)
     }
 }
 

@@ -264,8 +264,7 @@ impl<'a, M: SearchModel, O: Observer<M>> Search<'a, M, O> {
             .workers
             .iter()
             .fold(0, |bits, worker| bits | worker.totals.violated.bits());
-        let wanted = self.options.stop_when;
-        if (wanted != 0 && hit & wanted == wanted) || (self.options.stop_at_first && hit != 0) {
+        if self.options.stops_at(hit) {
             return Some(Reason::Stopped);
         }
         let depth = self.levels.len() as u64;

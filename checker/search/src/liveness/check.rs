@@ -50,8 +50,9 @@ impl<S, A> Lasso<S, A> {
         if !self.violates(model, goal) {
             return Err(LassoError::Holds);
         }
-        for class in &liveness.classes {
-            let contains = |state: &S, action: &A| (class.contains)(model, state, action);
+        for (bit, class) in liveness.classes.iter().enumerate() {
+            let contains =
+                |state: &S, action: &A| liveness.classes_of(model, state, action) >> bit & 1 == 1;
             if !self.is_fair(model, class.strength, contains) {
                 return Err(LassoError::NotFair(class.name.clone()));
             }

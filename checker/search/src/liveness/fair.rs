@@ -2,10 +2,8 @@
 
 use std::collections::VecDeque;
 
-use super::graph::{Graph, States};
+use super::graph::{Graph, Label};
 use super::scc::Components;
-use super::{Goal, Predicate};
-use crate::model::SearchModel;
 
 /// Where a violating run can go.
 pub(super) struct Found {
@@ -47,38 +45,44 @@ pub(super) struct Fairness {
     pub(super) strong: u64,
 }
 
-/// A fair component that violates `goal`, with a shortest path to it, if there is one.
-pub(super) fn search<M: SearchModel>(
-    model: &M,
+/// A [`Goal`](super::Goal) without its predicates.
+#[derive(Clone, Copy)]
+pub(super) enum Operator {
+    Eventually,
+    AlwaysEventually,
+    EventuallyAlways,
+    LeadsTo,
+}
+
+/// A fair component that violates the property with these `labels`, and a shortest path to it, if there is one.
+pub(super) fn search(
     fairness: Fairness,
-    (graph, states): (&Graph, &States<M>),
-    goal: &Goal<M>,
+    graph: &Graph,
+    operator: Operator,
+    labels: &[Label],
 ) -> Option<Found> {
-    let holds = |predicate: &Predicate<M>, state: &u32| predicate(model, &states[*state as usize]);
+    let bad = |state: &u32| labels[*state as usize] != Label::Good;
     let all = || 0..graph.len() as u32;
     let roots = || all().take(graph.roots.len());
-    let from_roots = Reach::from(graph, &mut roots(), &|_| true);
-    match goal {
-        Goal::Eventually(good) => {
-            let bad = |state: &u32| !holds(good, state);
+    let from_roots = || Reach::from(graph, &mut roots(), &|_| true);
+    match operator {
+        Operator::Eventually => {
             let reach = Reach::from(graph, &mut roots().filter(bad), &bad);
             Fair::on(fairness, graph, reach.visited.clone(), None).nearest(&reach)
         }
-        Goal::AlwaysEventually(good) => {
-            let bad = all().filter(|state| !holds(good, state)).collect();
-            Fair::on(fairness, graph, bad, None).nearest(&from_roots)
+        Operator::AlwaysEventually => {
+            Fair::on(fairness, graph, all().filter(bad).collect(), None).nearest(&from_roots())
         }
-        Goal::EventuallyAlways(good) => {
-            let bad = all().map(|state| !holds(good, &state)).collect();
-            Fair::on(fairness, graph, all().collect(), Some(bad)).nearest(&from_roots)
+        Operator::EventuallyAlways => {
+            let bad = all().map(|state| bad(&state)).collect();
+            Fair::on(fairness, graph, all().collect(), Some(bad)).nearest(&from_roots())
         }
-        Goal::LeadsTo(trigger, good) => {
-            let bad = |state: &u32| !holds(good, state);
-            let mut triggered = all().filter(|state| bad(state) && holds(trigger, state));
+        Operator::LeadsTo => {
+            let mut triggered = all().filter(|state| labels[*state as usize] == Label::Triggered);
             let reach = Reach::from(graph, &mut triggered, &bad);
             let mut found =
                 Fair::on(fairness, graph, reach.visited.clone(), None).nearest(&reach)?;
-            let mut path = from_roots.path_to(found.path.first);
+            let mut path = from_roots().path_to(found.path.first);
             path.steps.append(&mut found.path.steps);
             found.path = path;
             Some(found)

@@ -1,16 +1,20 @@
 //! Liveness checking under weak and strong fairness.
 //!
-//! A run may stutter: stay in a state for ever. That, too, must be fair. The search builds the whole graph, takes the
+//! A run may stutter: stay in a state for ever. That, too, must be fair. The search builds the graph, takes the
 //! part on which the property could be violated, and looks for a strongly connected part of it on which a fair run can
 //! stay: one in which every weakly fair class is disabled somewhere or taken somewhere, and every strongly fair class
 //! is disabled everywhere or taken somewhere. (Where a strongly fair class is enabled but never taken, the states that
 //! enable it are removed and the rest is looked at again.) A violation is a lasso, checked independently of the search:
 //! [`Lasso::check`].
 //!
+//! It looks each time the graph has doubled, so that it can stop long before a large graph is complete. The first lasso of
+//! each property is kept, and so is the same whether or not the search goes on.
+//!
 //! As in TLA+, a step that does not change the state is no step: it neither enables nor takes a class. Symmetry is not
 //! used here: a class of one member would be confused with the same class of another.
 
 mod check;
+mod explore;
 mod fair;
 mod graph;
 mod lasso;
@@ -27,14 +31,20 @@ use crate::limits::Limits;
 use crate::model::SearchModel;
 use crate::options::Options;
 use crate::outcome::{Reason, Verdict, collision_probability};
-use fair::Fairness;
-use graph::Graph;
+use crate::trace::Trace;
+use explore::Exploration;
+use fair::{Fairness, Operator};
+use graph::Label;
 
 type Predicate<M> = Box<dyn Fn(&M, &<M as Model>::State) -> bool + Send + Sync>;
-type Class<M> = Box<dyn Fn(&M, &<M as Model>::State, &<M as Model>::Action) -> bool + Send + Sync>;
+/// Tells which of some fairness classes contain an action, by bit.
+type Classifier<M> =
+    Box<dyn Fn(&M, &<M as Model>::State, &<M as Model>::Action) -> u64 + Send + Sync>;
 
 /// Fairness classes a run can have: one bit each.
 const MAX_CLASSES: usize = 64;
+/// The number of expanded states at which the search first looks for cycles. In a smaller graph, each lasso starts with a shortest path.
+const FIRST_SIZE: usize = 1 << 17;
 
 /// A temporal property.
 pub enum Goal<M: Model> {
@@ -46,6 +56,31 @@ pub enum Goal<M: Model> {
     EventuallyAlways(Predicate<M>),
     /// Whenever the first holds, the second holds then or later.
     LeadsTo(Predicate<M>, Predicate<M>),
+}
+
+impl<M: Model> Goal<M> {
+    fn operator(&self) -> Operator {
+        match self {
+            Self::Eventually(_) => Operator::Eventually,
+            Self::AlwaysEventually(_) => Operator::AlwaysEventually,
+            Self::EventuallyAlways(_) => Operator::EventuallyAlways,
+            Self::LeadsTo(..) => Operator::LeadsTo,
+        }
+    }
+
+    fn label(&self, model: &M, state: &M::State) -> Label {
+        let (Self::Eventually(good)
+        | Self::AlwaysEventually(good)
+        | Self::EventuallyAlways(good)
+        | Self::LeadsTo(_, good)) = self;
+        if good(model, state) {
+            return Label::Good;
+        }
+        match self {
+            Self::LeadsTo(trigger, _) if trigger(model, state) => Label::Triggered,
+            _ => Label::Bad,
+        }
+    }
 }
 
 /// The fairness of a class of actions.
@@ -61,14 +96,14 @@ pub enum Strength {
 /// property; with none at all, every run may stop anywhere.
 pub struct Liveness<M: Model> {
     properties: Vec<(String, Goal<M>)>,
-    classes: Vec<FairClass<M>>,
+    classes: Vec<FairClass>,
+    classifiers: Vec<Classifier<M>>,
     step: Option<Step<M>>,
 }
 
-struct FairClass<M: Model> {
+struct FairClass {
     name: String,
     strength: Strength,
-    contains: Class<M>,
 }
 
 impl<M: Model> Liveness<M> {
@@ -77,6 +112,7 @@ impl<M: Model> Liveness<M> {
         Self {
             properties: Vec::new(),
             classes: Vec::new(),
+            classifiers: Vec::new(),
             step: None,
         }
     }
@@ -91,16 +127,30 @@ impl<M: Model> Liveness<M> {
     /// Assumes fairness for the actions that `contains` selects. More than 64 classes give [`Reason::TooManyClasses`].
     #[must_use]
     pub fn fair(
-        mut self,
+        self,
         name: impl Into<String>,
         strength: Strength,
         contains: impl Fn(&M, &M::State, &M::Action) -> bool + Send + Sync + 'static,
     ) -> Self {
-        self.classes.push(FairClass {
-            name: name.into(),
-            strength,
-            contains: Box::new(contains),
-        });
+        self.fair_each([(name.into(), strength)], move |model, state, action| {
+            contains(model, state, action).then_some(0)
+        })
+    }
+
+    /// Assumes fairness for each of several disjoint classes. `class_of` gives the position of an action's class among them.
+    #[must_use]
+    pub fn fair_each(
+        mut self,
+        classes: impl IntoIterator<Item = (String, Strength)>,
+        class_of: impl Fn(&M, &M::State, &M::Action) -> Option<usize> + Send + Sync + 'static,
+    ) -> Self {
+        let first = self.classes.len();
+        for (name, strength) in classes {
+            self.classes.push(FairClass { name, strength });
+        }
+        self.classifiers.push(Box::new(move |model, state, action| {
+            class_of(model, state, action).map_or(0, |at| 1 << (first + at))
+        }));
         self
     }
 
@@ -114,18 +164,10 @@ impl<M: Model> Liveness<M> {
         self
     }
 
-    /// The names of the fairness classes, in the order given.
-    pub fn class_names(&self) -> impl Iterator<Item = &str> {
-        self.classes.iter().map(|class| class.name.as_str())
-    }
-
     /// The classes that contain an action, by bit.
     fn classes_of(&self, model: &M, state: &M::State, action: &M::Action) -> u64 {
-        self.classes
-            .iter()
-            .enumerate()
-            .filter(|(_, class)| (class.contains)(model, state, action))
-            .fold(0, |bits, (bit, _)| bits | 1 << bit)
+        let classifiers = self.classifiers.iter();
+        classifiers.fold(0, |bits, classify| bits | classify(model, state, action))
     }
 
     /// The classes of this strength, by bit.
@@ -193,12 +235,34 @@ impl<S, A> LivenessOutcome<S, A> {
     pub fn violation(&self, name: &str) -> Option<&Lasso<S, A>> {
         self.violations.iter().find(|lasso| lasso.property == name)
     }
+
+    /// The same outcome, with every trace converted.
+    pub fn map_traces<T, B>(
+        self,
+        convert: impl Fn(Trace<S, A>) -> Trace<T, B>,
+    ) -> LivenessOutcome<T, B> {
+        let violations = self.violations.into_iter().map(|lasso| Lasso {
+            property: lasso.property,
+            trace: convert(lasso.trace),
+            loop_start: lasso.loop_start,
+        });
+        LivenessOutcome {
+            distinct: self.distinct,
+            edges: self.edges,
+            depth: self.depth,
+            digest: self.digest,
+            collision_probability: self.collision_probability,
+            seconds: self.seconds,
+            incomplete: self.incomplete,
+            violations: violations.collect(),
+        }
+    }
 }
 
 /// Looks for a fair run that violates each property.
 ///
 /// Uses the state, memory, time and depth limits and the progress callback of `options`. After a limit, any violation found is
-/// real, but others may be missed.
+/// real, but others may be missed. The bits of [`Options::stop_when`] are the properties, in the order given.
 pub fn run_liveness<M: SearchModel>(
     model: &M,
     liveness: &Liveness<M>,
@@ -217,30 +281,48 @@ pub fn run_liveness<M: SearchModel>(
         };
     }
     let mut limits = Limits::start(options);
-    let (graph, states) = Graph::explore(model, liveness, options, &mut limits);
-    let mut incomplete = graph.incomplete;
-    let mut violations = Vec::new();
     let fairness = Fairness {
         weak: liveness.of_strength(Strength::Weak),
         strong: liveness.of_strength(Strength::Strong),
     };
-    for (name, goal) in &liveness.properties {
-        let Some(found) = fair::search(model, fairness, (&graph, &states), goal) else {
-            continue;
-        };
-        match lasso::build(model, &graph, name, found) {
-            Some(lasso) if lasso.check(model, liveness).is_ok() => violations.push(lasso),
-            Some(_) | None => incomplete = Some(Reason::NotReproducible),
+    let mut exploration = Exploration::start(model, liveness);
+    let mut lassos = vec![None; liveness.properties.len()];
+    let mut size = FIRST_SIZE;
+    let incomplete = loop {
+        let can_grow = exploration.grow_to(size, options, &mut limits);
+        let graph = &exploration.graph;
+        let (mut violated, mut is_reproducible) = (0, true);
+        for (at, (name, goal)) in liveness.properties.iter().enumerate() {
+            if lassos[at].is_none()
+                && let Some(found) =
+                    fair::search(fairness, graph, goal.operator(), &exploration.labels[at])
+            {
+                let lasso = lasso::build(model, graph, name, found);
+                lassos[at] = lasso.filter(|it| it.check(model, liveness).is_ok());
+                is_reproducible &= lassos[at].is_some();
+            }
+            violated |= u64::from(lassos[at].is_some()).unbounded_shl(at as u32);
         }
-    }
+        if !is_reproducible {
+            break Some(Reason::NotReproducible);
+        }
+        if !can_grow {
+            break exploration.incomplete;
+        }
+        if options.stops_at(violated) {
+            break Some(Reason::Stopped);
+        }
+        size *= 2;
+    };
+    let graph = &exploration.graph;
     LivenessOutcome {
         distinct: graph.len() as u64,
         edges: graph.edge_count() as u64,
-        depth: graph.depth,
-        digest: graph.digest,
+        depth: exploration.depth,
+        digest: exploration.digest,
         collision_probability: collision_probability(graph.len() as u64),
         seconds: limits.elapsed().as_secs_f64(),
         incomplete,
-        violations,
+        violations: lassos.into_iter().flatten().collect(),
     }
 }

@@ -324,6 +324,56 @@ fn bounds_make_a_liveness_run_incomplete() {
     assert_eq!(outcome.distinct, 10);
 }
 
+/// A binary tree of this many states, in which every state also leads back to its parent.
+struct Tree(u32);
+
+impl Model for Tree {
+    type State = u32;
+    type Action = u32;
+
+    fn init_states(&self) -> Vec<u32> {
+        vec![1]
+    }
+
+    fn actions(&self, state: &u32, actions: &mut Vec<u32>) {
+        let neighbours = [state / 2, state * 2, state * 2 + 1].into_iter();
+        actions.extend(neighbours.filter(|next| (1..=self.0).contains(next)));
+    }
+
+    fn next_state(&self, _: &u32, action: u32) -> Option<u32> {
+        Some(action)
+    }
+}
+
+#[test]
+fn a_search_stops_at_the_wanted_lasso_and_a_complete_one_finds_the_same() {
+    let tree = Tree(600_000);
+    let leaves = |first: u32, second: u32| {
+        let is_elsewhere = move |_: &Tree, state: &u32| ![first, second].contains(state);
+        Goal::AlwaysEventually(Box::new(is_elsewhere))
+    };
+    let liveness = Liveness::new()
+        .fair("any step", Strength::Weak, |_, _, _| true)
+        .property("early", leaves(50, 100))
+        .property("late", leaves(100_000, 200_000))
+        .property("last", leaves(300_000, 600_000))
+        .property("holds", leaves(50, 51));
+    let all = run_liveness(&tree, &liveness, &Options::default());
+    assert_eq!((all.incomplete, all.distinct), (None, 600_000));
+    let violated = Vec::from_iter(all.violations.iter().map(|it| it.property.as_str()));
+    assert_eq!(violated, ["early", "late", "last"]);
+
+    for (stop_when, found) in [(0b1, 1), (0b10, 2)] {
+        let options = Options {
+            stop_when,
+            ..Options::default()
+        };
+        let stopped = run_liveness(&tree, &liveness, &options);
+        assert_eq!(stopped.incomplete, Some(Reason::Stopped));
+        assert_eq!(stopped.violations, all.violations[..found]);
+    }
+}
+
 /// The InitPidRequest model's own liveness property, under its own fairness; `send` is the strength for requests.
 fn init_pid_liveness(send: Strength) -> Liveness<InitPid> {
     let mut liveness = Liveness::new().property(
