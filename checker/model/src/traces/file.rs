@@ -51,7 +51,8 @@ impl Trace {
 
     /// Reads a file or, if there is none, the built-in trace of that name.
     pub fn read(path: &Path) -> Result<Self, Failure> {
-        Self::parse(&text(path)?).map_err(|error| Failure::in_file(path, error))
+        let trace = Self::parse(&text(path)?).map_err(|error| Failure::in_file(path, error))?;
+        Ok(trace.with_behaviour_of_its_release())
     }
 
     pub fn parse(text: &str) -> Result<Self, Unreadable> {

@@ -4,6 +4,7 @@ mod cause;
 mod changes;
 mod consequence;
 mod divergence;
+mod earlier_releases;
 mod execution;
 mod file;
 mod key_steps;
