@@ -288,13 +288,18 @@ fn agree_on_random_paths(seed: u64, scenarios: u64) {
             };
             let expected = run.satisfies(&formula, &transactions);
             let system = System::of(&own, rules);
+            // An invariant that names a retriable error has those errors sent, so its model has other paths.
+            if system.scenario.blocking != world.scenario.blocking {
+                continue;
+            }
             let mut state = system.initial();
             for (at, expected) in expected.iter().enumerate() {
                 if (system.violated(&state) & Id::I2.bit() != 0) != *expected {
                     return Err(format!("`{denied}` is not {expected} after step {at}"));
                 }
                 if let Some(action) = run.path.actions.get(at) {
-                    state = system.take(&state, action).expect("the step is enabled");
+                    let disabled = || format!("`{denied}` disables step {at}, {action:?}");
+                    state = system.take(&state, action).ok_or_else(disabled)?;
                 }
             }
             checked.fetch_add(1, Relaxed);
