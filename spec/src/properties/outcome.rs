@@ -1,7 +1,7 @@
 //! What the applications know of a transaction, which several instances may have tried to end (KIP-939).
 
 use crate::actors::producer::{Outcome, Producer};
-use crate::protocol::types::{ProducerIndex, TransactionResult};
+use crate::protocol::types::{Identity, ProducerIndex, TransactionResult};
 use crate::system::{System, World};
 
 /// The outcome of transaction `txn` of `producer`, as known to its application or to the instances that took it over.
@@ -62,7 +62,8 @@ fn is_of_commit(outcome: Outcome) -> bool {
     }
 }
 
-/// The transaction that `taker` has taken over, if any. It commits only the last one that the manager has committed.
+/// The transaction that `taker` has taken over, if any. That is the last one to begin before `taker` started, and belongs to its
+/// predecessor unless a third instance has run in between.
 fn taken_over(
     system: &System,
     state: &impl World,
@@ -71,16 +72,39 @@ fn taken_over(
     if taker.takeover == Outcome::Open {
         return None;
     }
-    let predecessor = system.workload(taker.index).takes_over?;
-    if !is_of_commit(taker.takeover) {
-        return Some((predecessor, state.producer(predecessor).txn));
+    let script = system.workload(taker.index);
+    let (predecessor, start) = (script.takes_over?, taker.first_identity?);
+    let is_other_instance = |index| {
+        index != taker.index && system.workload(index).transactional_id == script.transactional_id
+    };
+    if is_of_commit(taker.takeover) {
+        let manager = state.manager();
+        let committed = manager.prepared().filter(|((owner, _), record)| {
+            record.decision == Some(TransactionResult::Commit) && is_other_instance(*owner)
+        });
+        return last_before(start, committed.map(|(name, it)| (name, it.identity)));
     }
-    let id = system.workload(taker.index).transactional_id;
-    let manager = state.manager();
-    let mut committed = manager.prepared().filter(|((owner, _), record)| {
-        record.decision == Some(TransactionResult::Commit)
-            && system.workload(*owner).transactional_id == id
-            && (*owner < taker.index || *owner == predecessor)
-    });
-    committed.next_back().map(|(name, _)| name)
+    let writers = state
+        .producers()
+        .filter(|it| is_other_instance(it.index) && has_begun_own_transactions(it))
+        .filter_map(|it| Some((it.index, it.first_identity?)));
+    let owner = last_before(start, writers).unwrap_or(predecessor);
+    Some((owner, state.producer(owner).txn))
+}
+
+/// An instance first ends the transaction that it has taken over.
+fn has_begun_own_transactions(instance: &Producer) -> bool {
+    matches!(
+        instance.takeover,
+        Outcome::Open | Outcome::AbortAcknowledged | Outcome::CommitAcknowledged
+    )
+}
+
+/// The last candidate whose epoch is not after `start`. Another producer ID counts as the one from before an epoch overflow.
+fn last_before<T>(start: Identity, candidates: impl Iterator<Item = (T, Identity)>) -> Option<T> {
+    let has_same_id = |it: &Identity| it.producer_id == start.producer_id;
+    candidates
+        .filter(|(_, it)| !has_same_id(it) || it.producer_epoch <= start.producer_epoch)
+        .max_by_key(|(_, it)| (has_same_id(it), it.producer_epoch))
+        .map(|(candidate, _)| candidate)
 }

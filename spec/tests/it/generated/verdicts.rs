@@ -216,6 +216,26 @@ fn rarely_generated_scenarios_raise_no_false_alarm() {
     }
 }
 
+/// A taker ends the transaction that it finds, which need not be its predecessor's or the last one that the database commits.
+#[test]
+fn a_third_instance_beside_a_takeover_raises_no_false_alarm() {
+    for text in [
+        "P: takes over P;Q: send p1, two-phase",
+        "P: send p0, two-phase;Q: send p1, two-phase;R: two-phase, takes over P",
+        "P: send p0, two-phase;Q: send p1, two-phase, takes over P;R: two-phase, takes over Q",
+        "P: send p0, two-phase;Q: send p1, two-phase;R: two-phase, takes over P;start: id 0 at 42/32764, next producer id 73",
+    ] {
+        for world in worlds(Some(
+            named(&format!("{text};rules: tv2-fixed")).expect(text),
+        )) {
+            let (violated, is_complete) = search(&world, &checks(), 200_000);
+            assert!(is_complete, "{text}");
+            // An instance that takes over nothing may abort a prepared transaction.
+            assert_eq!(Vec::from_iter(Id::in_mask(violated)), [Id::S16], "{text}");
+        }
+    }
+}
+
 #[test]
 fn reductions_keep_verdicts() {
     no_reduction_changes_a_verdict(QUICK);
