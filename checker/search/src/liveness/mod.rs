@@ -7,8 +7,8 @@
 //! enable it are removed and the rest is looked at again.) A violation is a lasso, checked independently of the search:
 //! [`Lasso::check`].
 //!
-//! It looks each time the graph has doubled, so that it can stop long before a large graph is complete. The first lasso of
-//! each property is kept, and so is the same whether or not the search goes on.
+//! The search checks for cycles each time the graph has doubled, so it can terminate long before a large graph is complete. It
+//! reports the first lasso that it finds for each property. Early termination therefore does not change the counterexample.
 //!
 //! As in TLA+, a step that does not change the state is no step: it neither enables nor takes a class. Symmetry is not
 //! used here: a class of one member would be confused with the same class of another.
@@ -133,7 +133,10 @@ impl<M: Model> Liveness<M> {
         contains: impl Fn(&M, &M::State, &M::Action) -> bool + Send + Sync + 'static,
     ) -> Self {
         self.fair_each([(name.into(), strength)], move |model, state, action| {
-            contains(model, state, action).then_some(0)
+            if contains(model, state, action) {
+                return Some(0);
+            }
+            None
         })
     }
 
@@ -236,7 +239,7 @@ impl<S, A> LivenessOutcome<S, A> {
         self.violations.iter().find(|lasso| lasso.property == name)
     }
 
-    /// The same outcome, with every trace converted.
+    /// Converts the trace of each lasso to other state and action types, and keeps the statistics.
     pub fn map_traces<T, B>(
         self,
         convert: impl Fn(Trace<S, A>) -> Trace<T, B>,
