@@ -10,11 +10,11 @@ use crate::actors::coordinator::{
 };
 use crate::actors::group::Group;
 use crate::actors::manager::{Manager, Prepared};
-use crate::actors::partition::Partition;
+use crate::actors::partition::{Partition, UndoLog};
 use crate::actors::producer::Producer;
 use crate::actors::transaction_log::tail::TimedOut;
 use crate::protocol::clone_in_place::write_over;
-use crate::protocol::fault::Budgets;
+use crate::protocol::fault::{Budgets, Fault};
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
 use crate::rules::ProtocolRules;
@@ -132,6 +132,11 @@ impl Actors {
         if scenario.follower {
             for partition in &mut state.partitions {
                 partition.follower = Some(Box::default());
+            }
+        }
+        if scenario.budgets.has(Fault::Compaction) && scenario.pace.replica_behind {
+            for partition in &mut state.partitions {
+                partition.undo_log = UndoLog::for_cleaner(rules);
             }
         }
         state.seed(scenario, rules);

@@ -98,6 +98,20 @@ fn a_producer_that_expires_between_two_markers_is_recovered_from_the_log() {
 }
 
 #[test]
+fn compaction_agrees_while_a_second_marker_is_unreplicated() {
+    for (sends, fault) in [
+        ("send p0", "producer-eviction"),
+        ("send p0, send p0", "snapshot"),
+    ] {
+        let scenario =
+            format!("P: {sends};replication: in steps;faults: broker-restart, compaction, {fault}");
+        if let Some(divergence) = divergence(&scenario, RuleSet::Tv1) {
+            panic!("{scenario}: {divergence}");
+        }
+    }
+}
+
+#[test]
 fn adding_a_partition_can_fail_while_a_batch_is_in_flight() {
     let scenario = "P: send p0, send p1, 2 in flight;faults: unexpected-error";
     assert_eq!(divergence(scenario, RuleSet::Tv1), None);

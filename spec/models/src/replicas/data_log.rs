@@ -31,10 +31,7 @@ impl Log for Partition {
     }
 
     fn learn_high_watermark(&mut self, leader: &Self) {
-        let high_watermark = leader.high_watermark.min(self.log_end);
-        self.high_watermark = high_watermark;
-        self.unreplicated
-            .retain(|(_, marker)| *marker >= high_watermark);
+        self.set_high_watermark(leader.high_watermark.min(self.log_end));
         // The protocol model's routing assumption belongs to the leader's role, not to a replica.
         self.known_coordinator = leader.known_coordinator;
     }

@@ -79,7 +79,7 @@ impl Model for Replicas {
     type Action = Action;
 
     fn init_states(&self) -> Vec<State> {
-        vec![State::new(self.system.initial(), &self.scenario)]
+        vec![State::new(&self.system, &self.scenario)]
     }
 
     fn actions(&self, state: &State, actions: &mut Vec<Action>) {

@@ -5,9 +5,9 @@ use super::catalogue::Scenario;
 use super::faults::Faults;
 use super::replica_set::{Follower, Log, ReplicaSet};
 use super::txn_log::TxnLog;
-use fencepost_spec::actors::partition::Partition;
+use fencepost_spec::actors::partition::{Partition, UndoLog};
 use fencepost_spec::clone_in_place;
-use fencepost_spec::system;
+use fencepost_spec::system::{self, System};
 use fencepost_spec::trace::{self, Fact};
 
 /// A state of the replicas model.
@@ -32,7 +32,10 @@ clone_in_place!(State {
 });
 
 impl State {
-    pub(super) fn new(world: system::State, scenario: &Scenario) -> Self {
+    pub(super) fn new(system: &System, scenario: &Scenario) -> Self {
+        let mut world = system.initial();
+        world.partitions[0].undo_log = UndoLog::for_cleaner(&system.rules);
+        world.partitions[0].seal();
         let followers = |topic| u8::from(scenario.topic == topic) * (scenario.replicas - 1);
         Self {
             faults: scenario.faults,

@@ -131,12 +131,12 @@ pub const SNAPSHOTS: Difference = Difference {
     findings: &[],
 };
 
-/// It matters only if the snapshot lacks a producer that has expired.
+/// It matters if the snapshot differs from a replay of the log, as it does after a producer expires or the log is compacted.
 pub const UNREPLICATED_SNAPSHOT: Difference = Difference {
     rule: "repair.recovery_ignores_unreplicated_snapshot=on",
     reason: "Kafka recovers from a snapshot above the high watermark, and Fencepost replays the log",
     scope: StateMachines(|scenario, _| {
-        scenario.budgets.has(Fault::Snapshot) && scenario.budgets.has(Fault::Eviction)
+        scenario.budgets.has(Fault::Snapshot) && scenario.pace.replica_behind
     }),
     findings: &[],
 };

@@ -3,7 +3,7 @@
 //! SOURCE: KIP-534; Kafka's `Cleaner.cleanInto`, which empties a marker's batch where this keeps the marker.
 
 use super::deviations::repair;
-use super::{Partition, ProducerEntry, Record, RecordKind};
+use super::{Partition, Record, RecordKind};
 use crate::protocol::types::*;
 use crate::rules::ProtocolRules;
 
@@ -36,8 +36,8 @@ impl Partition {
         for record in &self.log {
             let left = match record.kind {
                 _ if record.offset >= pass.end => Some(*record),
-                RecordKind::Marker(_) => self.clean_marker(rules, pass, record, &cleaned),
-                RecordKind::Data | RecordKind::Emptied => self.clean_batch(rules, pass, record),
+                RecordKind::Marker(_) => self.clean_marker(pass, record, &cleaned),
+                RecordKind::Data | RecordKind::Emptied => self.clean_batch(pass, record),
             };
             cleaned.extend(left);
         }
@@ -52,7 +52,6 @@ impl Partition {
     /// What remains of a marker, given what remains of the records before it.
     fn clean_marker(
         &self,
-        rules: &ProtocolRules,
         pass: CleanerPass,
         marker: &Record,
         earlier: &[Record],
@@ -63,7 +62,7 @@ impl Partition {
         if follows_batch || marker.offset >= pass.retain_from {
             return Some(*marker);
         }
-        if marker.has_delete_horizon() && !self.is_last_entry(rules, marker) {
+        if marker.has_delete_horizon() && !self.is_last_entry(marker) {
             return None;
         }
         Some(Record {
@@ -73,12 +72,7 @@ impl Partition {
     }
 
     /// What remains of a batch.
-    fn clean_batch(
-        &self,
-        rules: &ProtocolRules,
-        pass: CleanerPass,
-        batch: &Record,
-    ) -> Option<Record> {
+    fn clean_batch(&self, pass: CleanerPass, batch: &Record) -> Option<Record> {
         let overwrites = |other: &Record| {
             (batch.offset.next()..pass.end).contains(&other.offset) && self.has_value(other)
         };
@@ -86,7 +80,7 @@ impl Partition {
         if self.has_value(batch) && !is_overwritten {
             return Some(*batch);
         }
-        self.is_last_entry(rules, batch).then_some(Record {
+        self.is_last_entry(batch).then_some(Record {
             kind: RecordKind::Emptied,
             payload: Payload(0),
             ..*batch
@@ -106,28 +100,17 @@ impl Partition {
     }
 
     /// Whether recovery needs it for its producer's sequence or epoch, or a consumer to reach the end of the log.
-    fn is_last_entry(&self, rules: &ProtocolRules, record: &Record) -> bool {
+    fn is_last_entry(&self, record: &Record) -> bool {
         if record.offset.next() == self.high_watermark {
             return true;
         }
-        let Some(producer) = self.replicated_state(rules, record.identity.producer_id) else {
+        let id = record.identity.producer_id;
+        let Some(producer) = self.undo_log.replicated(id, self.producer(id)) else {
             return false;
         };
         match producer.batches.last() {
             Some(last) => last.offset == record.offset,
             None => record.is_marker() && producer.epoch == record.identity.producer_epoch,
         }
-    }
-
-    /// A producer's state without the records that a fail-over may truncate.
-    fn replicated_state(&self, rules: &ProtocolRules, id: ProducerId) -> Option<ProducerEntry> {
-        let is_unreplicated =
-            |it: &Record| it.offset >= self.high_watermark && it.identity.producer_id == id;
-        if !self.log.iter().any(is_unreplicated) {
-            return self.producer(id).cloned();
-        }
-        let mut replicated = self.clone();
-        replicated.log.retain(|it| it.offset < self.high_watermark);
-        Self::from_log(rules, &replicated).producer(id).cloned()
     }
 }

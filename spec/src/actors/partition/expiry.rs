@@ -14,6 +14,7 @@ impl Partition {
             return Step::NotEnabled;
         }
         self.producers.retain(|e| e.producer_id != id);
+        self.undo_log.expire(id);
         Step::Handled
     }
 }

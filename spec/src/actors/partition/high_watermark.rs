@@ -12,13 +12,19 @@ impl Partition {
         if self.recovering || self.high_watermark >= self.log_end {
             return Step::NotEnabled;
         }
-        self.high_watermark = Offset(self.high_watermark.0 + 1);
-        let hw = self.high_watermark;
-        self.unreplicated.retain(|(_, marker)| *marker >= hw);
+        let hw = self.high_watermark.next();
+        self.set_high_watermark(hw);
         let (done, left): (Vec<_>, Vec<_>) = self.waiting.iter().partition(|w| w.offset < hw);
         self.waiting = left.into_iter().collect();
         out.messages.extend(done.into_iter().map(|w| w.answer));
         Step::Handled
+    }
+
+    /// Moves the high watermark, and drops the state that only unreplicated records need.
+    pub fn set_high_watermark(&mut self, offset: Offset) {
+        self.high_watermark = offset;
+        self.unreplicated.retain(|(_, marker)| *marker >= offset);
+        self.undo_log.replicate(offset);
     }
 
     /// Applies one more record to the state that fetches read.

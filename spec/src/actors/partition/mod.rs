@@ -14,6 +14,7 @@ mod high_watermark;
 mod produce;
 mod producer_state;
 mod recovery;
+mod undo_log;
 mod verification;
 mod write_txn_markers;
 
@@ -27,6 +28,7 @@ pub use fetch::decided;
 pub(crate) use produce::{passed_error, response_to};
 pub use producer_state::{Batch, ProducerEntry};
 pub use recovery::Snapshot;
+pub use undo_log::UndoLog;
 pub use verification::{Parked, ParkedRequest, VerificationEntry};
 pub(crate) use write_txn_markers::marker_response;
 
@@ -60,6 +62,8 @@ pub struct Partition {
     pub applied: Offset,
     /// Producer state, by producer id.
     pub producers: List<ProducerEntry, 2>,
+    /// What unreplicated records have replaced in the producer state (compaction scenarios only).
+    pub undo_log: UndoLog,
     /// Requests awaiting verification by the coordinator.
     pub parked: List<Parked, 1>,
     /// Verification guards of transactions that have requested verification but not written yet.
@@ -97,6 +101,7 @@ clone_in_place!(Partition {
     ],
     lists: [log, parked, verification, aborted, unreplicated, waiting],
     lists_of_others: [producers],
+    others: [undo_log],
     options: [snapshot, follower],
 });
 
@@ -121,6 +126,7 @@ impl Partition {
             high_watermark: Offset(0),
             applied: Offset(0),
             producers: List::new(),
+            undo_log: UndoLog::default(),
             parked: List::new(),
             verification: List::new(),
             aborted: List::new(),
@@ -157,7 +163,7 @@ impl Partition {
                 ghost,
             },
         );
-        self.high_watermark = Offset(offset.0 + 1);
+        self.set_high_watermark(offset.next());
         self.applied = self.high_watermark;
     }
 

@@ -81,7 +81,12 @@ impl Partition {
     /// Applies a log record to the producer state, at append and again during recovery.
     pub fn remember(&mut self, rules: &ProtocolRules, record: &Record) {
         let window = usize::from(rules.produce.window);
-        let entry = self.producer_mut(record.identity.producer_id, record.identity.producer_epoch);
+        let id = record.identity.producer_id;
+        if record.offset >= self.high_watermark {
+            let before = self.producers.iter().find(|it| it.producer_id == id);
+            self.undo_log.save(record.offset, id, before);
+        }
+        let entry = self.producer_mut(id, record.identity.producer_epoch);
         if entry.epoch != record.identity.producer_epoch {
             entry.epoch = record.identity.producer_epoch;
             entry.batches.clear();
