@@ -20,7 +20,7 @@ pub(super) fn free_copy(
             return Ok(request);
         }
     }
-    Err(Difference::ThirdCopy)
+    Err(Difference::TooManyCopies)
 }
 
 /// The request that a verification result is for. Among identical requests it is the last copy, so that the first remains.

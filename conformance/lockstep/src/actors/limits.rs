@@ -11,7 +11,7 @@ use fencepost_spec::types::*;
 pub(super) const MAX_COPIES: u8 = 64;
 
 /// A request that has too many identical copies outstanding.
-pub const THIRD_COPY: Excluded = Excluded {
+pub const TOO_MANY_COPIES: Excluded = Excluded {
     what: "more than 64 copies of a request",
     reason: "the harness's correlation IDs distinguish no more",
 };

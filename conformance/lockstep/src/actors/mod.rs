@@ -30,7 +30,7 @@ pub(crate) use cleaner_pass::clean;
 pub use client::{Client, ClientInput, ClientOutput, Gap};
 pub(crate) use frame::StepFrame;
 pub(crate) use hidden_state::differing_parts;
-pub use limits::THIRD_COPY;
+pub use limits::TOO_MANY_COPIES;
 pub(crate) use limits::{LAST_PRODUCER_ID, LOST_MEMBERSHIP, adaptation};
 pub use offsets::Offsets;
 pub use outbox::{Outbox, Write};
@@ -65,7 +65,7 @@ pub enum Difference {
     Record(String),
     /// More identical copies of a request than the harness's tokens distinguish.
     #[error("too many copies of a request are outstanding")]
-    ThirdCopy,
+    TooManyCopies,
     /// Production lacks something that the model's step requires.
     #[error("production has no {0}")]
     Missing(String),

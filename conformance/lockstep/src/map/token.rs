@@ -82,11 +82,19 @@ impl Packer {
 
     fn batch(&mut self, identity: Identity, sequence: Sequence) -> Result<(), Unmapped> {
         self.put("producer id", u64::from(identity.producer_id.0), 8)?;
+        let is_high_sequence = sequence.0 > u16::MAX.into();
+        let (epoch_bits, sequence_bits) = widths(is_high_sequence);
         let epoch = u64::try_from(identity.producer_epoch.0);
-        self.put("producer epoch", epoch.unwrap_or(u64::MAX), 15)?;
+        self.put("producer epoch", epoch.unwrap_or(u64::MAX), epoch_bits)?;
         let number = u64::try_from(sequence.0);
-        self.put("sequence", number.unwrap_or(u64::MAX), 31)
+        self.put("sequence", number.unwrap_or(u64::MAX), sequence_bits)?;
+        self.put("high sequence", is_high_sequence.into(), 1)
     }
+}
+
+/// The bits of a batch's epoch and of its sequence number. A scenario may start with a high value of either, but not of both.
+fn widths(is_high_sequence: bool) -> (u32, u32) {
+    if is_high_sequence { (8, 31) } else { (15, 16) }
 }
 
 /// Unpacks fields from a number, last field first.
@@ -116,8 +124,9 @@ impl Unpacker {
     }
 
     fn batch(&mut self) -> (Identity, Sequence) {
-        let sequence = Sequence(self.take(31) as i32);
-        let epoch = ProducerEpoch(self.take(15) as i16);
+        let (epoch_bits, sequence_bits) = widths(self.take(1) == 1);
+        let sequence = Sequence(self.take(sequence_bits) as i32);
+        let epoch = ProducerEpoch(self.take(epoch_bits) as i16);
         let producer_id = ProducerId(self.take_u8(8));
         (Identity::new(producer_id, epoch), sequence)
     }
@@ -195,13 +204,8 @@ impl PartitionToken {
                 sequence,
                 copy,
             } => {
-                // Few bits are left. Only requests without attempt numbers have many identical copies.
-                let is_numbered = correlation.attempt > 0;
-                packer.put("numbered", u64::from(is_numbered), 1)?;
-                packer.put("copy", u64::from(copy), if is_numbered { 1 } else { 6 })?;
-                if is_numbered {
-                    packer.put("attempt", u64::from(correlation.attempt), 5)?;
-                }
+                packer.put("copy", u64::from(copy), 6)?;
+                packer.put("attempt", u64::from(correlation.attempt), 7)?;
                 packer.put("producer", u64::from(correlation.producer.0), 2)?;
                 packer.batch(identity, sequence)?;
                 packer.put("tag", 0, 1)?;
@@ -247,10 +251,8 @@ impl PartitionToken {
             0 => {
                 let (identity, sequence) = fields.batch();
                 let producer = ProducerIndex(fields.take_u8(2));
-                let (attempt, copy) = match fields.0 >> 6 {
-                    0 => (0, fields.take_u8(6)),
-                    _numbered => (fields.take_u8(5), fields.take_u8(1)),
-                };
+                let attempt = fields.take_u8(7);
+                let copy = fields.take_u8(6);
                 Self::Produce {
                     correlation: Correlation {
                         producer,
@@ -306,7 +308,7 @@ mod tests {
     const CORRELATION: Correlation = Correlation {
         producer: ProducerIndex(3),
         number: 200,
-        attempt: 31,
+        attempt: 127,
     };
     const IDENTITY: Identity = Identity {
         producer_id: ProducerId(250),
@@ -318,7 +320,7 @@ mod tests {
         let leader = CoordinatorToken::Leader {
             partition: PartitionIndex(7),
             identity: IDENTITY,
-            sequence: Sequence(i32::MAX),
+            sequence: Sequence(u16::MAX.into()),
         };
         let producers = KINDS.map(|kind| CoordinatorToken::Producer(kind, CORRELATION));
         for token in producers.into_iter().chain([leader]) {
@@ -332,15 +334,12 @@ mod tests {
             PartitionToken::Produce {
                 correlation: batches,
                 identity: IDENTITY,
-                sequence: Sequence(i32::MAX),
-                copy: 1,
+                sequence: Sequence(u16::MAX.into()),
+                copy: 63,
             },
             PartitionToken::Produce {
-                correlation: Correlation {
-                    attempt: 0,
-                    ..batches
-                },
-                identity: IDENTITY,
+                correlation: batches,
+                identity: Identity::new(ProducerId(250), ProducerEpoch(255)),
                 sequence: Sequence(i32::MAX),
                 copy: 63,
             },

@@ -5,7 +5,7 @@ use super::crash::Taken;
 use super::known_differences::known_difference;
 use super::messages::{consume, new_messages, same_messages};
 use crate::actors::{
-    ClientOutput, Difference, Excluded, Outbox, Production, StepOutput, THIRD_COPY,
+    ClientOutput, Difference, Excluded, Outbox, Production, StepOutput, TOO_MANY_COPIES,
 };
 use crate::{Counters, Mismatch};
 use fencepost_spec::actors::coordinator::Stage;
@@ -48,7 +48,7 @@ impl Comparison {
                 return Ok(Delivery::Client(Box::new(next)));
             }
             Ok(StepOutput::Excluded(excluded)) => return Ok(Delivery::Excluded(excluded)),
-            Err(Difference::ThirdCopy) => return Ok(Delivery::Excluded(THIRD_COPY)),
+            Err(Difference::TooManyCopies) => return Ok(Delivery::Excluded(TOO_MANY_COPIES)),
             Err(difference) => return Err(difference.into()),
             Ok(StepOutput::Core(out)) => out,
         };

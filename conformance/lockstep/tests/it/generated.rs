@@ -112,6 +112,12 @@ fn compaction_agrees_while_a_second_marker_is_unreplicated() {
 }
 
 #[test]
+fn three_copies_of_a_named_clients_batch_agree() {
+    let scenario = "P: send p0, 2 transactions, client java;faults: resent-batch 2";
+    assert_eq!(divergence(scenario, RuleSet::Tv2), None);
+}
+
+#[test]
 fn adding_a_partition_can_fail_while_a_batch_is_in_flight() {
     let scenario = "P: send p0, send p1, 2 in flight;faults: unexpected-error";
     assert_eq!(divergence(scenario, RuleSet::Tv1), None);
