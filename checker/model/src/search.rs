@@ -103,13 +103,13 @@ fn of_other_model(
     .stepping(any_model::step)
     .prefetching(AnyState::content)
     .pacing(AnyAction::fingerprint, AnyModel::budgets_digest);
-    let (name, codec) = (target.title(), target.codec());
-    let checkpoint = Checkpoint::of(method, &name, name.clone(), codec)?;
+    let name = target.title();
+    let checkpoint = Checkpoint::of(method, &name, name.clone(), None)?;
     let mut observed = Observed::default();
     if method.symmetry {
         observed.ignored_flags.push("--symmetry on");
     }
-    if method.spill.is_some() && codec.is_none() {
+    if method.spill.is_some() {
         observed.ignored_flags.push("--spill");
     }
     let search = Search {

@@ -19,6 +19,7 @@ mod minimal_faults;
 pub mod protocol;
 mod sum;
 
+pub use cached::spill;
 pub use checks::{Found, property_checks};
 pub use cycles::find_cycle;
 pub use fault_interaction::FaultInteraction;

@@ -1,12 +1,11 @@
 //! The error codes in the protocol's responses.
 
-use serde::{Deserialize, Serialize};
 use std::fmt;
 
 macro_rules! error_codes {
     ($($(#[$doc:meta])* $name:ident = $number:literal $text:literal),+ $(,)?) => {
         /// A Kafka error code.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum ErrorCode { $($(#[$doc])* $name),+ }
 
         impl ErrorCode {

@@ -1,6 +1,5 @@
 //! The faults of a scenario, each with a total budget that the state holds.
 
-use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
@@ -136,8 +135,8 @@ impl Fault {
 }
 
 /// The remaining budget of each fault.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Budgets(#[serde(with = "serde_bytes")] [u8; Fault::ALL.len()]);
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Budgets([u8; Fault::ALL.len()]);
 
 impl Hash for Budgets {
     #[inline]

@@ -2,10 +2,9 @@
 
 use super::record::Record;
 use super::types::*;
-use serde::{Deserialize, Serialize};
 
 /// A step of a consumer. Its fetch takes three, and the partition can change between them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ConsumerStep {
     /// The consumer sends Fetch, and the leader computes its upper bound.
     ReadBound,
@@ -19,7 +18,7 @@ pub enum ConsumerStep {
 }
 
 /// A Fetch that the leader has not responded to yet.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Fetch {
     /// The first offset that it asks for.
     pub offset: Offset,
@@ -32,7 +31,7 @@ pub struct Fetch {
 }
 
 /// How far the leader has got with a Fetch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum FetchStage {
     /// It has found no records to return yet.
     Unbounded,
@@ -43,7 +42,7 @@ pub enum FetchStage {
 }
 
 /// The upper bound of a fetch, and whether no transaction was open when it was computed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Bound {
     /// No record at or past this offset is returned.
     pub upper: Offset,
@@ -52,7 +51,7 @@ pub struct Bound {
 }
 
 /// An entry of the aborted index.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct AbortedTxn {
     /// The transaction's producer ID.
     pub producer_id: ProducerId,

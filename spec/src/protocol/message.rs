@@ -6,10 +6,9 @@
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::transaction_metadata::TransactionMetadata;
 use crate::protocol::types::*;
-use serde::{Deserialize, Serialize};
 
 /// Matches a response to a producer's request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Correlation {
     /// The requesting producer.
     pub producer: ProducerIndex,
@@ -21,7 +20,7 @@ pub struct Correlation {
 }
 
 /// InitProducerId (KIP-98, KIP-360, KIP-939).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct InitProducerId {
     /// Identifies the request.
     pub correlation: Correlation,
@@ -40,7 +39,7 @@ pub struct InitProducerId {
 }
 
 /// AddPartitionsToTxn as clients send it (v0 to v3), and AddOffsetsToTxn.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct AddPartitionsToTxn {
     /// Identifies the request.
     pub correlation: Correlation,
@@ -55,7 +54,7 @@ pub struct AddPartitionsToTxn {
 }
 
 /// AddPartitionsToTxn as brokers send it (v4 and later): verify only, or add.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct VerifyPartition {
     /// The partition whose leader sends the request.
     pub partition: PartitionIndex,
@@ -72,7 +71,7 @@ pub struct VerifyPartition {
 }
 
 /// EndTxn: v0 to v4 under TV1, v5 under TV2.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct EndTxn {
     /// Identifies the request.
     pub correlation: Correlation,
@@ -89,7 +88,7 @@ pub struct EndTxn {
 }
 
 /// Produce: one batch of one record for one partition.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Produce {
     /// Identifies the request.
     pub correlation: Correlation,
@@ -112,7 +111,7 @@ pub struct Produce {
 }
 
 /// The group metadata that a committer sends (KIP-447).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct GroupMember {
     /// The member ID, modelled as the index of the member's producer.
     pub id: ProducerIndex,
@@ -121,7 +120,7 @@ pub struct GroupMember {
 }
 
 /// TxnOffsetCommit (KIP-447): adds one pending offset to a transaction.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TxnOffsetCommit {
     /// Identifies the request.
     pub correlation: Correlation,
@@ -140,7 +139,7 @@ pub struct TxnOffsetCommit {
 }
 
 /// WriteTxnMarkers for one partition.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct WriteTxnMarkers {
     /// The coordinator that sends it.
     pub broker: BrokerId,
@@ -163,7 +162,7 @@ pub struct WriteTxnMarkers {
 }
 
 /// A WriteTxnMarkers response, with the fields that match it to its request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MarkerResponse {
     /// The coordinator that sent the marker.
     pub broker: BrokerId,
@@ -180,7 +179,7 @@ pub struct MarkerResponse {
 }
 
 /// A request to append a record to the transaction-state log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct AppendTxnRecord {
     /// The appending broker.
     pub broker: BrokerId,
@@ -193,7 +192,7 @@ pub struct AppendTxnRecord {
 }
 
 /// The log's response to [`AppendTxnRecord`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct AppendTxnRecordResponse {
     /// The appending broker.
     pub broker: BrokerId,
@@ -208,7 +207,7 @@ pub struct AppendTxnRecordResponse {
 }
 
 /// A coordinator's response to a producer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CoordinatorResponse {
     /// Identifies the request.
     pub correlation: Correlation,
@@ -225,7 +224,7 @@ pub struct CoordinatorResponse {
 }
 
 /// Requests to a transaction or group coordinator. A client has at most one in flight.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RequestKind {
     /// InitProducerId.
     InitProducerId,
@@ -242,7 +241,7 @@ pub enum RequestKind {
 }
 
 /// A message in flight. The network is unordered; a resend is a second identical copy.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Message {
     /// Producer to coordinator.
     InitProducerId(InitProducerId),

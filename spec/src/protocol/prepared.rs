@@ -1,14 +1,13 @@
 //! What the external transaction manager of KIP-939 stores. The applications read it from their database.
 
 use super::types::{Identity, ProducerIndex, TransactionResult};
-use serde::{Deserialize, Serialize};
 use std::hash::{Hash, Hasher};
 
 /// A producer and the number of a transaction in its script.
 pub type TransactionName = (ProducerIndex, u8);
 
 /// A transaction that its application has prepared.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Prepared {
     /// Its producer ID and epoch, by which a recovering instance recognizes it.
     pub identity: Identity,
@@ -17,7 +16,7 @@ pub struct Prepared {
 }
 
 /// The external transaction manager: the record of each prepared transaction, by producer and number.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Manager([[Option<Prepared>; 3]; 4]);
 
 impl Manager {

@@ -1,10 +1,9 @@
 //! The records that a partition stores and a consumer fetches.
 
 use super::types::*;
-use serde::{Deserialize, Serialize};
 
 /// The type of a record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RecordKind {
     /// A data record or, on the offsets partition, a transactional offset commit.
     Data,
@@ -15,7 +14,7 @@ pub enum RecordKind {
 }
 
 /// One record: the model's batches hold one record each.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Record {
     /// Its offset: compaction leaves gaps.
     pub offset: Offset,

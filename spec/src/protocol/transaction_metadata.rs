@@ -1,11 +1,10 @@
 //! The coordinator's metadata for one transactional ID. The same value is the record in `__transaction_state`.
 
 use crate::protocol::types::*;
-use serde::{Deserialize, Serialize};
 
 /// TransactionState, without Dead and PrepareEpochFence. Dead is modelled as a tombstone in flight
 /// ([`crate::actors::coordinator::Then::Expire`]), and PrepareEpochFence as the append of a fencing PrepareAbort.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum TransactionState {
     /// 0: a producer ID and epoch are assigned, but no transaction has started.
     Empty,
@@ -73,7 +72,7 @@ impl TransactionState {
 }
 
 /// TransactionMetadata, and the value of its log record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TransactionMetadata {
     /// The transaction state.
     pub state: TransactionState,

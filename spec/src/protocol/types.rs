@@ -3,7 +3,6 @@
 //! They are as narrow as the bounds allow (a transactional ID is a `u8`). The producer epoch is an `i16` as in Kafka,
 //! because exhaustion involves its last two values.
 
-use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 use std::fmt;
 
@@ -13,11 +12,11 @@ pub use super::short_list::ShortList;
 pub type List<T, const N: usize> = SmallVec<T, N>;
 
 /// Kafka's `producer_id`. Model values count up from 1.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ProducerId(pub u8);
 
 /// Kafka's `producer_epoch`: a real `i16`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ProducerEpoch(pub i16);
 
 impl ProducerEpoch {
@@ -40,7 +39,7 @@ impl ProducerEpoch {
 }
 
 /// A producer ID and epoch, which identify a client on the wire.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Identity {
     /// The producer id.
     pub producer_id: ProducerId,
@@ -59,29 +58,27 @@ impl Identity {
 }
 
 /// Which producer instance (incarnation) of the scenario: 0 is P, 1 is Q, 2 is R.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ProducerIndex(pub u8);
 
 /// A transactional id, as an index into the scenario's ids.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TransactionalId(pub u8);
 
 /// A partition of the scenario: data partitions first, then the offsets partition.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PartitionIndex(pub u8);
 
 /// A broker that can lead the transaction-state partition.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct BrokerId(pub u8);
 
 /// The leader epoch of the transaction-state partition, as markers carry it.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CoordinatorEpoch(pub u8);
 
 /// A batch's sequence number: a real `i32`, wrapping from `i32::MAX` to 0.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Sequence(pub i32);
 
 impl Sequence {
@@ -95,7 +92,7 @@ impl Sequence {
 }
 
 /// An offset in a partition's log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Offset(pub u8);
 
 impl Offset {
@@ -106,11 +103,11 @@ impl Offset {
 }
 
 /// The generation of a consumer group.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Generation(pub u8);
 
 /// A record's value. Properties compare records by value, never by sequence.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Payload(pub u8);
 
 impl Payload {
@@ -131,7 +128,7 @@ impl Payload {
 
 /// Ghost state: the transaction that a record, marker or pending offset actually belongs to. Only properties and
 /// monitors may read it, never an actor; a test changes the numbering and checks that no count changes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ghost(u8);
 
 impl Ghost {
@@ -155,7 +152,7 @@ impl Ghost {
 }
 
 /// Commit or abort: EndTxn's `Committed` flag and the type of a control record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum TransactionResult {
     /// Control record type 0.
     Abort,
@@ -165,7 +162,7 @@ pub enum TransactionResult {
 
 /// The protocol version of a transaction (`transaction.version`). TV1 models version 1; version 0 differs in its log
 /// format and in rejecting TV2 requests.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum TransactionVersion {
     /// Classic: only InitProducerId bumps the epoch.
     Tv1,
@@ -174,7 +171,7 @@ pub enum TransactionVersion {
 }
 
 /// What a consumer may read (Fetch's `isolation_level`).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum IsolationLevel {
     /// Everything below the high watermark.
     ReadUncommitted,
@@ -183,9 +180,7 @@ pub enum IsolationLevel {
 }
 
 /// A set of partitions (at most eight).
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PartitionSet(pub u8);
 
 impl PartitionSet {

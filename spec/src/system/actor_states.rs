@@ -20,10 +20,9 @@ use crate::protocol::types::*;
 use crate::rules::ProtocolRules;
 use crate::scenario::Scenario;
 use crate::scenario::seed::Seed;
-use serde::{Deserialize, Serialize};
 
 /// The state of every actor, the messages in flight and the remaining fault budgets.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Actors {
     /// The producer instances.
     pub producers: List<Part<Producer>, 2>,

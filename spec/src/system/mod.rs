@@ -17,7 +17,6 @@ mod candidates;
 mod components;
 mod delivery;
 mod digest;
-pub mod encoding;
 mod environment;
 pub mod exemptions;
 mod ghost_history;

@@ -3,7 +3,6 @@
 
 use super::tracked::Tracked;
 use fencepost_search::Fingerprint;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -136,19 +135,6 @@ impl<T: Hash> Hash for Part<T> {
             Digest::of(&self.value)
         };
         digest.hash(state);
-    }
-}
-
-/// Serializes only the value. The caller must seal a deserialized part.
-impl<T: Serialize> Serialize for Part<T> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        self.value.serialize(serializer)
-    }
-}
-
-impl<'de, T: Deserialize<'de>> Deserialize<'de> for Part<T> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        T::deserialize(deserializer).map(Self::from)
     }
 }
 

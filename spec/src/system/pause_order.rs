@@ -2,10 +2,9 @@
 
 use crate::actors::coordinator::Thread;
 use crate::protocol::types::BrokerId;
-use serde::{Deserialize, Serialize};
 
 /// The broker of each paused thread, oldest first.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct PauseOrder(Vec<BrokerId>);
 
 impl PauseOrder {

@@ -6,11 +6,10 @@ use super::world::World;
 use crate::actors::coordinator::Thread;
 use crate::clone_in_place;
 use crate::protocol::types::BrokerId;
-use serde::{Deserialize, Serialize};
 use std::ops::{Deref, DerefMut};
 
 /// The global state. It dereferences to its [`Actors`].
-#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Eq)]
 pub struct State {
     /// The actors, the network and the remaining fault budgets.
     pub world: Actors,

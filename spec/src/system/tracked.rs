@@ -1,7 +1,6 @@
 //! A value that notes when it is accessed. The cached search uses that to learn what a step or an invariant depends on.
 
 use crate::protocol::types::List;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -107,18 +106,6 @@ impl<T: Hash> Hash for Tracked<T> {
     #[inline]
     fn hash<H: Hasher>(&self, state: &mut H) {
         T::hash(self, state);
-    }
-}
-
-impl<T: Serialize> Serialize for Tracked<T> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        T::serialize(self, serializer)
-    }
-}
-
-impl<'de, T: Deserialize<'de>> Deserialize<'de> for Tracked<T> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        T::deserialize(deserializer).map(Self::from)
     }
 }
 

@@ -3,7 +3,7 @@
 use fencepost_search::{Checks, Options, Outcome, run_bfs};
 use fencepost_spec::properties::{self, Id};
 use fencepost_spec::scenario::{Profile, RuleSet};
-use fencepost_spec_models::cluster::{Action, CATALOGUE, Cluster, Entry, MUTANTS, State};
+use fencepost_spec_models::cluster::{Action, CATALOGUE, Cluster, Entry, State};
 use fencepost_spec_models::journal::Node;
 
 fn search(cluster: &Cluster) -> Outcome<State, Action> {
@@ -45,17 +45,4 @@ fn the_stale_coordinator_workload_holds_once_the_last_epoch_is_persisted() {
     cluster.leader.rules.protocol.log.log_last_epoch = true;
     cluster.leader = Node::new(cluster.leader.scenario, cluster.leader.rules);
     assert!(search(&cluster).violations.is_empty());
-}
-
-#[test]
-fn states_survive_a_checkpoint() {
-    let mutant = MUTANTS.iter().find(|it| it.id == "R13").expect("a mutant");
-    let entry = Entry::find(mutant.scenario).expect("a built-in scenario");
-    let found = search(&Cluster::new(entry, RuleSet::Tv2, Some(mutant)));
-    let hit = found.violation("S7").expect("the deposed leader responds");
-    for state in &hit.trace.states {
-        let mut bytes = Vec::new();
-        state.encode(&mut bytes);
-        assert_eq!(State::decode(&bytes).as_ref(), Some(state));
-    }
 }

@@ -125,17 +125,12 @@ fn a_single_rule_decides_each_of_these_violations() {
 }
 
 #[test]
-fn stateright_finds_the_same_states_and_every_state_decodes() {
+fn stateright_finds_the_same_states() {
     let model = world("late-callback", Tv2);
     let outcome = search(&model);
     let checker = model.checker().spawn_bfs().join();
     assert_eq!(checker.unique_state_count() as u64, outcome.distinct);
     assert!(checker.discovery("S15").is_some() && checker.discovery("S3").is_none());
-    for state in outcome.violations.iter().flat_map(|hit| &hit.trace.states) {
-        let mut bytes = Vec::new();
-        state.encode(&mut bytes);
-        assert_eq!(State::decode(&bytes).as_ref(), Some(state));
-    }
 }
 
 #[test]
@@ -152,20 +147,6 @@ fn several_threads_are_paused_at_once() {
     });
     let outcome = run_bfs(&model, &checks.expect("one witness"), &Options::default());
     assert_eq!(outcome.witnesses.len(), 1);
-}
-
-#[test]
-fn a_spilled_state_keeps_the_effects_of_faults() {
-    let throws = "like: failed-append;rule: log.completion_stays_pending=off";
-    for scenario in ["late-callback", "offsets-fail-over", throws] {
-        let outcome = search(&world(scenario, Tv2));
-        assert!(!outcome.violations.is_empty(), "{scenario}");
-        for state in outcome.violations.iter().flat_map(|hit| &hit.trace.states) {
-            let mut bytes = Vec::new();
-            state.encode(&mut bytes);
-            assert_eq!(State::decode(&bytes).as_ref(), Some(state), "{scenario}");
-        }
-    }
 }
 
 #[test]

@@ -316,7 +316,7 @@ fn a_flag_without_an_effect_is_named() {
         String::from_utf8_lossy(&output.stdout).contains(" has no effect on ")
     };
     for (flags, ignored_by, used_by) in [
-        (["--spill", "0"], "shards-network", "power-cut"),
+        (["--spill", "0"], "power-cut", "smoke"),
         (["--symmetry", "on"], "power-cut", "smoke"),
     ] {
         assert!(warns(ignored_by, &flags), "{flags:?}");

@@ -5,7 +5,6 @@ use super::interface::{Catalogued, Model};
 use super::target::Target;
 use crate::bounds::Bounds;
 use crate::harm::{Harm, History};
-use crate::modes::Codec;
 use crate::notation::{Event, Row};
 use fencepost_runs::any_model::{AnyAction, AnyModel, AnyState, Variant};
 use fencepost_runs::dispatch;
@@ -142,21 +141,4 @@ impl Target {
     pub(crate) fn property_names(&self) -> &'static [&'static str] {
         dispatch!(Source, &self.scenario.source, |_, M| M::PROPERTIES)
     }
-
-    /// How the model's states spill to disk, if they can.
-    pub(crate) fn codec(&self) -> Option<Codec<AnyState>> {
-        dispatch!(Source, &self.scenario.source, |_, M| codec::<M>())
-    }
-}
-
-fn codec<M: Catalogued + Variant>() -> Option<Codec<AnyState>> {
-    M::CODEC?;
-    Some((
-        |state, bytes| {
-            if let Some((encode, _)) = M::CODEC {
-                encode(M::state(state), bytes);
-            }
-        },
-        |bytes| (M::CODEC?.1)(bytes).map(M::any_state),
-    ))
 }

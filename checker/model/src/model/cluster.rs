@@ -5,7 +5,6 @@ use super::interface::{Catalogued, Model, split_line};
 use super::journal::journal_event;
 use super::target::Target;
 use crate::bounds::Bounds;
-use crate::modes::Codec;
 use crate::notation::{self, Actor, Event, Meaning, Row};
 use fencepost_spec::condition::Condition;
 use fencepost_spec::error_code::ErrorCode;
@@ -17,8 +16,6 @@ use fencepost_spec_models::journal::Node;
 
 impl Catalogued for Cluster {
     type Entry = Entry;
-
-    const CODEC: Option<Codec<State>> = Some((State::encode, State::decode));
 
     fn mutants() -> Vec<Mutant> {
         let describe = |it: &cluster::Mutant| {

@@ -4,7 +4,6 @@ use super::catalogue::Mutant;
 use super::target::Target;
 use crate::bounds::Bounds;
 use crate::harm::{self, Harm, History};
-use crate::modes::Codec;
 use crate::notation::{Event, Row};
 use fencepost_search::{Fingerprint, SearchModel};
 use fencepost_spec::condition::Condition;
@@ -21,9 +20,6 @@ use std::fmt::Debug;
 pub trait Catalogued: Model {
     /// The type of its catalogue entries.
     type Entry;
-
-    /// How states spill to disk; `None` for a model too small to need that.
-    const CODEC: Option<Codec<Self::State>> = None;
 
     /// The names of the properties, in the order of their bits.
     const PROPERTIES: &[&str] = NAMES;

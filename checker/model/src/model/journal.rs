@@ -4,7 +4,6 @@ use super::catalogue::{Expected, Kind, Mutant, MutantPlan};
 use super::interface::{Catalogued, Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
-use crate::modes::Codec;
 use crate::notation::{self, Actor, Event, Meaning, Names, Row};
 use fencepost_spec::actors::consumer::ConsumerStep;
 use fencepost_spec::condition::Condition;
@@ -20,8 +19,6 @@ use itertools::Itertools;
 
 impl Catalogued for Node {
     type Entry = Entry;
-
-    const CODEC: Option<Codec<State>> = Some((State::encode, State::decode));
 
     fn mutants() -> Vec<Mutant> {
         let plan = |plan: &mutants::Plan| MutantPlan {

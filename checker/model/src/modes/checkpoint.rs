@@ -5,9 +5,6 @@ use crate::exit::Failure;
 use fencepost_search::{Spill, Storage, StorageError};
 use tempfile::TempDir;
 
-/// The functions that serialise and deserialise a state.
-pub(crate) type Codec<S> = (fn(&S, &mut Vec<u8>), fn(&[u8]) -> Option<S>);
-
 /// The on-disk storage of a search.
 pub(crate) struct Checkpoint<S> {
     /// The storage configuration for the engine.
@@ -20,12 +17,12 @@ pub(crate) struct Checkpoint<S> {
 
 impl<S> Checkpoint<S> {
     /// The storage for the named run; `None` if everything stays in memory. `label` identifies what is searched. A run without a
-    /// checkpoint starts from scratch. Only spilling states needs a `codec`.
+    /// checkpoint starts from scratch.
     pub(crate) fn of(
         method: &Method,
         name: &str,
         label: String,
-        codec: Option<Codec<S>>,
+        spill: Option<Spill<S>>,
     ) -> Result<Option<Self>, Failure> {
         let (directory, resume, temporary) = match &method.how {
             How::Bfs(Some(store)) => {
@@ -40,14 +37,6 @@ impl<S> Checkpoint<S> {
             }
             How::Bfs(None) | How::Dfs | How::Simulate(_) => return Ok(None),
         };
-        let spill = method
-            .spill
-            .zip(codec)
-            .map(|(keep, (encode, decode))| Spill {
-                keep,
-                encode,
-                decode,
-            });
         Ok(Some(Self {
             storage: Storage {
                 directory,

@@ -6,7 +6,7 @@ mod method;
 mod symmetry;
 mod uncovered;
 
-pub(crate) use checkpoint::{Checkpoint, Codec};
+pub(crate) use checkpoint::Checkpoint;
 pub(crate) use fencepost_runs::instrumented::Observations;
 pub(crate) use method::{How, Method};
 pub(crate) use symmetry::Symmetry;
@@ -20,7 +20,7 @@ use fencepost_search::{Options, StorageError};
 use fencepost_spec::condition::Coverage;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{RuleSet, Seed};
-use fencepost_spec::system::{Budgets, Fault, Idle, State, System};
+use fencepost_spec::system::{Budgets, Fault, Idle, System};
 use fencepost_spec_models::scenarios::pairs::{FaultCombination, reasons};
 use symmetry::Orbits;
 
@@ -74,12 +74,14 @@ pub(crate) fn search(
         options,
     };
     let (mut resumed, mut met, mut coverage) = (false, None, None);
-    let codec = (State::encode as _, State::decode as _);
+    let spill = method
+        .spill
+        .map(|keep| fencepost_runs::spill(&watched.world, keep));
     let earlier_label = label(method, run, name);
     let is_revised = has_gained_steps(&watched.world, run.1);
     let revision = if is_revised { ", revision 2" } else { "" };
     let label = format!("{earlier_label}{revision}");
-    let kept = Checkpoint::of(method, name, label, Some(codec))?;
+    let kept = Checkpoint::of(method, name, label, spill)?;
     let found = match (&method.how, &kept) {
         (How::Bfs(_), Some(kept)) => {
             resumed = kept.storage.resume;

@@ -2,7 +2,6 @@
 
 use super::interner::{Id, Interner};
 use fencepost_spec::message::Message;
-use fencepost_spec::system::encoding::{put, take};
 use fencepost_spec::system::{Action, Component};
 use smallvec::SmallVec;
 use std::hash::{Hash, Hasher};
@@ -53,11 +52,12 @@ impl Indexed {
 
     /// For a frontier on disk, which lasts no longer than the tables.
     pub(super) fn encode(&self, bytes: &mut Vec<u8>) {
-        put(&(self.hash.0.to_le_bytes(), &self.ids), bytes);
+        let fields = (self.hash.0.to_le_bytes(), &self.ids);
+        postcard::to_extend(&fields, bytes).expect("memory is writable");
     }
 
-    pub(super) fn decode(mut bytes: &[u8]) -> Option<Self> {
-        let (hash, ids) = take(&mut bytes)?;
+    pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
+        let (hash, ids) = postcard::from_bytes(bytes).ok()?;
         let hash = Wrapping(u128::from_le_bytes(hash));
         Some(Self { hash, ids })
     }

@@ -14,6 +14,7 @@ mod lassos;
 mod lists;
 mod memo;
 mod messages;
+mod spill;
 mod thread;
 
 use crate::checks::Found;
@@ -30,6 +31,7 @@ use thread::ThreadCache;
 use thread_local::ThreadLocal;
 
 pub(crate) use lassos::lassos;
+pub use spill::spill;
 
 /// The nodes that one thread's cache may have: some tens of megabytes.
 const CAPACITY: usize = 1 << 21;
@@ -106,15 +108,12 @@ impl<'a> Cached<'a> {
         storage: &Storage<State>,
         visited_memory: Option<usize>,
     ) -> Result<Found, StorageError> {
+        let keep = storage.spill.as_ref().map(|spill| spill.keep);
         let storage = Storage {
             directory: storage.directory.clone(),
             label: storage.label.clone(),
             resume: storage.resume,
-            spill: storage.spill.as_ref().map(|spill| Spill {
-                keep: spill.keep,
-                encode: Indexed::encode,
-                decode: Indexed::decode,
-            }),
+            spill: keep.map(|keep| Spill::new(keep, Indexed::encode, Indexed::decode)),
         };
         let outcome = run_bfs_within(self, &self.checks(), options, &storage, visited_memory)?;
         Ok(self.decoded(outcome))

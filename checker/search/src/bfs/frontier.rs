@@ -231,11 +231,11 @@ mod tests {
     }
 
     fn spool(directory: &std::path::Path, keep: usize) -> Spool<u64> {
-        let spill = Spill {
+        let spill = Spill::new(
             keep,
-            encode: |state: &u64, bytes| bytes.extend_from_slice(&state.to_le_bytes()),
-            decode: |bytes| Some(u64::from_le_bytes(bytes.try_into().ok()?)),
-        };
+            |state: &u64, bytes| bytes.extend_from_slice(&state.to_le_bytes()),
+            |bytes| Some(u64::from_le_bytes(bytes.try_into().ok()?)),
+        );
         Spool::create(directory, "spool", keep, spill).unwrap()
     }
 

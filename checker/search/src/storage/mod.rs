@@ -1,12 +1,13 @@
 //! Checkpoints, and frontiers that spill to disk.
 
-mod codec;
 mod journal;
 mod record;
+mod spill;
 mod spool;
 
 pub(crate) use journal::Journal;
 pub(crate) use record::LevelRecord;
+pub use spill::Spill;
 pub(crate) use spool::{Place, Spool};
 
 use std::io;
@@ -25,17 +26,6 @@ pub struct Storage<S> {
     pub resume: bool,
     /// How the frontier spills to disk; `None` to keep all of it in memory.
     pub spill: Option<Spill<S>>,
-}
-
-/// How a frontier spills to disk.
-#[derive(Clone, Debug)]
-pub struct Spill<S> {
-    /// The number of states that each of two levels keeps in memory; the rest spill to disk until needed.
-    pub keep: usize,
-    /// Appends the bytes of a state.
-    pub encode: fn(&S, &mut Vec<u8>),
-    /// Decodes a state; `None` if the bytes are invalid.
-    pub decode: fn(&[u8]) -> Option<S>,
 }
 
 /// Why a search cannot be stored or resumed.

@@ -1,8 +1,42 @@
 //! Converts segments of frontier states to bytes and back: each state follows its length.
 
-use super::Spill;
+use std::fmt;
+use std::sync::Arc;
+
+type Encode<S> = dyn Fn(&S, &mut Vec<u8>) + Send + Sync;
+type Decode<S> = dyn Fn(&[u8]) -> Option<S> + Send + Sync;
+
+/// How a frontier spills to disk.
+#[derive(Clone)]
+pub struct Spill<S> {
+    /// The number of states that each of two levels keeps in memory; the rest spill to disk until needed.
+    pub keep: usize,
+    encode: Arc<Encode<S>>,
+    decode: Arc<Decode<S>>,
+}
+
+impl<S> fmt::Debug for Spill<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Spill")
+            .field("keep", &self.keep)
+            .finish_non_exhaustive()
+    }
+}
 
 impl<S> Spill<S> {
+    /// `encode` appends the bytes of a state. `decode` returns `None` if they are invalid.
+    pub fn new(
+        keep: usize,
+        encode: impl Fn(&S, &mut Vec<u8>) + Send + Sync + 'static,
+        decode: impl Fn(&[u8]) -> Option<S> + Send + Sync + 'static,
+    ) -> Self {
+        Self {
+            keep,
+            encode: Arc::new(encode),
+            decode: Arc::new(decode),
+        }
+    }
+
     pub(super) fn encode_segment(&self, states: &[&S]) -> Vec<u8> {
         let mut bytes = Vec::new();
         for state in states {

@@ -63,14 +63,14 @@ fn checks() -> Checks<Triangle> {
 }
 
 fn spill(keep: usize) -> Spill<State> {
-    Spill {
+    Spill::new(
         keep,
-        encode: |state, bytes| {
+        |state: &State, bytes| {
             bytes.extend_from_slice(&state.0.to_le_bytes());
             bytes.extend_from_slice(&state.1.to_le_bytes());
             bytes.push(u8::from(state.2));
         },
-        decode: |bytes| {
+        |bytes| {
             let [a, b, c, d, flag] = *bytes else {
                 return None;
             };
@@ -80,7 +80,7 @@ fn spill(keep: usize) -> Spill<State> {
                 flag == 1,
             ))
         },
-    }
+    )
 }
 
 fn storage(directory: &Path, resume: bool, keep: Option<usize>) -> Storage<State> {

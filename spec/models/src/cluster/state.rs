@@ -3,13 +3,11 @@
 use crate::journal;
 use fencepost_spec::actors::partition::Record;
 use fencepost_spec::clone_in_place;
-use fencepost_spec::system::encoding;
 use fencepost_spec::trace::{self, Fact};
 use fencepost_spec::types::{List, Offset, PartitionIndex};
-use serde::{Deserialize, Serialize};
 
 /// The budgets of the replication faults.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Faults {
     pub(super) elections: u8,
     pub(super) stale_requests: u8,
@@ -31,7 +29,7 @@ impl Faults {
 }
 
 /// The progress of the current term's leader.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Phase {
     Elected,
     TermCommitted,
@@ -39,7 +37,7 @@ pub(super) enum Phase {
 }
 
 /// A state of the cluster model.
-#[derive(Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Eq, Hash)]
 pub struct State {
     /// The current leader, the clients and the network. The journal's `unflushed` records are the unapplied ones, of which
     /// the first `trusted` are committed.
@@ -77,17 +75,6 @@ impl State {
             holes: List::new(),
             absent: None,
         }
-    }
-
-    /// Appends the state's encoding, which only this build can decode.
-    pub fn encode(&self, bytes: &mut Vec<u8>) {
-        encoding::put(self, bytes);
-    }
-
-    /// Decodes exactly one state.
-    pub fn decode(mut bytes: &[u8]) -> Option<Self> {
-        let state = encoding::take(&mut bytes)?;
-        bytes.is_empty().then_some(state)
     }
 
     pub(super) fn seal(&mut self) {

@@ -6,10 +6,9 @@ use fencepost_spec::clone_in_place;
 use fencepost_spec::message::Message;
 use fencepost_spec::system::Actors;
 use fencepost_spec::types::*;
-use serde::{Deserialize, Serialize};
 
 /// A record of the journal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Record {
     /// The next record or marker of a partition, the offsets partition among them.
     Partition(PartitionIndex),
@@ -22,7 +21,7 @@ pub enum Record {
 }
 
 /// The group membership as logged.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Membership {
     /// The generation.
     pub generation: Generation,
@@ -47,7 +46,7 @@ impl Membership {
 }
 
 /// A response held until records are durable.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Waiting {
     /// The response.
     pub answer: Message,
@@ -56,7 +55,7 @@ pub struct Waiting {
 }
 
 /// The journal shared by all of a node's logs.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Journal {
     /// The last durable record of each transactional ID. A partition's durable log is all but its records in
     /// `unflushed`.

@@ -3,14 +3,11 @@
 use super::{Journal, Node};
 use fencepost_spec::clone_in_place;
 use fencepost_spec::system;
-use fencepost_spec::system::encoding;
-use serde::{Deserialize, Serialize};
 
 /// The global state.
-#[derive(Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Eq, Hash)]
 pub struct State {
     /// The actors' in-memory state and the network, which includes held responses.
-    #[serde(with = "encoding::embedded")]
     pub world: system::State,
     /// The journal.
     pub journal: Journal,
@@ -25,19 +22,6 @@ clone_in_place!(State {
     lists: [],
     others: [world, journal],
 });
-
-impl State {
-    /// Appends the state's encoding, which only this build can decode.
-    pub fn encode(&self, bytes: &mut Vec<u8>) {
-        encoding::put(self, bytes);
-    }
-
-    /// Decodes exactly one state; `None` if the bytes are invalid or have trailing data.
-    pub fn decode(mut bytes: &[u8]) -> Option<Self> {
-        let state = encoding::take(&mut bytes)?;
-        bytes.is_empty().then_some(state)
-    }
-}
 
 impl Node {
     /// The initial state, in which everything is durable.

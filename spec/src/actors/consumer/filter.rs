@@ -7,10 +7,9 @@ use crate::protocol::fetch::AbortedTxn;
 use crate::protocol::record::{Record, RecordKind};
 use crate::protocol::short_list::ShortList;
 use crate::protocol::types::*;
-use serde::{Deserialize, Serialize};
 
 /// The aborted transactions that a consumer knows of.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct AbortFilter {
     /// The listed transactions that it has not reached yet, by first offset.
     pub ahead: List<(Offset, ProducerId), 2>,

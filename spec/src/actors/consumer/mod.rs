@@ -16,7 +16,6 @@ pub(crate) use actor::ConsumerContext;
 pub use filter::{AbortFilter, read_committed_view};
 
 use crate::protocol::types::*;
-use serde::{Deserialize, Serialize};
 
 /// What a consumer reads, and for whom.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -44,7 +43,7 @@ impl Subscription {
 }
 
 /// A consumer of one partition.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Consumer {
     /// The partition that it reads.
     pub partition: PartitionIndex,

@@ -37,10 +37,9 @@ use crate::clone_in_place;
 use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::*;
 use crate::protocol::types::*;
-use serde::{Deserialize, Serialize};
 
 /// The broker's own view of its role.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Role {
     /// It does not lead the transaction-state partition.
     Follower,
@@ -51,7 +50,7 @@ pub enum Role {
 }
 
 /// The continuation of an append: its purpose and the request waiting for it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Then {
     /// Respond to InitProducerId.
     RespondInit {
@@ -114,7 +113,7 @@ impl Then {
 }
 
 /// The phase of a pending transition.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Stage {
     /// The record is being appended to the log.
     Appending(Then),
@@ -130,7 +129,7 @@ pub enum Stage {
 }
 
 /// A pending transition: Kafka's pendingState with its transit record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Pending {
     /// The value to become current; `None` for a tombstone.
     pub to: Option<TransactionMetadata>,
@@ -139,9 +138,7 @@ pub struct Pending {
 }
 
 /// One transactional id in the cache.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Slot {
     /// The current value, or `None` where there is no mapping.
     pub metadata: Option<TransactionMetadata>,
@@ -169,7 +166,7 @@ impl Slot {
 }
 
 /// A coordinator.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Coordinator {
     /// Its broker.
     pub broker: BrokerId,

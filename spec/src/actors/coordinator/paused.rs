@@ -3,10 +3,9 @@
 use super::{Then, TransactionLog, TransactionMetadata};
 use crate::protocol::message::{AppendTxnRecordResponse, InitProducerId};
 use crate::protocol::types::*;
-use serde::{Deserialize, Serialize};
 
 /// A paused thread of a coordinator.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Thread {
     /// The coordinator epoch at which it stopped.
     pub(crate) epoch: CoordinatorEpoch,
@@ -14,7 +13,7 @@ pub struct Thread {
 }
 
 /// What a paused thread has left to do, with its local variables.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Work {
     /// Fence this overdue transaction.
     Fence(TransactionalId, ProducerId),
@@ -31,7 +30,7 @@ pub(crate) enum Work {
 }
 
 /// Kafka's PrepareEpochFence.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Fence {
     pub id: TransactionalId,
     /// The producer ID with the bumped epoch.

@@ -13,10 +13,9 @@ use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{Correlation, Message};
 use crate::protocol::types::ProducerIndex;
 use crate::rules::ProtocolRules;
-use serde::{Deserialize, Serialize};
 
 /// A group coordinator that has not learned of its successor.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DeposedGroup {
     pub(crate) group: Group,
     /// The members whose consumers have fetched offsets from the successor.

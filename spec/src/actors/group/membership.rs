@@ -5,12 +5,9 @@
 use super::{Group, GroupState};
 use crate::actors::Step;
 use crate::protocol::types::ProducerIndex;
-use serde::{Deserialize, Serialize};
 
 /// A set of members, each identified by its producer.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MemberSet(u8);
 
 impl MemberSet {

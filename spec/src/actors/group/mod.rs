@@ -21,10 +21,9 @@ use crate::clone_in_place;
 use crate::protocol::message::WriteTxnMarkers;
 use crate::protocol::types::*;
 use crate::rules::groups::GroupRules;
-use serde::{Deserialize, Serialize};
 
 /// Whether the group serves its members.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum GroupState {
     /// Members own the input.
     Stable,
@@ -33,7 +32,7 @@ pub enum GroupState {
 }
 
 /// A pending transactional offset, invisible until its marker is applied.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Staged {
     /// The committer's producer ID and epoch.
     pub identity: Identity,
@@ -71,7 +70,7 @@ impl Staged {
 }
 
 /// The group of a scenario.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Group {
     /// Stable or between generations.
     pub state: GroupState,

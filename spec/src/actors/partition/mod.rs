@@ -36,10 +36,9 @@ use crate::actors::{Context, Step};
 use crate::clone_in_place;
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
-use serde::{Deserialize, Serialize};
 
 /// A response held until the high watermark passes `offset`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Waiting {
     /// The record that must be replicated.
     pub offset: Offset,
@@ -48,7 +47,7 @@ pub struct Waiting {
 }
 
 /// A partition at its leader.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Partition {
     /// The partition's index.
     pub index: PartitionIndex,
@@ -106,9 +105,7 @@ clone_in_place!(Partition {
 });
 
 /// Which of a partition's operations are separate steps in a scenario.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Pace {
     /// The high watermark advances in separate steps.
     pub replica_behind: bool,

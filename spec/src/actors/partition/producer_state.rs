@@ -8,10 +8,9 @@ use super::{Partition, Record, RecordKind};
 use crate::clone_in_place;
 use crate::protocol::types::*;
 use crate::rules::ProtocolRules;
-use serde::{Deserialize, Serialize};
 
 /// A cached batch, for duplicate detection.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Batch {
     /// Its sequence.
     pub sequence: Sequence,
@@ -20,7 +19,7 @@ pub struct Batch {
 }
 
 /// One producer id at one partition.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ProducerEntry {
     /// The producer id.
     pub producer_id: ProducerId,

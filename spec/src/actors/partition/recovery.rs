@@ -11,10 +11,9 @@ use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::Message;
 use crate::protocol::types::*;
 use crate::rules::ProtocolRules;
-use serde::{Deserialize, Serialize};
 
 /// The producer state as of an offset.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Snapshot {
     /// It covers the log below this offset.
     pub offset: Offset,

@@ -3,19 +3,15 @@
 
 use super::ProducerEntry;
 use super::deviations::repair;
-use crate::protocol::types::{Offset, ProducerId};
+use crate::protocol::types::{List, Offset, ProducerId};
 use crate::rules::ProtocolRules;
-use serde::{Deserialize, Serialize};
 use std::hash::{Hash, Hasher};
 
 /// One entry for each unreplicated record, oldest first. By default it records nothing, because only the cleaner reads it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct UndoLog {
-    is_enabled: bool,
-    changes: Vec<Change>,
-}
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct UndoLog(Option<Box<List<Change, 2>>>);
 
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct Change {
     offset: Offset,
     producer_id: ProducerId,
@@ -26,8 +22,8 @@ struct Change {
 impl Hash for UndoLog {
     #[inline]
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        if self.is_enabled {
-            self.changes.hash(hasher);
+        if let Some(changes) = &self.0 {
+            changes.hash(hasher);
         }
     }
 }
@@ -35,16 +31,13 @@ impl Hash for UndoLog {
 impl UndoLog {
     /// The undo log of a partition that may be compacted under these rules.
     pub fn for_cleaner(rules: &ProtocolRules) -> Self {
-        Self {
-            is_enabled: repair::cleaner_keeps_last_entry(rules),
-            changes: Vec::new(),
-        }
+        Self(repair::cleaner_keeps_last_entry(rules).then(Box::default))
     }
 
     /// Saves a producer's state before the record at `offset` changes it.
     pub(super) fn save(&mut self, offset: Offset, id: ProducerId, before: Option<&ProducerEntry>) {
-        if self.is_enabled {
-            self.changes.push(Change {
+        if let Some(changes) = &mut self.0 {
+            changes.push(Change {
                 offset,
                 producer_id: id,
                 before: before.cloned(),
@@ -58,7 +51,8 @@ impl UndoLog {
         id: ProducerId,
         latest: Option<&'a ProducerEntry>,
     ) -> Option<&'a ProducerEntry> {
-        match self.changes.iter().find(|it| it.producer_id == id) {
+        let mut changes = self.0.iter().flat_map(|changes| changes.iter());
+        match changes.find(|it| it.producer_id == id) {
             Some(oldest) => oldest.before.as_ref(),
             None => latest,
         }
@@ -66,19 +60,22 @@ impl UndoLog {
 
     /// Drops the entries of the records that are now replicated.
     pub(super) fn replicate(&mut self, high_watermark: Offset) {
-        self.changes.retain(|it| it.offset >= high_watermark);
+        self.retain(|it| it.offset >= high_watermark);
     }
 
     /// Drops the earlier states of a producer that expires.
     pub(super) fn expire(&mut self, id: ProducerId) {
-        self.changes.retain(|it| it.producer_id != id);
+        self.retain(|it| it.producer_id != id);
     }
 
     /// The same undo log without entries.
     pub(super) fn emptied(&self) -> Self {
-        Self {
-            is_enabled: self.is_enabled,
-            changes: Vec::new(),
+        Self(self.0.as_ref().map(|_| Box::default()))
+    }
+
+    fn retain(&mut self, keeps: impl Fn(&Change) -> bool) {
+        if let Some(changes) = &mut self.0 {
+            changes.retain(|it| keeps(it));
         }
     }
 }

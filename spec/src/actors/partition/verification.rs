@@ -10,10 +10,9 @@ use crate::protocol::message::{Message, Produce, TxnOffsetCommit, VerifyPartitio
 use crate::protocol::short_list::ShortList;
 use crate::protocol::types::*;
 use crate::rules::ProtocolRules;
-use serde::{Deserialize, Serialize};
 
 /// A request that needs verification.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ParkedRequest {
     /// A batch.
     Produce(Produce),
@@ -22,7 +21,7 @@ pub enum ParkedRequest {
 }
 
 /// A request awaiting verification by the coordinator.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Parked {
     /// The request.
     pub request: ParkedRequest,
@@ -31,7 +30,7 @@ pub struct Parked {
 }
 
 /// A transaction for which verification was requested.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct VerificationEntry {
     /// The producer ID.
     pub producer_id: ProducerId,

@@ -24,10 +24,9 @@ use crate::protocol::message::{Correlation, RequestKind};
 use crate::protocol::prepared::Manager;
 use crate::protocol::types::*;
 use crate::rules::{Client, ProtocolRules};
-use serde::{Deserialize, Serialize};
 
 /// The client's state.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Phase {
     /// Not started.
     Unstarted,
@@ -52,9 +51,7 @@ pub enum Phase {
 }
 
 /// What the application knows of one transaction.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Outcome {
     /// Not begun, or neither commit nor abort requested yet.
     #[default]
@@ -74,7 +71,7 @@ pub enum Outcome {
 }
 
 /// A batch in flight.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct InFlight {
     /// The target partition.
     pub partition: PartitionIndex,
@@ -95,7 +92,7 @@ pub struct InFlight {
 }
 
 /// The inclusive range of epochs that an instance has held for one producer ID.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Held {
     /// The producer id.
     pub producer_id: ProducerId,
@@ -122,7 +119,7 @@ impl Held {
 }
 
 /// A producer instance.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Producer {
     /// Which instance.
     pub index: ProducerIndex,

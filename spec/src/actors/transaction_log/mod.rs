@@ -13,11 +13,10 @@ use crate::protocol::error_code::ErrorCode;
 use crate::protocol::message::{AppendTxnRecord, AppendTxnRecordResponse, Message};
 use crate::protocol::transaction_metadata::TransactionMetadata;
 use crate::protocol::types::{BrokerId, CoordinatorEpoch, List};
-use serde::{Deserialize, Serialize};
 use tail::TimedOut;
 
 /// The log of `__transaction_state`, for the ids of the scenario.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TransactionLog {
     /// The leader.
     pub leader: BrokerId,

@@ -8,10 +8,9 @@
 use super::TransactionLog;
 use crate::actors::{Out, Step};
 use crate::protocol::types::BrokerId;
-use serde::{Deserialize, Serialize};
 
 /// The unreplicated records whose append has timed out, so that no callback waits for them. The lowest bit is the oldest record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct TimedOut(u8);
 
 impl TimedOut {
