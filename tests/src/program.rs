@@ -26,7 +26,11 @@ pub fn program() -> &'static Path {
         if let Some(other) = std::env::var_os("FENCEPOST") {
             return other.into();
         }
-        build("fencepost")
+        // Cargo has built it for the checker's own tests, with their settings.
+        match std::env::var_os("CARGO_BIN_EXE_fencepost") {
+            Some(built) => built.into(),
+            None => build("fencepost"),
+        }
     })
 }
 

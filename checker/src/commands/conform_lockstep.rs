@@ -269,7 +269,8 @@ mod tests {
             ("two-phase-rotation", None, "bisimilar"),
             ("rebalance", None, "bisimilar"),
             (
-                "group.member-expiry.static-replacement",
+                "P: fetch offset, commit offset, 1 input;Q: id 1, fetch offset, commit offset, 1 input;\
+                 answers: at once;faults: member-expiry, static-replacement",
                 None,
                 "responses differed",
             ),

@@ -304,17 +304,6 @@ mod tests {
         shards: 1,
     };
 
-    #[test]
-    fn a_cluster_report_counts_replication() {
-        let report = report(0, 6, Size { nodes: 3, ..SINGLE }, Pace::of(false))
-            .expect("the simulation runs");
-        let json = serde_json::to_value(&report).expect("the report serializes");
-        for field in ["elections", "snapshots_installed", "commits_acknowledged"] {
-            assert!(json[field].as_u64() > Some(0), "{field}: {json}");
-        }
-        assert_eq!(json["violations"], serde_json::json!([]));
-    }
-
     /// The seed loses acknowledged writes, as `fsync=never` allows. The model has no such step.
     #[test]
     fn validation_ends_at_a_power_loss_without_fsync() {
@@ -324,19 +313,10 @@ mod tests {
     }
 
     #[test]
-    fn a_single_node_report_counts_faults_and_commits() {
-        let report = report(0, 12, SINGLE, Pace::of(false)).expect("the simulation runs");
-        let json = serde_json::to_value(&report).expect("the report serializes");
-        for field in ["seeds", "crashes", "power_losses", "commits_acknowledged"] {
-            assert!(json[field].as_u64() > Some(0), "{field}: {json}");
-        }
-        assert!(json["torn_writes"].is_u64());
-        assert_eq!(json["lost"], 0);
-        assert_eq!(json["violations"], serde_json::json!([]));
-        assert!(json["reached"]["api_versions"]["Produce"].is_array());
-        assert!(json["missed"]["faults"].is_array());
+    fn the_text_report_has_the_seeds_and_their_coverage() {
+        let report = report(0, 2, SINGLE, Pace::of(false)).expect("the simulation runs");
         let text = text(&report);
-        assert!(text.contains("12 seeds: "), "{text}");
+        assert!(text.contains("2 seeds: "), "{text}");
         assert!(text.contains("API versions reached: "), "{text}");
     }
 }

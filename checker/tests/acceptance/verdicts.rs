@@ -73,12 +73,22 @@ fn a_replay_names_the_step_and_the_rule_of_a_deliberate_difference() {
     }
 }
 
-/// `.ci/run` continues with the next seeds.
+/// `.ci/nightly long` continues with the next seeds.
 #[test]
 fn simulated_crashes_and_power_loss_violate_nothing() {
     let _cores = cpu::reserve(1);
-    for (nodes, seeds) in [(1, 100), (3, 10)] {
+    for (nodes, seeds, faults) in [
+        (1, 100, ["crashes", "power_losses", "torn_writes"]),
+        (3, 10, ["crashes", "elections", "snapshots_installed"]),
+    ] {
         let report = passing_report(&format!("simulate --nodes {nodes} --seeds {seeds}"));
         assert_eq!(report["seeds"], seeds);
+        for field in faults.into_iter().chain(["commits_acknowledged"]) {
+            assert!(report[field].as_u64() > Some(0), "{field}: {report}");
+        }
+        assert_eq!(report["lost"], 0);
+        assert_eq!(report["violations"], serde_json::json!([]));
+        assert!(report["reached"]["api_versions"]["Produce"].is_array());
+        assert!(report["missed"]["faults"].is_array());
     }
 }
