@@ -82,19 +82,22 @@ impl Packer {
 
     fn batch(&mut self, identity: Identity, sequence: Sequence) -> Result<(), Unmapped> {
         self.put("producer id", u64::from(identity.producer_id.0), 8)?;
-        let is_high_sequence = sequence.0 > u16::MAX.into();
-        let (epoch_bits, sequence_bits) = widths(is_high_sequence);
+        let number = sequence.0.wrapping_add(BEFORE_WRAP) & i32::MAX;
+        let is_far_from_wrap = number > u16::MAX.into();
+        let (epoch_bits, sequence_bits) = widths(is_far_from_wrap);
         let epoch = u64::try_from(identity.producer_epoch.0);
         self.put("producer epoch", epoch.unwrap_or(u64::MAX), epoch_bits)?;
-        let number = u64::try_from(sequence.0);
-        self.put("sequence", number.unwrap_or(u64::MAX), sequence_bits)?;
-        self.put("high sequence", is_high_sequence.into(), 1)
+        self.put("sequence", number.unsigned_abs().into(), sequence_bits)?;
+        self.put("width", is_far_from_wrap.into(), 1)
     }
 }
 
-/// The bits of a batch's epoch and of its sequence number. A scenario may start with a high value of either, but not of both.
-fn widths(is_high_sequence: bool) -> (u32, u32) {
-    if is_high_sequence { (8, 31) } else { (15, 16) }
+/// Added to a sequence number, so that those on both sides of the wrap to 0 are small.
+const BEFORE_WRAP: i32 = 1 << 15;
+
+/// The bits of a batch's epoch and of its sequence number. A scenario may start at any epoch or at any sequence, but sets only one.
+fn widths(is_far_from_wrap: bool) -> (u32, u32) {
+    if is_far_from_wrap { (8, 31) } else { (15, 16) }
 }
 
 /// Unpacks fields from a number, last field first.
@@ -125,7 +128,7 @@ impl Unpacker {
 
     fn batch(&mut self) -> (Identity, Sequence) {
         let (epoch_bits, sequence_bits) = widths(self.take(1) == 1);
-        let sequence = Sequence(self.take(sequence_bits) as i32);
+        let sequence = Sequence((self.take(sequence_bits) as i32 - BEFORE_WRAP) & i32::MAX);
         let epoch = ProducerEpoch(self.take(epoch_bits) as i16);
         let producer_id = ProducerId(self.take_u8(8));
         (Identity::new(producer_id, epoch), sequence)
@@ -320,7 +323,7 @@ mod tests {
         let leader = CoordinatorToken::Leader {
             partition: PartitionIndex(7),
             identity: IDENTITY,
-            sequence: Sequence(u16::MAX.into()),
+            sequence: Sequence(i32::MAX),
         };
         let producers = KINDS.map(|kind| CoordinatorToken::Producer(kind, CORRELATION));
         for token in producers.into_iter().chain([leader]) {
@@ -334,13 +337,13 @@ mod tests {
             PartitionToken::Produce {
                 correlation: batches,
                 identity: IDENTITY,
-                sequence: Sequence(u16::MAX.into()),
+                sequence: Sequence(i32::MAX),
                 copy: 63,
             },
             PartitionToken::Produce {
                 correlation: batches,
                 identity: Identity::new(ProducerId(250), ProducerEpoch(255)),
-                sequence: Sequence(i32::MAX),
+                sequence: Sequence(1 << 30),
                 copy: 63,
             },
             PartitionToken::Marker {
