@@ -240,26 +240,36 @@ fn the_main_tests_have_the_features_of_the_complete_suite() {
     assert!(built_again.is_empty(), "{built_again:?}");
 }
 
-/// The profile inherits each level that `release` lowers to save compile time, unless it overrides that package too.
-#[test]
-fn the_whole_production_binary_is_optimized() {
+/// What `cargo build` compiles with these arguments, with the settings of each unit.
+fn units(arguments: &[&str]) -> Vec<serde_json::Value> {
     let output = Command::new(env!("CARGO"))
         .current_dir(root())
         // Only this unstable option prints the resolved profiles. It builds nothing.
         .env("RUSTC_BOOTSTRAP", "1")
-        .args([
-            "build",
-            "--unit-graph",
-            "-Zunstable-options",
-            "--locked",
-            "--offline",
-        ])
-        .args(["--profile", "production", "--target", "host-tuple"])
+        .args(["build", "--unit-graph", "-Zunstable-options"])
+        .args(["--locked", "--offline"])
+        .args(arguments)
         .output()
         .expect("cargo runs");
     assert!(output.status.success(), "{output:?}");
     let graph: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
-    let units = graph["units"].as_array().expect("units").iter();
+    graph["units"].as_array().expect("units").clone()
+}
+
+#[test]
+fn quick_test_reuses_the_libraries_of_the_first_command() {
+    let first = ["--release", "--bin", "fencepost-model"];
+    let quick = units(&[&first[..], &["--config", ".cargo/quick.toml"]].concat());
+    let libraries = units(&first).into_iter();
+    for unit in libraries.filter(|unit| unit["target"]["kind"][0] == "lib") {
+        assert!(quick.contains(&unit), "{} is built again", unit["pkg_id"]);
+    }
+}
+
+/// The profile inherits each level that `release` lowers to save compile time, unless it overrides that package too.
+#[test]
+fn the_whole_production_binary_is_optimized() {
+    let units = units(&["--profile", "production", "--target", "host-tuple"]).into_iter();
     // With an explicit target, macros and build scripts have no platform.
     let linked = Vec::from_iter(
         units.filter(|unit| unit["mode"] == "build" && unit["platform"].is_string()),
