@@ -10,7 +10,7 @@ use crate::actors::coordinator::{
 };
 use crate::actors::group::Group;
 use crate::actors::manager::{Manager, Prepared};
-use crate::actors::partition::{Partition, UndoLog};
+use crate::actors::partition::{Partition, ProducerHistory};
 use crate::actors::producer::Producer;
 use crate::actors::transaction_log::tail::TimedOut;
 use crate::protocol::clone_in_place::write_over;
@@ -135,7 +135,7 @@ impl Actors {
         }
         if scenario.budgets.has(Fault::Compaction) && scenario.pace.replica_behind {
             for partition in &mut state.partitions {
-                partition.undo_log = UndoLog::for_cleaner(rules);
+                partition.producer_history = ProducerHistory::for_cleaner(rules);
             }
         }
         state.seed(scenario, rules);

@@ -45,8 +45,8 @@ pub fn normal_partition(partition: &Partition, offsets: bool) -> Partition {
     partition.known_coordinator = Default::default();
     partition.pace = Default::default();
     partition.follower = None;
-    // It is compared through what the cleaner leaves.
-    partition.undo_log = Default::default();
+    // Only the cleaner reads the history, so a difference in it shows in the compacted log.
+    partition.producer_history = Default::default();
     // Only a trace of Kafka has a record that is not applied. A fetch that it holds back still differs.
     partition.applied = partition.log_end;
     partition.unreplicated.sort_unstable();

@@ -5,7 +5,7 @@ use super::catalogue::Scenario;
 use super::faults::Faults;
 use super::replica_set::{Follower, Log, ReplicaSet};
 use super::txn_log::TxnLog;
-use fencepost_spec::actors::partition::{Partition, UndoLog};
+use fencepost_spec::actors::partition::{Partition, ProducerHistory};
 use fencepost_spec::clone_in_place;
 use fencepost_spec::system::{self, System};
 use fencepost_spec::trace::{self, Fact};
@@ -34,7 +34,7 @@ clone_in_place!(State {
 impl State {
     pub(super) fn new(system: &System, scenario: &Scenario) -> Self {
         let mut world = system.initial();
-        world.partitions[0].undo_log = UndoLog::for_cleaner(&system.rules);
+        world.partitions[0].producer_history = ProducerHistory::for_cleaner(&system.rules);
         world.partitions[0].seal();
         let followers = |topic| u8::from(scenario.topic == topic) * (scenario.replicas - 1);
         Self {

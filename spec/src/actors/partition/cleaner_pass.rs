@@ -80,7 +80,10 @@ impl Partition {
         if self.has_value(batch) && !is_overwritten {
             return Some(*batch);
         }
-        self.is_last_entry(batch).then_some(Record {
+        if !self.is_last_entry(batch) {
+            return None;
+        }
+        Some(Record {
             kind: RecordKind::Emptied,
             payload: Payload(0),
             ..*batch
@@ -105,7 +108,7 @@ impl Partition {
             return true;
         }
         let id = record.identity.producer_id;
-        let Some(producer) = self.undo_log.replicated(id, self.producer(id)) else {
+        let Some(producer) = self.producer_history.replicated(id, self.producer(id)) else {
             return false;
         };
         match producer.batches.last() {

@@ -14,7 +14,7 @@ impl Partition {
             return Step::NotEnabled;
         }
         self.producers.retain(|e| e.producer_id != id);
-        self.undo_log.expire(id);
+        self.producer_history.forget(id);
         Step::Handled
     }
 }

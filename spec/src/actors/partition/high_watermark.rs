@@ -24,7 +24,7 @@ impl Partition {
     pub fn set_high_watermark(&mut self, offset: Offset) {
         self.high_watermark = offset;
         self.unreplicated.retain(|(_, marker)| *marker >= offset);
-        self.undo_log.replicate(offset);
+        self.producer_history.replicate(offset);
     }
 
     /// Applies one more record to the state that fetches read.

@@ -12,9 +12,9 @@ mod expiry;
 mod fetch;
 mod high_watermark;
 mod produce;
+mod producer_history;
 mod producer_state;
 mod recovery;
-mod undo_log;
 mod verification;
 mod write_txn_markers;
 
@@ -26,9 +26,9 @@ pub(super) use actor::timed_out;
 pub use cleaner_pass::CleanerPass;
 pub use fetch::decided;
 pub(crate) use produce::{passed_error, response_to};
+pub use producer_history::ProducerHistory;
 pub use producer_state::{Batch, ProducerEntry};
 pub use recovery::Snapshot;
-pub use undo_log::UndoLog;
 pub use verification::{Parked, ParkedRequest, VerificationEntry};
 pub(crate) use write_txn_markers::marker_response;
 
@@ -62,7 +62,7 @@ pub struct Partition {
     /// Producer state, by producer id.
     pub producers: List<ProducerEntry, 2>,
     /// What unreplicated records have replaced in the producer state (compaction scenarios only).
-    pub undo_log: UndoLog,
+    pub producer_history: ProducerHistory,
     /// Requests awaiting verification by the coordinator.
     pub parked: List<Parked, 1>,
     /// Verification guards of transactions that have requested verification but not written yet.
@@ -100,7 +100,7 @@ clone_in_place!(Partition {
     ],
     lists: [log, parked, verification, aborted, unreplicated, waiting],
     lists_of_others: [producers],
-    others: [undo_log],
+    others: [producer_history],
     options: [snapshot, follower],
 });
 
@@ -123,7 +123,7 @@ impl Partition {
             high_watermark: Offset(0),
             applied: Offset(0),
             producers: List::new(),
-            undo_log: UndoLog::default(),
+            producer_history: ProducerHistory::default(),
             parked: List::new(),
             verification: List::new(),
             aborted: List::new(),

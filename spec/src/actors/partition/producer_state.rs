@@ -83,7 +83,7 @@ impl Partition {
         let id = record.identity.producer_id;
         if record.offset >= self.high_watermark {
             let before = self.producers.iter().find(|it| it.producer_id == id);
-            self.undo_log.save(record.offset, id, before);
+            self.producer_history.save(record.offset, id, before);
         }
         let entry = self.producer_mut(id, record.identity.producer_epoch);
         if entry.epoch != record.identity.producer_epoch {

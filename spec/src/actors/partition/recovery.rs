@@ -106,7 +106,7 @@ impl Partition {
     fn stop(&mut self, out: &mut Out) {
         self.recovering = true;
         self.producers.clear();
-        self.undo_log = self.undo_log.emptied();
+        self.producer_history = self.producer_history.emptied();
         self.verification.clear();
         self.aborted.clear();
         self.unreplicated.clear();
@@ -157,7 +157,7 @@ impl Partition {
     pub fn from_log(rules: &ProtocolRules, partition: &Partition) -> Partition {
         let mut fresh = Partition::new(partition.index, partition.pace);
         fresh.high_watermark = partition.high_watermark;
-        fresh.undo_log = partition.undo_log.emptied();
+        fresh.producer_history = partition.producer_history.emptied();
         for record in &partition.log {
             fresh.remember(rules, record);
         }

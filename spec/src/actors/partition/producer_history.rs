@@ -7,9 +7,9 @@ use crate::protocol::types::{List, Offset, ProducerId};
 use crate::rules::ProtocolRules;
 use std::hash::{Hash, Hasher};
 
-/// One entry for each unreplicated record, oldest first. By default it records nothing, because only the cleaner reads it.
+/// An undo log with one entry for each unreplicated record, oldest first. By default it records nothing, because only the cleaner reads it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct UndoLog(Option<Box<List<Change, 2>>>);
+pub struct ProducerHistory(Option<Box<List<Change, 2>>>);
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct Change {
@@ -18,8 +18,8 @@ struct Change {
     before: Option<ProducerEntry>,
 }
 
-/// Every state is hashed, and few have an undo log.
-impl Hash for UndoLog {
+/// Every state is hashed, and few record a history.
+impl Hash for ProducerHistory {
     #[inline]
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         if let Some(changes) = &self.0 {
@@ -28,21 +28,13 @@ impl Hash for UndoLog {
     }
 }
 
-impl UndoLog {
-    /// The undo log of a partition that may be compacted under these rules.
+impl ProducerHistory {
+    /// The history of a partition that may be compacted under these rules.
     pub fn for_cleaner(rules: &ProtocolRules) -> Self {
-        Self(repair::cleaner_keeps_last_entry(rules).then(Box::default))
-    }
-
-    /// Saves a producer's state before the record at `offset` changes it.
-    pub(super) fn save(&mut self, offset: Offset, id: ProducerId, before: Option<&ProducerEntry>) {
-        if let Some(changes) = &mut self.0 {
-            changes.push(Change {
-                offset,
-                producer_id: id,
-                before: before.cloned(),
-            });
+        if repair::cleaner_keeps_last_entry(rules) {
+            return Self(Some(Box::default()));
         }
+        Self(None)
     }
 
     /// A producer's state at the high watermark, given its latest state.
@@ -58,17 +50,28 @@ impl UndoLog {
         }
     }
 
+    /// Saves a producer's state before the record at `offset` changes it.
+    pub(super) fn save(&mut self, offset: Offset, id: ProducerId, before: Option<&ProducerEntry>) {
+        if let Some(changes) = &mut self.0 {
+            changes.push(Change {
+                offset,
+                producer_id: id,
+                before: before.cloned(),
+            });
+        }
+    }
+
     /// Drops the entries of the records that are now replicated.
     pub(super) fn replicate(&mut self, high_watermark: Offset) {
         self.retain(|it| it.offset >= high_watermark);
     }
 
     /// Drops the earlier states of a producer that expires.
-    pub(super) fn expire(&mut self, id: ProducerId) {
+    pub(super) fn forget(&mut self, id: ProducerId) {
         self.retain(|it| it.producer_id != id);
     }
 
-    /// The same undo log without entries.
+    /// An empty history for a partition that rebuilds its producer state. It records changes only if this one does.
     pub(super) fn emptied(&self) -> Self {
         Self(self.0.as_ref().map(|_| Box::default()))
     }
